@@ -81,6 +81,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
 list(REMOVE_ITEM sim_sources ${retelling_sources})
 add_executable(sim ${sim_sources} ${CMAKE_SOURCE_DIR}/src/state/proposer.c
     ${CMAKE_SOURCE_DIR}/src/state/log_clock.c
+    ${CMAKE_SOURCE_DIR}/src/state/state_check.c
     ${CMAKE_SOURCE_DIR}/src/leader/maintenance_steps.c)
 target_link_libraries(sim PRIVATE sim_model delivery storage raftlog)
 foreach(rule is_stale needs_barrier split settles_change is_sole_voter trim
@@ -92,7 +93,8 @@ foreach(rule membership_admit membership_remove membership_apply replica_led_at 
         copy_loader_finish)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
-foreach(call disk_write fstatvfs fallocate positions_plan)
+foreach(call disk_write disk_sync disk_sync_directory renameat unlinkat fstatvfs
+        fallocate positions_plan)
     target_link_options(sim PRIVATE -Wl,--wrap=${call})
 endforeach()
 foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
@@ -121,12 +123,12 @@ sim_test(seeds --seeds 60)
 sim_test(same_again --seeds 10 --twice)
 foreach(script promise old_term old_rejection own_term lost_vote emptied unaware
         old_copy stale_verdict absent_visitor stale_read lagging_voter
-        short_disk late_change)
+        short_disk late_change long_log)
     sim_test(script/${script} --script ${script} --seeds 10)
 endforeach()
 foreach(mutant acknowledge-early forget-votes ignore-lease transfer-keeps-lease
         ask-before-drained forget-doubt no-takeover grants-unseen
-        keep-too-little b2 b5)
+        keep-too-little one-slot suspend-leader b2 b5)
     sim_mutant(${mutant} 200 --members stay)
 endforeach()
 foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
@@ -142,7 +144,7 @@ foreach(mutant old-answers old-requests deletion-unheard b3-settle b14)
     sim_mutant(${mutant} 3000 --members stay)
 endforeach()
 foreach(mutant mistyped exchange two-voters promote-early change-early
-        copy-cut damage-unseen damage-costs-all leave-unasked)
+        copy-cut damage-unseen damage-costs-all leave-unasked minority-judges)
     sim_mutant(${mutant} 400 --members change)
 endforeach()
 sim_mutant(same-life 3000 --members change)
@@ -159,5 +161,6 @@ sim_mutant(copy-forgets 20 --script old_copy)
 sim_mutant(stale-verdict 20 --script stale_verdict)
 sim_mutant(serve-absent 20 --script absent_visitor)
 sim_mutant(short-waits 20 --script short_disk)
+sim_mutant(long-start 20 --script long_log)
 sim_mutant(stale-read 20 --script stale_read)
 sim_mutant(lagging-counts 20 --script lagging_voter)

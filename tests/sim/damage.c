@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "members.h"
+#include "src/state/state_check.h"
 #include "storage/verify.h"
 #include "trace.h"
 #include "world.h"
@@ -163,9 +164,56 @@ void damage_look_at_log(struct node *node)
         }
 }
 
+/* Returns the hashes that a node reports to the others. */
+static struct state_marks marks_of(const struct node *node)
+{
+    struct state_marks marks = store_marks(node->store);
+    if (!store_hash_known(node->store))
+        marks.marks[0].index = 0;
+    for (int i = 0; node->differs && i < STATE_MARKS; i++)
+        marks.marks[i].hash.low ^= node->id;
+    return marks;
+}
+
+/* Compares a node's state with those of the voters that it hears, as
+ * src/node_health.c does. */
+static bool is_wrong(const struct node *node)
+{
+    struct state_marks marks[NODES_MAX];
+    const struct state_marks *others[NODES_MAX];
+    uint32_t known = 0;
+    uint32_t voters = 0;
+    uint64_t index = 0;
+    bool votes = false;
+    for (unsigned i = 0; i < replica_members(node->replica); i++) {
+        struct replica_member member = replica_member(node->replica, i);
+        const struct node *other = world_machine(node->world, member.id);
+        voters += member.voter;
+        votes |= member.voter && other == node;
+        if (!member.voter || other == node || other->replica == NULL ||
+            other->disk.raft_id != member.id ||
+            node->world->network.cut[other->number][node->number])
+            continue;
+        marks[known] = marks_of(other);
+        others[known] = &marks[known];
+        known++;
+    }
+    const struct state_marks own = marks_of(node);
+    if (mutant_now == MUTANT_MINORITY_JUDGES)
+        voters = 1;
+    return state_check(&own, votes, others, known, voters, &index) ==
+           STATE_WRONG;
+}
+
 void damage_scrub(struct node *node)
 {
-    if (node->damage != DAMAGE_RARE || node->replica == NULL)
+    if (node->replica == NULL)
+        return;
+    bool wrong = is_wrong(node);
+    if (wrong && !node->differs)
+        oracle_violate(node->world, "node %u takes its sound state for wrong",
+                       node->id);
+    if (node->damage != DAMAGE_RARE || (node->differs && !wrong))
         return;
     node->leaves = true;
     if (mutant_now == MUTANT_LEAVE_UNASKED)

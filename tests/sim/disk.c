@@ -151,7 +151,7 @@ static void end_oldest(struct disk *disk)
 /* Without the next segment it has to wait, and so has a vote behind it. */
 static bool ends(struct disk *disk, const struct write *write)
 {
-    return write->is_vote || disk->failing || journal_write(disk->node, write);
+    return disk->failing || journal_write(disk->node, write);
 }
 
 static void on_ending(struct event *event)
@@ -221,9 +221,8 @@ void disk_crash(struct disk *disk)
     bool arrives =
         disk->queue != NULL && !disk->failing && dice_chance(dice, 500);
     const struct write *oldest = arrives ? disk->queue : NULL;
-    size_t count =
-        journal_crash(disk->node, arrives && !oldest->is_vote ? oldest : NULL);
-    if (arrives)
+    size_t count = journal_crash(disk->node, oldest);
+    if (oldest != NULL && count > 0)
         reach(disk, oldest, count);
     while (disk->queue != NULL)
         free_write(take_write(disk));

@@ -80,13 +80,17 @@ static void crash_all(struct world *world)
 static void pause_one(struct world *world)
 {
     struct node *node = leader_or_any(world);
-    if (!node->up)
+    if (!node->up || node->suspended_until_ms > world->timeline.now_ms)
         return;
     world->result->totals.pauses++;
     /* Now and then long enough for others to join, and to miss their leader. */
     uint64_t most = dice_chance(&world->dice, 80) ? 8000 : 1500;
-    node->paused_until_ms =
-        world->timeline.now_ms + dice_between(&world->dice, 50, most);
+    uint64_t ms = dice_between(&world->dice, 50, most);
+    if (dice_chance(&world->dice, 200)) {
+        node_suspend(node, ms);
+        return;
+    }
+    node->paused_until_ms = world->timeline.now_ms + ms;
     trace(world, TRACE_PAUSE, node->id, node->paused_until_ms, 0, 0);
 }
 

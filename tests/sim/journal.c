@@ -10,71 +10,13 @@
 #include "raft/segment_file.h"
 #include "world.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { SEGMENT_BYTES = 32 * 1024 };
-
-/* ---- The files' disk ---- */
-
-/* Of whom the log is at work. */
-static struct {
-    enum space space;
-    bool dead;  /* The process was killed. */
-    bool tears; /* It is being killed: only so many bytes arrive. */
-    size_t left;
-} at_hand;
-
-int __real_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error);
-int __wrap_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error);
-int __wrap_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error)
-{
-    if (at_hand.dead)
-        return error_set(error, ERR_IO, "the process is gone");
-    if (!at_hand.tears)
-        return __real_disk_write(file, bytes, length, offset, name, error);
-    size_t some = length < at_hand.left ? length : at_hand.left;
-    at_hand.left -= some;
-    at_hand.dead = some < length;
-    int rc = __real_disk_write(file, bytes, some, offset, name, error);
-    return rc == 0 && at_hand.dead
-               ? error_set(error, ERR_IO, "the process is gone")
-               : rc;
-}
-
-int __real_fstatvfs(int file, struct statvfs *ret);
-int __wrap_fstatvfs(int file, struct statvfs *ret);
-int __wrap_fstatvfs(int file, struct statvfs *ret)
-{
-    int rc = __real_fstatvfs(file, ret);
-    ret->f_frsize = SEGMENT_BYTES;
-    ret->f_bavail = at_hand.space == SPACE_PLENTY ? 1000 : 1;
-    return rc;
-}
-
-static bool is_full(void)
-{
-    return at_hand.space == SPACE_NONE ||
-           (at_hand.space == SPACE_SHORT && mutant_now == MUTANT_SHORT_WAITS);
-}
-
-int __real_fallocate(int file, int mode, off_t offset, off_t length);
-int __wrap_fallocate(int file, int mode, off_t offset, off_t length);
-int __wrap_fallocate(int file, int mode, off_t offset, off_t length)
-{
-    if (!is_full())
-        return __real_fallocate(file, mode, offset, length);
-    errno = ENOSPC;
-    return -1;
-}
+enum { VOTE_SLOT_BYTES = 4096 };
 
 const struct position_segment *
 __real_positions_plan(const struct positions *positions, uint64_t durable_index,
@@ -93,8 +35,7 @@ __wrap_positions_plan(const struct positions *positions, uint64_t durable_index,
 static struct journal *take(struct node *node)
 {
     struct journal *journal = &node->disk.journal;
-    at_hand.space = journal->space;
-    at_hand.dead = at_hand.tears = false;
+    files_use(journal->space);
     return journal;
 }
 
@@ -120,13 +61,34 @@ static void expect(struct node *node, int rc, const struct error *error)
                        error->text);
 }
 
+static struct vote vote_of(const struct node *node, uint64_t term,
+                           uint64_t candidate)
+{
+    return (struct vote){.stage = VOTE_SERVING,
+                         .term = term,
+                         .vote = candidate,
+                         .log_id = node->disk.journal.log_id,
+                         .node_id = node->id};
+}
+
+/* Makes the vote file of a new log, whatever space there is. */
+static void begin_files(struct node *node, uint64_t log_id)
+{
+    struct error error = {0};
+    struct vote_file *file = NULL;
+    node->disk.journal.log_id = log_id;
+    const struct vote vote = vote_of(node, node->disk.term, node->disk.vote);
+    files_use(SPACE_PLENTY);
+    expect(node, vote_create(directory_of(node), &vote, &file, &error), &error);
+    vote_close(file);
+}
+
 void journal_found(struct node *node, uint64_t log_id,
                    const struct entry *first)
 {
     struct error error = {0};
     struct entry entry = *first;
-    take(node)->log_id = log_id;
-    at_hand.space = SPACE_PLENTY;
+    begin_files(node, log_id);
     expect(node,
            log_create(directory_of(node), log_id, SEGMENT_BYTES, &entry, 1,
                       &error),
@@ -137,8 +99,7 @@ void journal_found_behind(struct node *node, uint64_t log_id,
                           const struct log_base *base)
 {
     struct error error = {0};
-    take(node)->log_id = log_id;
-    at_hand.space = SPACE_PLENTY;
+    begin_files(node, log_id);
     expect(node,
            log_create_behind(directory_of(node), log_id, SEGMENT_BYTES, base,
                              &error),
@@ -148,9 +109,12 @@ void journal_found_behind(struct node *node, uint64_t log_id,
 void journal_close(struct node *node)
 {
     struct journal *journal = take(node);
-    at_hand.dead = true;
+    files_stop();
     log_close(journal->log);
+    vote_close(journal->vote_file);
     journal->log = NULL;
+    journal->vote_file = NULL;
+    files_use(journal->space);
 }
 
 void journal_remove(struct node *node)
@@ -161,6 +125,7 @@ void journal_remove(struct node *node)
     if (journal->directory == 0)
         return;
     (void)log_remove(journal->directory - 1, NULL);
+    (void)unlinkat(journal->directory - 1, "vote", 0);
     close(journal->directory - 1);
     snprintf(path, sizeof path, "%s.log", node->directory);
     (void)rmdir(path);
@@ -191,24 +156,54 @@ static void on_read(void *context, struct log_read *read)
     log_read_free(read);
 }
 
+/* Opens the vote file and the log, as a start of the process does. */
 static int recover(struct node *node, uint64_t applied_index,
                    struct log_found *ret, struct error *error)
 {
-    struct journal *journal = take(node);
+    struct journal *journal = &node->disk.journal;
+    size_t most =
+        mutant_now == MUTANT_LONG_START ? 0 : node->world->entries_max;
     const struct log_options options = {.directory = directory_of(node),
                                         .log_id = journal->log_id,
                                         .segment_bytes = SEGMENT_BYTES,
                                         .applied_index = applied_index,
+                                        .entries_max = most,
                                         .threadless = true,
                                         .wake = ignore,
                                         .written = on_written,
                                         .read = on_read};
-    int rc = log_open(&options, &journal->log, ret, error);
+    int rc = vote_open(options.directory, &journal->vote_file, &journal->vote,
+                       error);
+    if (rc == 0)
+        rc = log_open(&options, &journal->log, ret, error);
     if (rc == 0)
         rc = log_start(journal->log, error);
     if (rc != 0)
         journal_close(node);
     return rc;
+}
+
+static void spoil(struct node *node, const char *name, uint64_t offset)
+{
+    static const uint8_t noise[4] = {'#', '#', '#', '#'};
+    int file = openat(directory_of(node), name, O_WRONLY | O_CLOEXEC);
+    (void)disk_write(file, noise, sizeof noise, offset, name, NULL);
+    close(file);
+}
+
+/* A start may read three segments more than it needs: it frees whole ones, and does so
+ * before it reads the next. */
+static void check_length(struct node *node, uint64_t applied_index)
+{
+    enum { SPARE_SEGMENTS = 3 };
+    const struct positions *positions = log_positions(node->disk.journal.log);
+    size_t most = node->world->entries_max;
+    if (most == 0 || positions->segments_count <= SPARE_SEGMENTS)
+        return;
+    uint64_t from = positions->segments[SPARE_SEGMENTS].base.index;
+    if (from < applied_index && from + most < positions_last(positions))
+        oracle_violate(node->world, "node %u loads %zu entries at its start",
+                       node->id, positions->count);
 }
 
 /* Its beginning may lie before what the disk still counts: whole segments are freed. */
@@ -237,13 +232,26 @@ static int compare(struct node *node, const struct log_found *found,
 int journal_open(struct node *node, uint64_t applied_index,
                  struct log_found *ret, struct error *error)
 {
+    struct journal *journal = take(node);
+    struct world *world = node->world;
+    struct disk *disk = &node->disk;
+    if (dice_chance(&world->dice, 100))
+        spoil(node, "vote", dice_below(&world->dice, 2) * VOTE_SLOT_BYTES);
     int rc = recover(node, applied_index, ret, error);
-    /* It may begin behind damage. */
-    if (rc == 0 && ret->base.index > node->disk.durable.base) {
-        disk_forget(&node->disk, &ret->base);
+    if (rc != 0)
+        return rc;
+    if (journal->vote.term != disk->term || journal->vote.vote != disk->vote)
+        oracle_violate(world, "node %u has lost its vote of term %lu", node->id,
+                       (unsigned long)disk->term);
+    if (ret->base.index > disk->durable.base) {
+        if (!journal->damaged && world->entries_max == 0)
+            oracle_violate(world, "node %u has lost the beginning of its log",
+                           node->id);
+        disk_forget(disk, &ret->base);
         node->has_gap = true;
     }
-    return rc == 0 ? compare(node, ret, error) : rc;
+    check_length(node, applied_index);
+    return compare(node, ret, error);
 }
 
 /* ---- Writing ---- */
@@ -265,11 +273,22 @@ static void append(struct log *log, const struct write *write)
     log_work(log, false);
 }
 
+static int write_vote(struct node *node, const struct write *write,
+                      struct error *error)
+{
+    const struct vote vote = vote_of(node, write->term, write->vote);
+    return vote_write(node->disk.journal.vote_file, &vote, error);
+}
+
 bool journal_write(struct node *node, const struct write *write)
 {
     struct journal *journal = take(node);
     struct error error = {0};
     size_t bytes = 0;
+    if (write->is_vote) {
+        expect(node, write_vote(node, write, &error), &error);
+        return true;
+    }
     for (size_t i = 0; i < write->count; i++)
         bytes += record_size(write->entries[i].payload.length);
     if (!log_has_room(journal->log, bytes, 0)) {
@@ -282,33 +301,57 @@ bool journal_write(struct node *node, const struct write *write)
     return true;
 }
 
+/* Starts the process again, which ends while it recovers the log. */
+static void break_recovery(struct node *node)
+{
+    struct log_found found = {0};
+    struct error error = {0};
+    files_fail_soon(&node->world->dice);
+    if (recover(node, node->stored_index, &found, &error) == 0)
+        log_work(node->disk.journal.log, false);
+    log_found_close(&found);
+    journal_close(node);
+}
+
+static size_t count_arrived(const struct journal *journal,
+                            const struct write *write)
+{
+    const struct positions *positions = log_positions(journal->log);
+    size_t there = 0;
+    if (write->is_vote)
+        return journal->vote.term == write->term &&
+               journal->vote.vote == write->vote;
+    while (there < write->count &&
+           positions_term(positions, write->entries[there].index) ==
+               write->entries[there].term)
+        there++;
+    return there;
+}
+
 size_t journal_crash(struct node *node, const struct write *write)
 {
     struct journal *journal = take(node);
     struct dice *dice = &node->world->dice;
     struct log_found found = {0};
     struct error error = {0};
-    size_t there = 0;
     if (journal->log == NULL)
         return 0;
-    if (write != NULL) {
-        at_hand.tears = true;
-        at_hand.left = dice_below(dice, 3 * SEGMENT_BLOCK);
+    files_fail_soon(dice);
+    if (write == NULL)
+        log_work(journal->log, false);
+    else if (write->is_vote)
+        (void)write_vote(node, write, &error);
+    else
         append(journal->log, write);
-    }
     journal_close(node);
+    while (dice_chance(dice, 200))
+        break_recovery(node);
     if (write == NULL)
         return 0;
-    if (recover(node, UINT64_MAX, &found, &error) != 0) {
-        if (node->damage == DAMAGE_NONE)
-            expect(node, error.code, &error);
-        return 0;
-    }
-    const struct positions *positions = log_positions(journal->log);
-    while (there < write->count &&
-           positions_term(positions, write->entries[there].index) ==
-               write->entries[there].term)
-        there++;
+    int rc = recover(node, node->stored_index, &found, &error);
+    size_t there = rc == 0 ? count_arrived(journal, write) : 0;
+    if (node->damage == DAMAGE_NONE)
+        expect(node, rc, &error);
     log_found_close(&found);
     journal_close(node);
     return there;
@@ -327,7 +370,9 @@ void journal_trim(struct node *node, uint64_t index)
     if (first == NULL)
         return;
     log_trim(journal->log, first->number);
-    log_work(journal->log, true);
+    /* Otherwise the next write frees the segments, or a crash comes in between. */
+    if (log_no_space(journal->log))
+        log_work(journal->log, true);
 }
 
 bool journal_no_space(const struct node *node)
@@ -352,23 +397,20 @@ struct log_read *journal_read(const struct node *node, uint64_t first,
 
 void journal_damage(struct node *node, uint64_t index)
 {
-    static const uint8_t noise[4] = {'#', '#', '#', '#'};
     char name[SEGMENT_NAME_SIZE];
     struct journal *journal = take(node);
     struct log_found found = {0};
     struct error error = {0};
     bool runs = journal->log != NULL;
-    if (!runs && recover(node, UINT64_MAX, &found, &error) != 0)
+    if (!runs && recover(node, node->stored_index, &found, &error) != 0)
         return;
     log_found_close(&found);
     const struct position *at =
         positions_find(log_positions(journal->log), index);
     if (at != NULL) {
         segment_name(at->segment, name);
-        int file = openat(journal->directory - 1, name, O_WRONLY | O_CLOEXEC);
-        (void)__real_disk_write(file, noise, sizeof noise,
-                                at->offset + RECORD_HEADER, name, &error);
-        close(file);
+        spoil(node, name, at->offset + RECORD_HEADER);
+        journal->damaged = true;
     }
     if (!runs)
         journal_close(node);
@@ -381,19 +423,23 @@ void journal_cut(struct node *node, uint64_t first)
     struct journal *journal = take(node);
     struct log_found found = {0};
     struct error error = {0};
-    if (recover(node, UINT64_MAX, &found, &error) != 0)
+    if (recover(node, node->stored_index, &found, &error) != 0)
         return;
     log_found_close(&found);
     const struct positions *positions = log_positions(journal->log);
-    struct position from = *positions_find(positions, first);
+    const struct position *at = positions_find(positions, first);
+    struct position from =
+        at != NULL ? *at
+                   : *positions_find(positions, positions->base_index + 1);
+    journal->damaged = true;
     uint64_t last = positions->segments[positions->segments_count - 1].number;
     journal_close(node);
     for (uint64_t number = from.segment; number <= last; number++) {
         uint64_t offset = number == from.segment ? from.offset : SEGMENT_BLOCK;
         segment_name(number, name);
         int file = openat(journal->directory - 1, name, O_WRONLY | O_CLOEXEC);
-        (void)__real_disk_write(file, zeros, SEGMENT_BYTES - offset, offset,
-                                name, &error);
+        (void)disk_write(file, zeros, SEGMENT_BYTES - offset, offset, name,
+                         &error);
         close(file);
     }
 }

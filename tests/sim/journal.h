@@ -1,27 +1,30 @@
-/* journal.h - the log of a node as files: the program's own log (raft/log.h) under the
- * simulated disk, without threads.
+/* journal.h - the log and the vote of a node as files: the program's own code (raft/log.h,
+ * raft/vote.h) on the simulated disk (files.h), without threads.
  *
- *   disk.c, when a write ends --> log --> segments in memory
- *   a crash --> a part of the oldest write --> recovery says what is left
+ *   disk.c, when a write ends --> log --> files in memory
+ *   a crash --> any call fails, also during recovery --> recovery says what is left
  *
  * What the disk counts as durable must be what recovery finds. Space may be short, so
  * that no further segment is to be made, or gone. */
 #ifndef POSTOFFICE_TESTS_SIM_JOURNAL_H
 #define POSTOFFICE_TESTS_SIM_JOURNAL_H
 
+#include "files.h"
 #include "raft/log.h"
+#include "raft/vote.h"
 
 struct disk;
 struct node;
 struct write;
 
-enum space { SPACE_PLENTY, SPACE_SHORT, SPACE_NONE };
-
 struct journal {
     int directory; /* File descriptor + 1; 0: none. */
     uint64_t log_id;
-    struct log *log; /* While the process runs; NULL. */
+    struct log *log;             /* While the process runs; NULL. */
+    struct vote_file *vote_file; /* The same. */
+    struct vote vote;            /* As the last start found it. */
     enum space space;
+    bool damaged;
 };
 
 /* A new log; durable. */
@@ -40,7 +43,7 @@ int journal_open(struct node *node, uint64_t applied_index,
 /* False: it has to wait for the next segment, and so does all behind it. */
 bool journal_write(struct node *node, const struct write *write);
 /* The process ends, and `write` (NULL: none) was under way. Returns how many of its
- * entries are there. */
+ * entries are there; 1 for a vote that is. */
 size_t journal_crash(struct node *node, const struct write *write);
 /* Where the log would begin if entries up to this index were not needed; 0: as it does. */
 uint64_t journal_begins_at(struct node *node, uint64_t index);

@@ -209,6 +209,11 @@ static void damage_rarely_read(struct world *world)
         node->damage != DAMAGE_NONE || is_imitated(node) ||
         !has_sound_voter(leader, node))
         return;
+    /* Only a majority can find another state, so one member has it at a time. */
+    bool differs = dice_chance(&world->dice, 400);
+    for (unsigned i = 0; i < world->count; i++)
+        differs &= !world->nodes[i].differs;
+    node->differs = differs;
     node->damage = DAMAGE_RARE;
     world->result->totals.damaged++;
     trace(world, TRACE_DAMAGE, node->id, node->damage, 0, 0);

@@ -98,6 +98,12 @@
       "a log waits for the next segment while the disk is short")              \
     X(STALE_READ, "stale-read",                                                \
       "what was read back is sent in a later leadership")                      \
+    X(ONE_SLOT, "one-slot", "a vote is written to one slot of its file")       \
+    X(LONG_START, "long-start", "a start loads the whole log")                 \
+    X(SUSPEND_LEADER, "suspend-leader",                                        \
+      "a machine is suspended while it delivers")                              \
+    X(MINORITY_JUDGES, "minority-judges",                                      \
+      "one member with another state makes a node leave")                      \
     X(B1, "b1", "messages of an older term are stepped")                       \
     X(B2, "b2", "a leader without a barrier of its own")                       \
     X(B3, "b3", "a CHANGE anywhere in a message")                              \

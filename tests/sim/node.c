@@ -23,10 +23,38 @@ enum {
 
 /* ---- Clocks ---- */
 
+static uint64_t clock_at(const struct node *node, uint64_t time_ms)
+{
+    int64_t at = (int64_t)time_ms;
+    return node->clock_offset + (uint64_t)(at + at * node->clock_ppm / PPM);
+}
+
 uint64_t node_clock_ms(const struct node *node)
 {
-    int64_t now = (int64_t)node->world->timeline.now_ms;
-    return node->clock_offset + (uint64_t)(now + now * node->clock_ppm / PPM);
+    uint64_t now = node->world->timeline.now_ms;
+    return clock_at(
+        node, now < node->suspended_until_ms ? node->suspended_until_ms : now);
+}
+
+void node_suspend(struct node *node, uint64_t ms)
+{
+    uint64_t now = node->world->timeline.now_ms;
+    if (node->paused_until_ms > now)
+        return;
+    node->clock_offset -= clock_at(node, now + ms) - clock_at(node, now);
+    node->suspended_until_ms = node->paused_until_ms = now + ms;
+    if (node->replica != NULL &&
+        replica_status(node->replica).state == RAFT_LEADER)
+        node->suspended_term = replica_status(node->replica).term;
+    node->world->result->totals.suspended++;
+    trace(node->world, TRACE_SUSPEND, node->id, now + ms, 0, 0);
+}
+
+bool node_overslept(const struct node *node)
+{
+    return node->leading_term != 0 &&
+           node->leading_term == node->suspended_term &&
+           mutant_now != MUTANT_SUSPEND_LEADER;
 }
 
 uint64_t node_wall_ms(const struct node *node)
@@ -46,10 +74,7 @@ uint64_t node_due_ms(const struct node *node, uint64_t clock_ms)
     uint64_t high = due + most;
     while (low < high) {
         uint64_t middle = low + (high - low) / 2;
-        int64_t at = (int64_t)middle;
-        uint64_t shows =
-            node->clock_offset + (uint64_t)(at + at * node->clock_ppm / PPM);
-        if (shows >= clock_ms)
+        if (clock_at(node, middle) >= clock_ms)
             high = middle;
         else
             low = middle + 1;
@@ -423,6 +448,7 @@ void node_wipe(struct node *node)
     disk_wipe(&node->disk);
     node_join_wipe(node);
     node->damage = DAMAGE_NONE;
+    node->differs = false;
     node->leaves = false;
     node->newcomer = false;
     /* Who began alone has to be told that there are others now. */
@@ -491,6 +517,7 @@ void node_crash(struct node *node)
     node->leadership_transfer = (struct leadership_transfer){0};
     node->transfer = (struct transfer){0};
     node->paused_until_ms = 0;
+    node->suspended_until_ms = 0;
 }
 
 void node_close(struct node *node)

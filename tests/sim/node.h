@@ -95,13 +95,16 @@ struct node {
     enum damage damage;
     bool
         has_gap; /* An entry of its log could not be read: others need a copy. */
-    bool leaves; /* It was found while the node ran: it asks to be removed. */
+    bool differs; /* Its DAMAGE_RARE is another state, which no scrub finds. */
+    bool leaves;  /* It was found while the node ran: it asks to be removed. */
     uint64_t gave_way_ms;  /* Because of that, as the leader; 0. */
     uint64_t stored_index; /* Of its store, when the process ended. */
     /* The process. */
     bool up;
     uint64_t boot;
     uint64_t paused_until_ms;
+    uint64_t suspended_until_ms; /* The same, and its clock stands still too. */
+    uint64_t suspended_term;     /* It led this term when it was suspended. */
     struct waiting waiting;
     struct founding founding;
     struct replica *replica; /* NULL: it waits for the first members. */
@@ -147,6 +150,13 @@ uint64_t node_clock_ms(const struct node *node); /* As clock_ms(). */
 uint64_t node_wall_ms(const struct node *node);
 /* When its clock_ms() will show this; not before now. */
 uint64_t node_due_ms(const struct node *node, uint64_t clock_ms);
+
+/* Suspends the machine: the process stands still, and its clock_ms() with it. */
+void node_suspend(struct node *node, uint64_t ms);
+/* Returns whether it was suspended as the leader, and so may trust in a lease that is
+ * over. No program can notice that: once it is replaced, its requests reach no
+ * receiver here, and everything else must hold. */
+bool node_overslept(const struct node *node);
 
 /* ---- Life ---- */
 

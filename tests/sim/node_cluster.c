@@ -83,8 +83,12 @@ bool node_holds_lease(const struct node *node)
 static void on_undecided(struct event *event)
 {
     struct node *node = event->owner;
-    free(event);
     proposer_expire(node->proposer, node_clock_ms(node));
+    /* The timer did not run while the machine was suspended. */
+    if (node->suspended_until_ms + UNDECIDED_MS > node->world->timeline.now_ms)
+        node_plan(node, event, UNDECIDED_MS);
+    else
+        free(event);
 }
 
 static void depose(struct node *node)

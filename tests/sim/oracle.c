@@ -215,7 +215,8 @@ static void check_leases(struct node *elected, uint64_t term)
     struct world *world = elected->world;
     for (unsigned i = 0; i < world->count; i++) {
         struct node *other = &world->nodes[i];
-        if (other == elected || !other->up || other->replica == NULL)
+        if (other == elected || !other->up || other->replica == NULL ||
+            node_overslept(other))
             continue;
         if (leadership_may_send(other->leadership, 0, 0) &&
             other->leading_term < term)

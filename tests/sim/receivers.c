@@ -192,7 +192,8 @@ static void on_sending(struct event *event)
     struct dice *dice = &world->dice;
     enum receiver_mood mood =
         world->receivers.moods[request->send.publisher_id];
-    if (mood == RECEIVER_AWAY) {
+    bool is_replaced = node->leading_term < world->oracle.elected_term;
+    if (mood == RECEIVER_AWAY || (is_replaced && node_overslept(node))) {
         answer(request, ATTEMPT_CONNECT, 0, dice_between(dice, 1, 5));
         return;
     }

@@ -445,7 +445,10 @@ static void act_stale_verdict(struct world *world)
     struct node *others[] = {follower_of(world, 0), follower_of(world, 1)};
     await_level(world);
     uint64_t wakes_ms = world->timeline.now_ms + STANDSTILL_MS;
-    stand_still(old, STANDSTILL_MS);
+    if (world->options.seed % 2 == 0)
+        node_suspend(old, STANDSTILL_MS);
+    else
+        stand_still(old, STANDSTILL_MS);
     for (unsigned i = 0; i < 2; i++)
         cut_both(world, old, others[i], true);
     while (!world_is_red(world) && leader_of(world) == old)
@@ -516,6 +519,25 @@ static void act_lagging_voter(struct world *world)
     world->leaving = 0;
 }
 
+/* The log is kept for a member that is away for long. Then the others restart. */
+static void act_long_log(struct world *world)
+{
+    enum { SEGMENTS = 7 };
+    struct node *absent = follower_of(world, 0);
+    struct node *other = follower_of(world, 1);
+    await_level(world);
+    world->short_logs = false;
+    world->entries_max = 50;
+    node_crash(absent);
+    while (!world_is_red(world) &&
+           log_positions(other->disk.journal.log)->segments_count < SEGMENTS)
+        run_for(world, 50);
+    for (unsigned i = 0; i < world->count; i++) {
+        node_crash(&world->nodes[i]);
+        node_boot(&world->nodes[i]);
+    }
+}
+
 /* A member is taken to be too far behind, and gets a state that is older than
  * its log. */
 static void act_old_copy(struct world *world)
@@ -546,6 +568,7 @@ static void act_old_copy(struct world *world)
     X(stale_verdict, true)                                                     \
     X(lagging_voter, true)                                                     \
     X(absent_visitor, true)                                                    \
+    X(long_log, true)                                                          \
     X(old_copy, true)
 
 #define X(name, roams)                                                         \

@@ -24,6 +24,7 @@ struct sim_options {
     X(crashes, "crashes")                                                      \
     X(all_crashed, "crashes of all at once")                                   \
     X(pauses, "pauses of a process")                                           \
+    X(suspended, "of these with a clock that stops")                           \
     X(partitions, "partitions")                                                \
     X(one_way, "of these one-way")                                             \
     X(stalls, "disks stalled or slow")                                         \

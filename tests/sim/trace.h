@@ -12,6 +12,7 @@ struct world;
     X(FOUND, "node %lu founds the cluster %lx")                                \
     X(CRASH, "node %lu crashes; %lu entries and term %lu are kept")            \
     X(PAUSE, "node %lu stands still until %lu")                                \
+    X(SUSPEND, "node %lu and its clock stand still until %lu")                 \
     X(GONE, "node %lu leaves: its disk has failed")                            \
     X(DISK, "disk of node %lu: slow %lu, stalled until %lu")                   \
     X(CUT, "link %lu to %lu: cut %lu")                                         \

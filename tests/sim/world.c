@@ -27,6 +27,7 @@ void world_open(struct world *world, const struct sim_options *options,
     mutant_now = options->mutant;
     world->roams = options->roams;
     world->short_logs = options->roams && options->seed % 4 == 0;
+    world->entries_max = options->roams && options->seed % 8 == 2 ? 50 : 0;
     world->timeline.now_ms = START_MS;
     world->chronicle = chronicle_new();
     for (unsigned i = 0; i < world->count; i++)
@@ -132,7 +133,7 @@ void world_heal(struct world *world)
         node->disk.slow = false;
         node->disk.journal.space = SPACE_PLENTY;
         node->disk.stalled_until_ms = 0;
-        node->paused_until_ms = 0;
+        node->paused_until_ms = node->suspended_until_ms;
         if (!node->up && !node->gone && !node->away)
             node_boot(node);
         damage_look_at_store(node);

@@ -28,6 +28,7 @@ struct world {
     struct network network;
     uint64_t keep_index; /* Up to where all have the log, as leaders say. */
     bool short_logs;     /* They are kept for nobody for long. */
+    size_t entries_max;  /* A start shortens a longer log; 0: it does not. */
     unsigned founders;   /* Members at first: numbers below this. */
     unsigned count;      /* Of machines, those that were removed among them. */
     bool roams;          /* Members come and go. */

@@ -1,0 +1,21 @@
+/* files.h - the file operations below the log and the vote file. They are replaced at
+ * link time, so that the disk can be full, and so that any call can fail. A write that
+ * fails leaves its beginning on the disk, or any of its sectors. */
+#ifndef POSTOFFICE_TESTS_SIM_FILES_H
+#define POSTOFFICE_TESTS_SIM_FILES_H
+
+#include "dice.h"
+
+enum { SEGMENT_BYTES = 32 * 1024 };
+
+enum space { SPACE_PLENTY, SPACE_SHORT, SPACE_NONE };
+
+/* From now on calls succeed, as far as there is space. */
+void files_use(enum space space);
+/* One of the next calls fails. Usually the power is gone, and all later ones fail too;
+ * otherwise it is a single error of the disk. */
+void files_fail_soon(struct dice *dice);
+/* All calls fail and change nothing: the process has ended. */
+void files_stop(void);
+
+#endif
