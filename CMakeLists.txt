@@ -105,7 +105,7 @@ add_layer(api src/api rebuild recovery events leader state http targets delivery
 file(GLOB program CONFIGURE_DEPENDS src/*.c)
 add_executable(postoffice ${program})
 target_link_libraries(postoffice PRIVATE project_options api rebuild recovery events leader
-    state http targets delivery access storage raftlog home cli definitions base
+    state http targets delivery access storage raftlog home offline cli definitions base
     PkgConfig::JANSSON PkgConfig::CURL)
 
 # The program writes its manual page and completions from its --help texts.

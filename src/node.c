@@ -106,10 +106,13 @@ static int start(struct node *node, struct error *error)
     /* First, because without handlers even SIGHUP would end the process. Signals
      * during the start are handled once the loop runs. */
     init_handles(node);
+    node_watch_files(node);
     int rc = target_policy_fill(node->settings, &node->policy, error);
     node->tokens = token_book_new(node->settings->api_tokens_file != NULL);
     if (rc == 0)
         rc = target_proxy_fill(node->settings, &node->target_proxy, error);
+    if (rc == 0)
+        rc = node_check_authorities(node->settings, error);
     if (rc == 0)
         rc = node_load_tokens(node, error);
     if (rc == 0)
@@ -131,10 +134,7 @@ static int start(struct node *node, struct error *error)
     store_watch_start(&node->watch, &node->loop, node->cluster,
                       node->settings->election_timeout_ms);
     node_make_service(node);
-    rc = node_open_http(node, error);
-    if (rc == 0)
-        node_watch_files(node);
-    return rc;
+    return node_open_http(node, error);
 }
 
 int node_run(const struct settings *settings, bool *ret_again,
@@ -150,6 +150,8 @@ int node_run(const struct settings *settings, bool *ret_again,
     uv_loop_init(&node->loop);
     int rc = start(node, error);
     *ret_again = rc != 0 && node_give_up_state(node, error);
+    if (rc != 0 && !*ret_again)
+        node_undo_first_start(node);
     if (rc != 0)
         return *ret_again ? 0 : rc;
     LOG_INFO("node", "started", FIELD_TEXT("version", POSTOFFICE_VERSION),

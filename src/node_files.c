@@ -9,9 +9,11 @@
 #include "base/logger.h"
 #include "target_proxy_setting.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static void take_tokens(struct node *node, struct token_list *list)
 {
@@ -30,6 +32,14 @@ int node_load_tokens(struct node *node, struct error *error)
     if (rc == 0)
         take_tokens(node, &list);
     return rc;
+}
+
+int node_check_authorities(const struct settings *settings, struct error *error)
+{
+    if (settings->target_ca == NULL || access(settings->target_ca, R_OK) == 0)
+        return 0;
+    return error_system(error, errno, "--target-ca (or SSL_CERT_FILE): %s",
+                        settings->target_ca);
 }
 
 int node_check_definitions(const struct settings *settings, struct error *error)

@@ -30,7 +30,7 @@ static void write_down(const struct node *node)
     struct address_file file = {0};
     struct error error = {0};
     snprintf(file.reason, sizeof file.reason, "%s", node->damage);
-    if (node->known.count > 0 &&
+    if (node_has_others(node) &&
         address_file_write(&node->dir, ADDRESS_FILE_DAMAGE, &file, &error) != 0)
         LOG_WARN("store", "the damage is not written down",
                  FIELD_TEXT("error", error.text));

@@ -87,6 +87,8 @@ struct node {
     struct state_giver *giver;
     struct rebuild *rebuild;
     struct address_file known; /* Other members, from settings and files. */
+    bool alone; /* DIR/members said at the start that there are no others. */
+    bool empty; /* The data directory held no state at the start. */
     bool lost;  /* This node's state is not to be used: it gets another one. */
     bool again; /* The process begins anew once it has stopped. */
     uint64_t map_bytes; /* Of the store. */
@@ -140,6 +142,11 @@ uint64_t node_settle(struct node *node);
 /* Finishes the installation of another state, and sets aside one that is not to be
  * used any more. Before anything is opened. */
 int node_find_state(struct node *node, struct error *error);
+/* Removes what a first start has founded before it failed, so that the next one may have
+ * other settings. */
+void node_undo_first_start(struct node *node);
+/* Returns whether there are members that could give this node a state. */
+bool node_has_others(const struct node *node);
 /* Writes down that this node's state is damaged. False: it is not that, or there is
  * no other member that could help. The process has to begin anew then. */
 bool node_give_up_state(struct node *node, const struct error *reason);
@@ -167,6 +174,9 @@ void node_stop(struct node *node, int signal_number);
 
 /* Reads the tokens at the start. */
 int node_load_tokens(struct node *node, struct error *error);
+/* Refuses a --target-ca that cannot be read. */
+int node_check_authorities(const struct settings *settings,
+                           struct error *error);
 /* Refuses a file of definitions that could not be applied. */
 int node_check_definitions(const struct settings *settings,
                            struct error *error);
@@ -176,6 +186,7 @@ int node_load_credentials(const struct settings *settings,
                           struct ssl_ctx_st **ret, struct error *error);
 /* Reads all files again, on SIGHUP. Watches do so when a file changes. */
 void node_reload_files(struct node *node);
+/* Call it before the files are read, so that no change during the start is missed. */
 void node_watch_files(struct node *node);
 void node_unwatch_files(struct node *node);
 

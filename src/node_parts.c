@@ -69,6 +69,8 @@ int node_open_store(struct node *node, struct error *error)
         rc = store_open(node->dir.store, &options, &node->store, error);
     if (rc != 0)
         return rc;
+    node->empty = !node->lost && store_applied_index(node->store) == 0 &&
+                  access(node->dir.log, F_OK) != 0;
     node->catalog = catalog_new();
     node->events = event_source_new(node->catalog, clock_wall_ms());
     rc = view_begin(node->store, &view, error);

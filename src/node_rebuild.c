@@ -4,6 +4,7 @@
 
 #include "base/logger.h"
 #include "raft/vote.h"
+#include "src/offline/offline_store.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -21,19 +22,34 @@ static void add_settings(const struct settings *settings,
             address_file_add(known, settings->members[i].address);
 }
 
+static bool has_entries(const struct data_dir *dir)
+{
+    char segments[PATH_MAX + 8];
+    struct store *store = NULL;
+    snprintf(segments, sizeof segments, "%s/log", dir->log);
+    if (access(segments, F_OK) == 0)
+        return true;
+    int rc = offline_store_open(dir->store, &store, NULL);
+    bool found = rc == 0 ? store_applied_index(store) > 0 : rc != ERR_NOT_FOUND;
+    store_close(store);
+    return found;
+}
+
 /* Whether the directory holds a state that was to be set aside. What it holds after
- * that is the beginning of another life. */
+ * that is the beginning of another life, whose vote file may not be written yet. */
 static bool has_old_state(const struct node *node)
 {
     struct vote vote;
     if (access(node->dir.log, F_OK) != 0)
         return false;
-    return !vote_peek(node->dir.log, &vote) || vote.stage != VOTE_FOUNDING;
+    return vote_peek(node->dir.log, &vote) ? vote.stage != VOTE_FOUNDING
+                                           : has_entries(&node->dir);
 }
 
 int node_find_state(struct node *node, struct error *error)
 {
     struct address_file found;
+    struct members_file members;
     int rc = install_finish(&node->dir, error);
     if (rc == 0)
         rc = install_check(&node->dir, error);
@@ -44,9 +60,10 @@ int node_find_state(struct node *node, struct error *error)
     if (node->lost)
         LOG_WARN("rebuild", "this node is rebuilt from the other members",
                  FIELD_TEXT("reason", node->known.reason));
-    if (address_file_read(&node->dir, ADDRESS_FILE_MEMBERS, &found))
-        for (unsigned i = 0; i < found.count; i++)
-            address_file_add(&node->known, found.addresses[i]);
+    node->alone =
+        members_file_read(&node->dir, &members) && members.others.count == 0;
+    for (unsigned i = 0; i < members.others.count; i++)
+        address_file_add(&node->known, members.others.addresses[i]);
     add_settings(node->settings, &node->known);
     if (node->lost &&
         (has_old_state(node) || install_is_half_aside(&node->dir)))
@@ -57,11 +74,26 @@ int node_find_state(struct node *node, struct error *error)
     return 0;
 }
 
+/* The loop has not run: no client and no member has heard of this state. */
+void node_undo_first_start(struct node *node)
+{
+    struct error error = {0};
+    if (node->empty && install_clear(&node->dir, &error) != 0)
+        LOG_WARN("node", "the data directory is not empty again",
+                 FIELD_TEXT("error", error.text));
+}
+
 /* ---- Giving a state up ---- */
 
-static bool has_others(const struct node *node)
+/* Believes the log, then DIR/members, and the settings only if there is neither. */
+bool node_has_others(const struct node *node)
 {
-    return node->known.count > 0 || node->settings->join_url != NULL;
+    struct members_file members;
+    if (node->cluster != NULL &&
+        rebuild_members(node->cluster, node->settings->node_id, &members))
+        return members.others.count > 0;
+    return !node->alone &&
+           (node->known.count > 0 || node->settings->join_url != NULL);
 }
 
 static int mark_lost(struct node *node, const struct error *reason,
@@ -83,7 +115,7 @@ static int mark_lost(struct node *node, const struct error *reason,
 bool node_give_up_state(struct node *node, const struct error *reason)
 {
     struct error error = {0};
-    if (reason->code != ERR_CORRUPT || node->lost || !has_others(node))
+    if (reason->code != ERR_CORRUPT || node->lost || !node_has_others(node))
         return false;
     LOG_ERROR(
         "rebuild",

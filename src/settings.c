@@ -3,11 +3,12 @@
 #include "base/endpoint.h"
 #include "base/memory.h"
 #include "base/quantity.h"
+#include "base/setting_text.h"
 #include "base/utf8.h"
 #include "http/cors.h"
 #include "node_id.h"
 #include "raft/vote.h"
-#include "setting_text.h"
+#include "src/home/members_file.h"
 #include "src/state/peers.h"
 #include "src/targets/address_policy.h"
 #include "src/targets/no_proxy.h"
@@ -17,7 +18,6 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <errno.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -337,7 +337,7 @@ static bool add_to_list(struct setting_list *list,
     char *rest = (char *)arena_copy(&texts, slice_text(text)).data;
     char *word;
     while ((word = strsep(&rest, ",")) != NULL) {
-        word = (char *)setting_text_clean(word, false, &texts);
+        word = (char *)setting_text_clean(word, false);
         if (word[0] == '\0' && setting->kind == KIND_HOSTS)
             continue; /* Lists in NO_PROXY often end with a comma. */
         if (!fits_list(setting, word) || list->count == setting->most)
@@ -355,7 +355,7 @@ static bool set_members(struct settings *settings, const char *text)
     settings->member_count = 0;
     while ((word = strsep(&rest, ",")) != NULL) {
         char *end;
-        word = (char *)setting_text_clean(word, false, &texts);
+        word = (char *)setting_text_clean(word, false);
         unsigned long id = strtoul(word, &end, 10);
         if (!isdigit((unsigned char)word[0]) || *end != '=' || id < 1 ||
             id > 65535 || !looks_like_address(end + 1) ||
@@ -438,26 +438,43 @@ static void expected(const struct setting *setting, char *text, size_t size)
                  setting->value != NULL ? setting->value : "true or false");
 }
 
+/* Returns the id of a node that has no state yet, or none any more. `vote` may be NULL. */
+static uint32_t id_without_state(const struct settings *settings,
+                                 const struct vote *vote)
+{
+    char host[256] = "";
+    struct data_dir dir = {0};
+    struct members_file members;
+    struct address_file rebuild;
+    snprintf(dir.root, sizeof dir.root, "%s", settings->data_dir);
+    if (members_file_read(&dir, &members) && members.node_id != 0)
+        return members.node_id;
+    bool is_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL &&
+                  gethostname(host, sizeof host - 1) == 0;
+    /* A new node follows a corrected list that says which member it is. */
+    bool list_tells = (settings->member_count == 1 ||
+                       (is_pod && settings->member_count > 1)) &&
+                      !address_file_read(&dir, ADDRESS_FILE_REBUILD, &rebuild);
+    if (vote != NULL && !list_tells)
+        return vote->node_id;
+    return node_id_choose(is_pod ? host : NULL, settings->members,
+                          settings->member_count);
+}
+
 /* Reads from the data directory whether the cluster has begun. Without --node-id
  * takes the id from there, or chooses one (node_id.h). */
 static void read_state(struct settings *settings)
 {
     char path[PATH_MAX];
-    char host[256] = "";
     struct vote vote;
     snprintf(path, sizeof path, "%.4000s/log", settings->data_dir);
     bool found = vote_peek(path, &vote);
     settings->has_begun = found && vote.stage != VOTE_FOUNDING;
-    if (settings->node_id != 0)
-        return;
-    /* One that waits to be taken in keeps the id that it has asked with. */
-    found = settings->has_begun || (found && settings->member_count == 0);
-    bool is_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL &&
-                  gethostname(host, sizeof host - 1) == 0;
-    settings->node_id =
-        found ? vote.node_id
-              : node_id_choose(is_pod ? host : NULL, settings->members,
-                               settings->member_count);
+    if (settings->node_id == 0)
+        settings->node_id =
+            settings->has_begun
+                ? vote.node_id
+                : id_without_state(settings, found ? &vote : NULL);
 }
 
 static void set_defaults(struct settings *settings)
@@ -476,24 +493,16 @@ static void set_defaults(struct settings *settings)
     }
 }
 
-static const char *clean(const struct setting *setting, const char *text)
-{
-    return setting_text_clean(text, setting->kind == KIND_PATH, &texts);
-}
-
 static void read_environment(struct settings *settings)
 {
     for (unsigned i = 0; i < SETTINGS; i++) {
         char own[64];
         const char *name = environment_name(&table[i], own, sizeof own);
-        const char *text = getenv(name);
-        if (text == NULL && table[i].also != NULL) {
+        if (getenv(name) == NULL && table[i].also != NULL)
             name = table[i].also;
-            text = getenv(name);
-        }
-        if (text != NULL)
-            text = clean(&table[i], text);
-        if (text == NULL || text[0] == '\0')
+        const char *text =
+            setting_text_variable(name, table[i].kind == KIND_PATH);
+        if (text == NULL)
             continue;
         snprintf(sources[i], sizeof sources[i], "env %s", name);
         if (!set_value(settings, &table[i], text)) {
@@ -546,7 +555,8 @@ static void take_flag(struct settings *settings, unsigned i, const char *text,
     snprintf(sources[i], sizeof sources[i], "flag");
     if (table[i].kind == KIND_PROXY)
         text = take_from_command_line(text);
-    text = text == NULL ? "true" : clean(&table[i], text);
+    text = text == NULL ? "true"
+                        : setting_text_clean(text, table[i].kind == KIND_PATH);
     if (!set_value(settings, &table[i], text)) {
         char words[192];
         expected(&table[i], words, sizeof words);
@@ -742,12 +752,10 @@ int settings_check(const struct settings *settings, struct error *error)
                          "--max-body-bytes");
     if (check_tls(settings, error) != 0)
         return error->code;
-    if (target_proxy_fill(settings, &proxy, error) != 0)
+    /* Only the start reads files: one that is missing now may come later. */
+    if (settings->target_proxy != NULL &&
+        target_proxy_fill(settings, &proxy, error) != 0)
         return error->code;
-    if (settings->target_ca != NULL && access(settings->target_ca, R_OK) != 0)
-        return error_set(error, ERR_INVALID,
-                         "--target-ca (or SSL_CERT_FILE): %s: %s",
-                         settings->target_ca, strerror(errno));
     for (uint32_t i = 0; i < settings->listen.count; i++) {
         const char *listen = settings->listen.texts[i];
         if (!settings->insecure_no_auth && settings->api_tokens_file == NULL &&

@@ -217,6 +217,11 @@ static int env_open(struct environment *environment, const char *directory,
                           options->unsynced ? MDB_NOTLS | MDB_NOSYNC
                                             : MDB_NOTLS | MDB_NOMETASYNC,
                           FILE_MODE);
+    /* LMDB lets this descriptor survive exec(). A process that restarts in place would
+     * keep the space of a store that it has deleted. */
+    int file;
+    if (rc == 0 && mdb_env_get_fd(environment->env, &file) == 0)
+        fcntl(file, F_SETFD, FD_CLOEXEC);
     return rc == 0 ? 0 : environment_error(error, rc, "open environment");
 }
 

@@ -59,7 +59,6 @@ foreach(call rename unlink remove mkdir fsync renameat store_commit store_sync
 endforeach()
 # Modules of the program itself that need no more than this.
 add_library(program_logic STATIC ${CMAKE_SOURCE_DIR}/src/node_id.c
-    ${CMAKE_SOURCE_DIR}/src/setting_text.c
     ${CMAKE_SOURCE_DIR}/src/unknown_variables.c)
 target_link_libraries(program_logic PUBLIC storage PkgConfig::UV)
 unit_tests(src program_logic)

@@ -50,17 +50,6 @@ static size_t on_answer(char *bytes, size_t size, size_t count, void *argument)
     return size * count;
 }
 
-/* The flag, else the variable, else `otherwise`. */
-static const char *setting(const struct invocation *invocation,
-                           const char *flag, const char *variable,
-                           const char *otherwise)
-{
-    const char *text = flag_text(invocation, flag);
-    if (text == NULL)
-        text = getenv(variable);
-    return text == NULL || text[0] == '\0' ? otherwise : text;
-}
-
 /* Which may be a token: messages end in logs. */
 static char *without_password(const char *url)
 {
@@ -78,8 +67,9 @@ static char *without_password(const char *url)
 
 static void take_url(struct client *client, const struct invocation *invocation)
 {
-    const char *url =
-        setting(invocation, "url", "POSTOFFICE_URL", "http://127.0.0.1:4000");
+    const char *url = flag_or_variable(invocation, "url");
+    if (url == NULL)
+        url = "http://127.0.0.1:4000";
     if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         usage_error(invocation,
                     "--url, or POSTOFFICE_URL, is '%s', expected one such as "
@@ -96,7 +86,7 @@ static void take_url(struct client *client, const struct invocation *invocation)
 static void take_token(struct client *client,
                        const struct invocation *invocation)
 {
-    const char *token = setting(invocation, "token", "POSTOFFICE_TOKEN", NULL);
+    const char *token = flag_or_variable(invocation, "token");
     if (token == NULL)
         return;
     for (const char *at = token; *at != '\0'; at++)
@@ -114,8 +104,7 @@ static void take_token(struct client *client,
 /* In place of the system's own: a PEM file, or NULL. */
 static const char *find_authority(const struct invocation *invocation)
 {
-    const char *file =
-        setting(invocation, "ca-file", "POSTOFFICE_CA_FILE", NULL);
+    const char *file = flag_or_variable(invocation, "ca-file");
     if (file != NULL && access(file, R_OK) != 0)
         usage_error(invocation, "--ca-file, or POSTOFFICE_CA_FILE, is %s: %s",
                     file, strerror(errno));

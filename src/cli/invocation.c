@@ -1,6 +1,8 @@
 /* What the commands ask about their flags and arguments. */
 #include "invocation.h"
 
+#include "base/setting_text.h"
+
 #include <assert.h>
 #include <ctype.h>
 #include <stdarg.h>
@@ -19,21 +21,23 @@ bool is_number(const char *text)
            strspn(text, "0123456789") == length;
 }
 
-static void assert_described(const struct invocation *invocation,
-                             const char *name)
+static const struct flag *described(const struct invocation *invocation,
+                                    const char *name)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
-    bool found = false;
+    const struct flag *found = NULL;
     for (unsigned i = 0; i < count; i++)
-        found |= strcmp(flags[i]->name, name) == 0;
-    assert(found);
+        if (strcmp(flags[i]->name, name) == 0)
+            found = flags[i];
+    assert(found != NULL);
+    return found;
 }
 
 static const struct invocation_value *
 last_value(const struct invocation *invocation, const char *name)
 {
-    assert_described(invocation, name);
+    (void)described(invocation, name);
     for (unsigned i = invocation->value_count; i-- > 0;)
         if (strcmp(invocation->values[i].flag->name, name) == 0)
             return &invocation->values[i];
@@ -55,13 +59,16 @@ const char *flag_or_variable(const struct invocation *invocation,
                              const char *name)
 {
     char variable[64];
+    enum flag_kind kind = described(invocation, name)->kind;
+    bool path = kind == FLAG_FILE || kind == FLAG_FOLDER;
     const char *text = flag_text(invocation, name);
     snprintf(variable, sizeof variable, "POSTOFFICE_%s", name);
     for (char *at = variable; *at != '\0'; at++)
         *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
     if (text == NULL)
-        text = getenv(variable);
-    return text == NULL || text[0] == '\0' ? NULL : text;
+        return setting_text_variable(variable, path);
+    text = setting_text_clean(text, path);
+    return text[0] == '\0' ? NULL : text;
 }
 
 uint64_t flag_number(const struct invocation *invocation, const char *name,

@@ -40,7 +40,8 @@ void invocation_parse(struct invocation *invocation, int argc, char **argv);
 bool flag_given(const struct invocation *invocation, const char *name);
 /* The last one given; NULL: none. */
 const char *flag_text(const struct invocation *invocation, const char *name);
-/* The same, or the environment's: --data-dir is POSTOFFICE_DATA_DIR. */
+/* The same, or the environment's: --data-dir is POSTOFFICE_DATA_DIR. The value is
+ * cleaned as `serve` cleans it (base/setting_text.h); NULL: it is empty. */
 const char *flag_or_variable(const struct invocation *invocation,
                              const char *name);
 /* The last one given, or `otherwise`. */

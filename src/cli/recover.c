@@ -29,6 +29,22 @@ static void warn(const struct recover_plan *plan)
     fflush(stdout);
 }
 
+static int go_on_alone(struct recover_plan *plan, const char *address,
+                       struct error *error)
+{
+    if (plan->needless) {
+        puts("This node has no other members: there is nothing to recover.");
+        return 0;
+    }
+    if (address == NULL && plan->address[0] == '\0')
+        return error_set(error, ERR_INVALID,
+                         "the log does not say where members reach this node: "
+                         "name the address with --raft-advertise");
+    warn(plan);
+    return recover_alone(plan, address != NULL ? address : plan->address,
+                         error);
+}
+
 static int recover(struct invocation *invocation)
 {
     struct recover_plan plan;
@@ -38,14 +54,8 @@ static int recover(struct invocation *invocation)
     if (path == NULL)
         usage_error(invocation, "name the node's directory: --data-dir DIR");
     int rc = recover_look(path, flag_node_id(invocation), &plan, &error);
-    if (rc == 0 && address == NULL && plan.address[0] == '\0')
-        rc = error_set(&error, ERR_INVALID,
-                       "the log does not say where members reach this node: "
-                       "name the address with --raft-advertise");
-    else if (rc == 0) {
-        warn(&plan);
-        rc = recover_alone(&plan, address != NULL ? address : plan.address,
-                           &error);
+    if (rc == 0) {
+        rc = go_on_alone(&plan, address, &error);
         recover_close(&plan);
     }
     if (rc != 0) {

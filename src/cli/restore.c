@@ -4,6 +4,7 @@
 
 #include "base/endpoint.h"
 #include "base/json_write.h"
+#include "base/setting_text.h"
 #include "src/offline/restore.h"
 
 #include <stdio.h>
@@ -63,8 +64,8 @@ static const char *address_of(const struct invocation *invocation)
     struct error error = {0};
     const char *text = flag_or_variable(invocation, "raft-advertise");
     if (text == NULL)
-        text = getenv("POSTOFFICE_RAFT_LISTEN");
-    if (text == NULL || text[0] == '\0')
+        text = setting_text_variable("POSTOFFICE_RAFT_LISTEN", false);
+    if (text == NULL)
         text = "127.0.0.1:4001";
     if (endpoint_parse(text, &endpoint, &error) != 0)
         usage_error(invocation, "--raft-advertise: %s", error.text);
@@ -137,7 +138,8 @@ const struct subcommand command_restore = {
               "join it as they join any cluster. Publishers are paused and "
               "recovery from origin hosts is off, because the original cluster "
               "may still be running; --deliver leaves them as they were. The "
-              "backup is verified before the directory is touched. --data-dir, "
+              "backup is verified before it is put in place; - is standard "
+              "input. --data-dir, "
               "--node-id and --raft-advertise are also read from the "
               "environment, as `postoffice serve' reads them.",
     .arguments = "FILE",

@@ -38,7 +38,7 @@ static const struct flag common_flags[] = {
              "cannot see)",
      .group = 1},
     {.name = "ca-file",
-     .kind = FLAG_TEXT,
+     .kind = FLAG_FILE,
      .value = "FILE",
      .help = "CA certificates (PEM) that verify the node's certificate "
              "(default: POSTOFFICE_CA_FILE, or the system's)",

@@ -1,15 +1,14 @@
 /* address_file.h - a small text file in the data directory that says where other
  * members are, and why this node is being rebuilt.
  *
- *     DIR/members   the other members as they were last known. A node whose log
- *                   is damaged, and whose settings name nobody, finds them by it
+ *     DIR/members   the other members as they were last known (members_file.h)
  *     DIR/rebuild   the state of this node is not to be used any more: why, and
  *                   whom to ask for another one
  *     DIR/damage    the state is damaged, and is used until the others can do
  *                   without it
  *     DIR/unfinished  a command has not finished its work on this directory
  *
- *     first line    the reason, or the command; empty in DIR/members
+ *     first line    the reason, the command, or the node's id
  *     other lines   HOST:PORT
  *
  * Thread: any; it waits for the disk. */

@@ -1,9 +1,12 @@
 #include "src/home/data_dir.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
@@ -122,4 +125,65 @@ void data_dir_close(struct data_dir *dir)
     if (dir->lock > 0)
         close(dir->lock - 1);
     dir->lock = 0;
+}
+
+/* ---- Files of root ---- */
+
+static int give_folder(int folder, const struct stat *owner);
+
+/* Returns an errno. The owner may have put anything there, so this follows no link, stays
+ * on the file system, and skips files that also have a name elsewhere. */
+static int give_entry(int folder, const char *name, const struct stat *owner)
+{
+    struct stat status;
+    int entry = openat(folder, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    if (entry < 0)
+        return errno;
+    int number = fstat(entry, &status) == 0 ? 0 : errno;
+    bool ours = number == 0 && status.st_dev == owner->st_dev &&
+                (S_ISDIR(status.st_mode) ||
+                 (S_ISREG(status.st_mode) && status.st_nlink == 1));
+    if (ours && status.st_uid == 0 &&
+        fchownat(entry, "", owner->st_uid, owner->st_gid, AT_EMPTY_PATH) != 0)
+        number = errno;
+    if (ours && number == 0 && S_ISDIR(status.st_mode))
+        number = give_folder(entry, owner);
+    close(entry);
+    return number;
+}
+
+static int give_folder(int folder, const struct stat *owner)
+{
+    struct dirent **names;
+    int count = scandirat(folder, ".", &names, NULL, NULL);
+    int number = count < 0 ? errno : 0;
+    for (int i = 0; i < count; i++) {
+        const char *name = names[i]->d_name;
+        if (number == 0 && strcmp(name, ".") != 0 && strcmp(name, "..") != 0 &&
+            strcmp(name, "lost+found") != 0)
+            number = give_entry(folder, name, owner);
+        free(names[i]);
+    }
+    if (count >= 0)
+        free(names);
+    return number;
+}
+
+int data_dir_give_to_owner(const struct data_dir *dir, struct error *error)
+{
+    struct stat owner;
+    if (geteuid() != 0 || dir->lock == 0)
+        return 0;
+    int folder = open(dir->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int number = 0;
+    if (folder < 0 || fstat(folder, &owner) != 0)
+        number = errno;
+    else if (owner.st_uid != 0)
+        number = give_folder(folder, &owner);
+    if (folder >= 0)
+        close(folder);
+    return number == 0 ? 0
+                       : error_system(error, number,
+                                      "give the files in %.200s to its owner",
+                                      dir->root);
 }

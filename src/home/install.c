@@ -206,6 +206,26 @@ int install_finish(const struct data_dir *dir, struct error *error)
     return error_wrap(error, rc, "put another state in place");
 }
 
+/* Puts two empty folders in their place: a crash then leaves no store without its log. */
+int install_clear(const struct data_dir *dir, struct error *error)
+{
+    struct install_paths paths;
+    int rc = install_begin(dir, &paths, error);
+    if (rc == 0)
+        rc = make_folder(paths.log, error);
+    if (rc == 0)
+        rc = make_folder(paths.store, error);
+    if (rc == 0)
+        rc = install_commit(dir, false, error);
+    if (rc == 0)
+        rc = replace(dir, error);
+    if (rc == 0)
+        rc = delete_all(dir->log, error);
+    /* A thread may still create files in the old folders. The next start deletes them. */
+    (void)install_finish(dir, NULL);
+    return rc;
+}
+
 /* ---- Setting a state aside ---- */
 
 /* Gives what was set aside before a name of its own. */
@@ -286,7 +306,9 @@ int install_begin_work(const struct data_dir *dir, const char *command,
 
 int install_end_work(const struct data_dir *dir, struct error *error)
 {
-    int rc = delete_file(dir, ADDRESS_FILE_UNFINISHED, error);
+    int rc = data_dir_give_to_owner(dir, error);
+    if (rc == 0)
+        rc = delete_file(dir, ADDRESS_FILE_UNFINISHED, error);
     return rc == 0 ? sync_folder(dir->root, error) : rc;
 }
 

@@ -37,6 +37,8 @@ int install_commit(const struct data_dir *dir, bool complete,
                    struct error *error);
 /* Puts a marked state in place and deletes everything else that is not needed. */
 int install_finish(const struct data_dir *dir, struct error *error);
+/* Deletes the present state, log and store as a whole. */
+int install_clear(const struct data_dir *dir, struct error *error);
 
 /* Moves the present state to DIR/set-aside: it is damaged, or belongs to a life of
  * the node that is over. It may be the last copy of something, so it stays there until

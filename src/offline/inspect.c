@@ -129,6 +129,7 @@ int inspect_data_dir(const char *path, struct inspection *ret,
         inspect_log(&dir, ret);
     if (ret->vote_fault.code == 0 && !ret->founding)
         compare(ret);
+    (void)data_dir_give_to_owner(&dir, NULL); /* LMDB's lock may be new. */
     data_dir_close(&dir);
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "raft/disk.h"
 #include "raft/log_recovery.h"
 #include "src/home/install.h"
+#include "src/home/members_file.h"
 #include "src/offline/offline_store.h"
 #include "storage/restore.h"
 
@@ -91,8 +92,7 @@ static void note_member(struct recover_plan *plan,
 }
 
 /* Without a log nobody is known, nor this node's address. */
-static int note_members(struct recover_plan *plan, const struct old_log *old,
-                        struct error *error)
+static void note_members(struct recover_plan *plan, const struct old_log *old)
 {
     const struct buffer *bytes = newest_configuration(&old->found.found);
     struct raft_configuration configuration;
@@ -101,16 +101,13 @@ static int note_members(struct recover_plan *plan, const struct old_log *old,
         .len = bytes == NULL ? 0 : bytes->length};
     if (bytes == NULL ||
         raft_configuration_decode(&buffer, &configuration) != 0)
-        return 0;
+        return;
     for (unsigned i = 0; i < configuration.n; i++)
         note_member(plan, &configuration.servers[i]);
     raft_configuration_close(&configuration);
     /* An earlier run may have come as far as that. */
-    return plan->others_count > 0 || install_is_unfinished(&plan->dir)
-               ? 0
-               : error_set(error, ERR_CONFLICT,
-                           "this node has no other members: it can just be "
-                           "started");
+    plan->needless = plan->others_count == 0 && plan->fault.code == 0 &&
+                     !install_is_unfinished(&plan->dir);
 }
 
 /* ---- Looking ---- */
@@ -162,7 +159,7 @@ static int look_into(struct recover_plan *plan, uint32_t node_id,
         if (last > plan->last_index &&
             positions->base_index <= plan->applied_index)
             plan->last_index = last;
-        rc = note_members(plan, &old, error);
+        note_members(plan, &old);
     }
     close_log(&old);
     return rc;
@@ -186,6 +183,7 @@ int recover_look(const char *data_dir, uint32_t node_id,
 
 void recover_close(struct recover_plan *plan)
 {
+    (void)data_dir_give_to_owner(&plan->dir, NULL);
     data_dir_close(&plan->dir);
 }
 
@@ -328,5 +326,9 @@ int recover_alone(struct recover_plan *plan, const char *address,
         (void)install_end_work(&plan->dir, NULL);
     if (rc == 0)
         rc = change_log(plan, address, applied_index, error);
+    if (rc == 0)
+        rc = members_file_write(
+            &plan->dir, &(struct members_file){.node_id = plan->vote.node_id},
+            error);
     return rc == 0 ? install_end_work(&plan->dir, error) : rc;
 }

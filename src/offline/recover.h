@@ -32,10 +32,11 @@ struct recover_plan {
         char address[DOOR_ADDRESS];
     } others[RECOVER_MEMBERS];
     unsigned others_count;
+    bool needless; /* The node is alone already, and its log is whole. */
 };
 
 /* `node_id` is for data whose vote file is lost. Errors: ERR_NOT_FOUND (no node's data),
- * ERR_LOCKED, ERR_CORRUPT (the store), ERR_CONFLICT (it has no other members), ERR_IO. */
+ * ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
 int recover_look(const char *data_dir, uint32_t node_id,
                  struct recover_plan *ret, struct error *error);
 /* Goes on alone at this address. Errors: as store_apply(), ERR_IO, ERR_NO_SPACE (nothing

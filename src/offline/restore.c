@@ -4,8 +4,8 @@
 #include "base/memory.h"
 #include "raft/cluster_home.h"
 #include "raft/disk.h"
-#include "src/home/address_file.h"
 #include "src/home/install.h"
+#include "src/home/members_file.h"
 #include "src/offline/offline_store.h"
 
 #include <errno.h>
@@ -13,25 +13,47 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum { READ_BYTES = 1024 * 1024 };
 
 /* ---- The file ---- */
 
+struct source {
+    int file;
+    bool is_pipe; /* It can be read only once. */
+    off_t start;
+    uint64_t bytes; /* At most. */
+};
+
+static int open_source(const char *path, struct source *ret,
+                       struct error *error)
+{
+    struct stat status;
+    ret->file = strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                       : open(path, O_RDONLY | O_CLOEXEC);
+    if (ret->file < 0 || fstat(ret->file, &status) != 0)
+        return error_system(error, errno, "open %s", path);
+    ret->start = lseek(ret->file, 0, SEEK_CUR);
+    ret->is_pipe = ret->start < 0;
+    ret->bytes = (uint64_t)status.st_size;
+    return 0;
+}
+
 static int read_file(const struct restore_options *options, int file,
                      struct copy_loader *loader, struct error *error)
 {
     uint8_t *bytes = memory_new(READ_BYTES);
-    uint64_t offset = 0;
-    size_t length = 1;
+    ssize_t length = 1;
     int rc = 0;
-    while (rc == 0 && length > 0) {
-        rc = disk_read(file, bytes, READ_BYTES, offset, options->file, &length,
-                       error);
-        offset += length;
-        if (rc == 0)
-            rc = copy_loader_take(loader, slice_of(bytes, length), error);
+    while (rc == 0 && length != 0) {
+        length = read(file, bytes, READ_BYTES);
+        if (length > 0)
+            rc = copy_loader_take(loader, slice_of(bytes, (size_t)length),
+                                  error);
+        else if (length < 0 && errno != EINTR)
+            rc = error_system(error, errno, "read");
         if (options->progress != NULL)
             options->progress(options->context, copy_loader_progress(loader));
     }
@@ -40,21 +62,21 @@ static int read_file(const struct restore_options *options, int file,
 }
 
 /* Into a store in `directory`, or nowhere. */
-static int load(const struct restore_options *options, int file,
-                const char *directory, struct restore_summary *summary,
-                struct error *error)
+static int load(const struct restore_options *options,
+                const struct source *source, const char *directory,
+                struct restore_summary *summary, struct error *error)
 {
     struct copy_loader *loader = NULL;
-    struct stat status;
-    if (fstat(file, &status) != 0)
+    if (!source->is_pipe && lseek(source->file, source->start, SEEK_SET) < 0)
         return error_system(error, errno, "read %s", options->file);
-    summary->bytes = (uint64_t)status.st_size;
-    int rc = copy_loader_new(directory, offline_map_bytes(summary->bytes),
+    int rc = copy_loader_new(directory, offline_map_bytes(source->bytes),
                              &loader, error);
     if (rc == 0)
-        rc = read_file(options, file, loader, error);
-    if (rc == 0)
+        rc = read_file(options, source->file, loader, error);
+    if (rc == 0) {
         summary->created_ms = copy_loader_head(loader)->created_ms;
+        summary->bytes = copy_loader_progress(loader).bytes;
+    }
     copy_loader_free(loader);
     return error_wrap(error, rc, "%s", options->file);
 }
@@ -136,8 +158,8 @@ static int make_log(const struct restore_options *options,
     return rc;
 }
 
-static int make_state(const struct restore_options *options, int file,
-                      const struct data_dir *dir,
+static int make_state(const struct restore_options *options,
+                      const struct source *source, const struct data_dir *dir,
                       struct restore_summary *summary, struct error *error)
 {
     struct install_paths paths;
@@ -145,7 +167,7 @@ static int make_state(const struct restore_options *options, int file,
     if (rc == 0)
         rc = install_begin(dir, &paths, error);
     if (rc == 0)
-        rc = load(options, file, paths.store, summary, error);
+        rc = load(options, source, paths.store, summary, error);
     if (rc == 0)
         rc = change_store(options, paths.store, summary, error);
     if (rc == 0)
@@ -157,6 +179,9 @@ static int make_state(const struct restore_options *options, int file,
     int finished = install_finish(dir, &finish);
     if (rc == 0 && finished != 0)
         rc = error_set(error, finished, "%s", finish.text);
+    if (rc == 0)
+        rc = members_file_write(
+            dir, &(struct members_file){.node_id = options->node_id}, error);
     /* What an earlier run has left in place is no whole state. */
     if (rc == 0 || access(dir->log, F_OK) != 0)
         finished = install_end_work(dir, &finish);
@@ -165,23 +190,41 @@ static int make_state(const struct restore_options *options, int file,
                : rc;
 }
 
+/* Nobody knows how much a pipe will bring, but no more than this fits on the disk. */
+static uint64_t free_bytes(const struct data_dir *dir)
+{
+    const uint64_t most = UINT64_C(1)
+                          << 40; /* Some file systems claim exabytes. */
+    struct statvfs disk;
+    if (statvfs(dir->root, &disk) != 0)
+        return most;
+    uint64_t bytes = (uint64_t)disk.f_bfree * disk.f_frsize;
+    return bytes < most ? bytes : most;
+}
+
 int restore_backup(const struct restore_options *options,
                    struct restore_summary *ret_summary, struct error *error)
 {
     struct data_dir dir = {0};
+    struct source source = {.file = -1};
     *ret_summary = (struct restore_summary){0};
     int rc = check_unused(options->data_dir, error);
-    if (rc != 0)
-        return rc;
-    int file = open(options->file, O_RDONLY | O_CLOEXEC);
-    if (file < 0)
-        return error_system(error, errno, "open %s", options->file);
-    rc = load(options, file, NULL, ret_summary, error);
+    if (rc == 0)
+        rc = open_source(options->file, &source, error);
+    if (rc == 0 && !source.is_pipe)
+        rc = load(options, &source, NULL, ret_summary, error);
     if (rc == 0)
         rc = data_dir_open(options->data_dir, &dir, error);
+    /* A node may have used the directory while the file was verified. */
     if (rc == 0)
-        rc = make_state(options, file, &dir, ret_summary, error);
+        rc = check_unused(options->data_dir, error);
+    if (rc == 0 && source.is_pipe)
+        source.bytes = free_bytes(&dir);
+    if (rc == 0)
+        rc = make_state(options, &source, &dir, ret_summary, error);
+    (void)data_dir_give_to_owner(&dir, NULL);
     data_dir_close(&dir);
-    close(file);
+    if (source.file >= 0)
+        close(source.file);
     return rc;
 }

@@ -4,7 +4,8 @@
  *     file --> verified whole --> DIR/incoming/store --> another identity
  *                                 DIR/incoming/log   --> in place, by renames
  *
- * Nothing is written before the whole file was verified. After a crash on the way the
+ * Nothing is written before the whole file was verified; a pipe is verified while it is
+ * loaded. After a crash on the way the
  * same command begins again, and until then no node starts there.
  * Thread: main; it waits for the disk. */
 #ifndef POSTOFFICE_OFFLINE_RESTORE_H
@@ -14,13 +15,13 @@
 #include "storage/restore.h"
 
 struct restore_options {
-    const char *file;
+    const char *file; /* "-": standard input. */
     const char *data_dir;
     uint32_t node_id;
     const char *raft_address; /* As other members will dial this node. */
     bool hold;                /* restoration.hold */
-    /* May be NULL: called often, with what was read of the file in this round: it is
-     * read twice. */
+    /* May be NULL: called often, with what was read of the file in this round: unless it is
+     * a pipe, it is read twice. */
     void (*progress)(void *context, struct copy_progress progress);
     void *context;
 };

@@ -36,7 +36,7 @@ struct rebuild {
     bool has_passed;  /* The own log has more than the copied state. */
     uint64_t next_ms; /* Of the next visit. */
     struct address_file invitations;
-    struct address_file members; /* As was written to DIR/members. */
+    struct members_file members; /* As was written to DIR/members. */
     struct error reason;         /* What the last visit said. */
     void (*closed)(void *context);
     void *closed_context;
@@ -62,20 +62,35 @@ static void add_all(struct address_file *to, const struct address_file *from)
         address_file_add(to, from->addresses[i]);
 }
 
+bool rebuild_members(const struct cluster *cluster, uint32_t node_id,
+                     struct members_file *ret)
+{
+    struct cluster_member members[ADDRESS_FILE_MAX];
+    unsigned count = cluster_members(cluster, members, ADDRESS_FILE_MAX);
+    bool other_voters = false;
+    *ret = (struct members_file){.node_id = node_id};
+    for (unsigned i = 0; i < count; i++)
+        other_voters |= members[i].voter && members[i].node_id != node_id;
+    for (unsigned i = 0; i < count && other_voters; i++)
+        if (members[i].node_id != node_id)
+            address_file_add(&ret->others, members[i].address);
+    return count > 0;
+}
+
 /* Writes down who the members are, for a start after which the log cannot tell it.
  * That is some hundred bytes, a few times in the life of a cluster. */
 static void keep_members(struct rebuild *rebuild)
 {
-    struct address_file now = {0};
+    struct members_file now;
     struct error error = {0};
-    add_members(rebuild, &now);
-    if (now.count == 0 || (now.count == rebuild->members.count &&
-                           memcmp(now.addresses, rebuild->members.addresses,
-                                  sizeof now.addresses) == 0))
+    if (!rebuild_members(rebuild->parts.cluster, rebuild->parts.node_id,
+                         &now) ||
+        (now.node_id == rebuild->members.node_id &&
+         memcmp(now.others.addresses, rebuild->members.others.addresses,
+                sizeof now.others.addresses) == 0))
         return;
     rebuild->members = now;
-    if (address_file_write(rebuild->parts.dir, ADDRESS_FILE_MEMBERS, &now,
-                           &error) != 0)
+    if (members_file_write(rebuild->parts.dir, &now, &error) != 0)
         LOG_WARN("rebuild", "the members' addresses are not written down",
                  FIELD_TEXT("error", error.text));
 }
@@ -318,6 +333,7 @@ struct rebuild *rebuild_new(const struct rebuild_parts *parts)
 {
     struct rebuild *rebuild = memory_new_zeroed(1, sizeof *rebuild);
     rebuild->parts = *parts;
+    (void)members_file_read(parts->dir, &rebuild->members);
     uv_timer_init(parts->loop, &rebuild->timer);
     uv_async_init(parts->loop, &rebuild->ended, on_ended);
     rebuild->timer.data = rebuild;
@@ -345,6 +361,7 @@ static void compare_logs(struct rebuild *rebuild)
 void rebuild_stop(struct rebuild *rebuild)
 {
     rebuild->stopping = true;
+    keep_members(rebuild);
     compare_logs(rebuild);
     if (!rebuild->visiting)
         return;

@@ -12,7 +12,7 @@
 
 #include "raft/cluster.h"
 #include "src/access/session.h"
-#include "src/home/address_file.h"
+#include "src/home/members_file.h"
 #include "src/rebuild/state_giver.h"
 
 #include <uv.h>
@@ -57,5 +57,10 @@ void rebuild_stop(struct rebuild *rebuild);
 int rebuild_install(struct rebuild *rebuild, struct error *error);
 void rebuild_close(struct rebuild *rebuild, void (*closed)(void *context),
                    void *context);
+
+/* Tells who could give this node a state: nobody, if it is the only voter. Returns false
+ * while the node has no log that names the members. */
+bool rebuild_members(const struct cluster *cluster, uint32_t node_id,
+                     struct members_file *ret);
 
 #endif

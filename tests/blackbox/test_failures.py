@@ -391,5 +391,5 @@ def test_authorities_are_read_when_they_change(
 
 def test_ca_file_that_is_not_there(tmp_path):
     done = run_program("serve", "--target-ca=/no/such/file", f"--data-dir={tmp_path}")
-    assert done.returncode == 2
+    assert done.returncode == 1
     assert "--target-ca" in done.stderr and "/no/such/file" in done.stderr

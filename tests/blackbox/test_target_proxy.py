@@ -353,7 +353,6 @@ def test_the_environments_proxy_is_not_used(proxy, receiver, request):
     [
         ("--target-proxy=https://me:s3cret@proxy.test:1", "it does not begin with http://"),
         ("--target-proxy=http://me:s3cret@proxy.test", "it has no port"),
-        ("--target-proxy-file=/no/such/file", "/no/such/file"),
         ("--target-no-proxy=http://inside.test", "--target-no-proxy"),
     ],
 )

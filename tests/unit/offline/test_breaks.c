@@ -298,12 +298,10 @@ static int recover(struct error *error)
 {
     struct recover_plan plan;
     int rc = recover_look(work, 1, &plan, error);
-    /* It was done: only the last word was missing. */
-    if (rc == ERR_CONFLICT)
-        return 0;
     if (rc != 0)
         return rc;
-    rc = recover_alone(&plan, "a:1", error);
+    if (!plan.needless)
+        rc = recover_alone(&plan, "a:1", error);
     recover_close(&plan);
     return rc;
 }

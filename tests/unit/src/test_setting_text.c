@@ -1,5 +1,5 @@
 /* Values and names of settings as environment files bring them. */
-#include "src/setting_text.h"
+#include "base/setting_text.h"
 #include "src/unknown_variables.h"
 
 #include <setjmp.h>
@@ -36,31 +36,26 @@ static void test_values(void **state)
         {"\"one\" and 'two'", false, "\"one\" and 'two'"},
         {"", true, ""},
     };
-    struct arena arena = {0};
     setenv("HOME", "/home/me", 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        assert_string_equal(
-            setting_text_clean(cases[i].text, cases[i].path, &arena),
-            cases[i].meant);
+        assert_string_equal(setting_text_clean(cases[i].text, cases[i].path),
+                            cases[i].meant);
     unsetenv("HOME");
-    assert_string_equal(setting_text_clean("~/data", true, &arena), "~/data");
-    arena_close(&arena);
+    assert_string_equal(setting_text_clean("~/data", true), "~/data");
 }
 
 /* A directory that was made under such a name holds data. */
 static void test_existing_path_is_kept(void **state)
 {
     (void)state;
-    struct arena arena = {0};
     char directory[] = "/tmp/postoffice-setting-XXXXXX";
     char name[64];
     assert_non_null(mkdtemp(directory));
     snprintf(name, sizeof name, "%s ", directory);
-    assert_string_equal(setting_text_clean(name, true, &arena), directory);
+    assert_string_equal(setting_text_clean(name, true), directory);
     assert_int_equal(rename(directory, name), 0);
-    assert_string_equal(setting_text_clean(name, true, &arena), name);
+    assert_string_equal(setting_text_clean(name, true), name);
     rmdir(name);
-    arena_close(&arena);
 }
 
 static char told[512];

@@ -1,9 +1,13 @@
 #include "setting_text.h"
 
+#include "base/memory.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+static struct arena texts;
 
 static struct slice trim(struct slice text)
 {
@@ -30,7 +34,7 @@ static bool is_in_home(struct slice text)
            (text.length == 1 || text.data[1] == '/');
 }
 
-const char *setting_text_clean(const char *text, bool path, struct arena *arena)
+const char *setting_text_clean(const char *text, bool path)
 {
     struct slice whole = slice_text(text);
     struct slice meant = trim(without_quotes(trim(whole)));
@@ -40,11 +44,19 @@ const char *setting_text_clean(const char *text, bool path, struct arena *arena)
         (path && access(text, F_OK) == 0))
         return text;
     if (!expand)
-        return (const char *)arena_copy(arena, meant).data;
+        return (const char *)arena_copy(&texts, meant).data;
     size_t length = strlen(home);
-    char *joined = arena_take(arena, length + meant.length);
+    char *joined = arena_take(&texts, length + meant.length);
     memcpy(joined, home, length);
     memcpy(joined + length, meant.data + 1, meant.length - 1);
     joined[length + meant.length - 1] = '\0';
     return joined;
+}
+
+const char *setting_text_variable(const char *name, bool path)
+{
+    const char *text = getenv(name);
+    if (text != NULL)
+        text = setting_text_clean(text, path);
+    return text == NULL || text[0] == '\0' ? NULL : text;
 }
