@@ -4,16 +4,26 @@
  * A line that cannot be read is answered with its problem; the others go to
  * the backend together. Blank lines are skipped and not counted, so that
  * outcome n belongs to message n. With a key the lines count as KEY:1, KEY:2
- * and so on: a batch that is sent again stores what is missing of it. */
+ * and so on: a batch that is sent again stores what is missing of it. With ?group=topic the
+ * lines of one topic are published together, under the key of the first of them. */
 #include "http/idempotency_key.h"
 #include "http/identity.h"
 #include "http/resources.h"
 
 #include "base/bounds.h"
+#include "storage/model/feature_level.h"
+#include "storage/model/idempotency.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 static const char ndjson_type[] = "application/x-ndjson";
+
+/* Where a line that could be read is published. */
+struct place {
+    uint32_t publish;
+    uint32_t offset; /* Among its messages. */
+};
 
 struct batch {
     struct slice *refusals; /* A line each: its answer when it cannot be read,
@@ -21,6 +31,7 @@ struct batch {
     uint32_t count;
     struct backend_publish *publishes; /* The others. */
     uint32_t publish_count;
+    struct place *places; /* Of the others, in the order of the lines. */
     struct slice traceparent;
 };
 
@@ -36,7 +47,8 @@ static void write_problem(struct request *request,
 
 static void write_outcome(struct request *request,
                           const struct id_spaces *id_spaces,
-                          const struct backend_outcome *outcome)
+                          const struct backend_outcome *outcome,
+                          uint32_t offset)
 {
     if (outcome->code != 0) {
         struct problem problem = {0};
@@ -50,7 +62,7 @@ static void write_outcome(struct request *request,
     }
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    publish_write_ids(&json, id_spaces, outcome->id);
+    publish_write_ids(&json, id_spaces, outcome->id + offset);
     json_write_end(&json, '}');
     encoder_u8(&request->answer, '\n');
 }
@@ -70,13 +82,16 @@ static void on_published(struct request *request,
                          const struct backend_result *result)
 {
     const struct batch *batch = request->held;
-    uint32_t next = 0;
-    for (uint32_t i = 0; i < batch->count; i++)
-        if (batch->refusals[i].length > 0)
+    const struct place *place = batch->places;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        if (batch->refusals[i].length > 0) {
             encoder_bytes(&request->answer, batch->refusals[i]);
-        else
-            write_outcome(request, result->id_spaces,
-                          &result->outcomes[next++]);
+            continue;
+        }
+        write_outcome(request, result->id_spaces,
+                      &result->outcomes[place->publish], place->offset);
+        place++;
+    }
     if (all_replayed(result))
         request_header(request, "idempotent-replayed", slice_text("true"));
     request_send(request, 200, ndjson_type);
@@ -105,6 +120,8 @@ static void add_line(struct request *request, struct batch *batch,
         publish->idempotency =
             idempotency_key_line(request, key, batch->count, line);
         publish->traceparent = batch->traceparent;
+        batch->places[batch->publish_count] =
+            (struct place){.publish = batch->publish_count};
         batch->publish_count++;
         return;
     }
@@ -127,6 +144,94 @@ static uint32_t count_lines(struct slice body, struct problem *problem)
     return count;
 }
 
+/* ---- Grouping ---- */
+
+/* Orders by topic, and then as the lines came. */
+static int compare_lines(const void *one, const void *other)
+{
+    const struct backend_publish *a = *(struct backend_publish *const *)one;
+    const struct backend_publish *b = *(struct backend_publish *const *)other;
+    if (a->topic.length != b->topic.length)
+        return a->topic.length < b->topic.length ? -1 : 1;
+    int order = memcmp(a->topic.data, b->topic.data, a->topic.length);
+    return order != 0 ? order : (a > b) - (a < b);
+}
+
+/* Makes the first of the lines publish all of them. Its key then stands for all. */
+static void join_lines(struct arena *arena, struct backend_publish **lines,
+                       uint32_t count)
+{
+    struct backend_publish *first = lines[0];
+    struct message *messages = arena_take(arena, count * sizeof *messages);
+    for (uint32_t i = 0; i < count; i++) {
+        messages[i] = lines[i]->messages[0];
+        lines[i]->count = 0;
+    }
+    first->messages = messages;
+    first->count = count;
+    if (first->idempotency == NULL)
+        return;
+    size_t size = (size_t)count * REQUEST_HASH_SIZE;
+    uint8_t *hashes = arena_take(arena, size);
+    struct idempotency *all = arena_take(arena, sizeof *all);
+    for (size_t i = 0; i < count; i++)
+        memcpy(hashes + i * REQUEST_HASH_SIZE,
+               lines[i]->idempotency->request_hash, REQUEST_HASH_SIZE);
+    *all = *first->idempotency;
+    idempotency_hash(slice_of(hashes, size), all->request_hash);
+    first->idempotency = all;
+}
+
+/* Leaves one publish for each topic, in the order of their first lines. */
+static void group_by_topic(struct arena *arena, struct batch *batch)
+{
+    uint32_t count = batch->publish_count;
+    struct backend_publish *all = batch->publishes;
+    struct backend_publish **lines =
+        arena_take(arena, count * sizeof(void *) + 1);
+    for (uint32_t i = 0; i < count; i++)
+        lines[i] = &all[i];
+    qsort(lines, count, sizeof(void *), compare_lines);
+    for (uint32_t first = 0, end = 0; first < count; first = end) {
+        for (;
+             end < count && slice_equal(lines[end]->topic, lines[first]->topic);
+             end++)
+            batch->places[lines[end] - all] =
+                (struct place){.publish = (uint32_t)(lines[first] - all),
+                               .offset = end - first};
+        join_lines(arena, lines + first, end - first);
+    }
+    batch->publish_count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct place *place = &batch->places[i];
+        if (place->offset > 0) {
+            place->publish = batch->places[place->publish].publish;
+            continue;
+        }
+        place->publish = batch->publish_count;
+        all[batch->publish_count++] = all[i];
+    }
+}
+
+/* An older member may lead next. It could not recognize the repetition of such a batch. */
+static bool read_group(struct request *request, struct problem *problem)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_status status = {0};
+    struct slice text;
+    if (!query_string_get(&request->query, "group", &text))
+        return false;
+    backend->status(backend->context, &status);
+    if (!slice_is(text, "topic"))
+        problem_parameter(problem, "group", "is invalid: topic is expected");
+    else if (status.level < FEATURE_LEVEL_CHUNKS)
+        problem_parameter(
+            problem, "group",
+            "needs feature level 4, which the cluster reaches when all "
+            "members run version 0.3.0 or later");
+    return true;
+}
+
 void message_publish_batch(struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -137,6 +242,7 @@ void message_publish_batch(struct request *request)
                     "The body must be application/x-ndjson.");
     uint32_t count = count_lines(request->body, &problem);
     struct slice key = idempotency_key_of_lines(request, &problem);
+    bool grouped = read_group(request, &problem);
     if (request_failed(request, &problem))
         return;
     struct batch *batch = arena_take(&request->arena, sizeof *batch);
@@ -144,6 +250,8 @@ void message_publish_batch(struct request *request)
         .traceparent = publish_trace(request),
         .refusals =
             arena_take(&request->arena, count * sizeof *batch->refusals + 1),
+        .places =
+            arena_take(&request->arena, count * sizeof *batch->places + 1),
         .publishes =
             arena_take(&request->arena, count * sizeof *batch->publishes + 1),
     };
@@ -151,6 +259,8 @@ void message_publish_batch(struct request *request)
     struct slice body = request->body, line;
     while (request_body_next_line(&body, &line))
         add_line(request, batch, key, line);
+    if (grouped)
+        group_by_topic(&request->arena, batch);
     if (batch->publish_count == 0)
         /* Nothing to store, so nothing to wait for. */
         on_published(request, &(struct backend_result){.count = 0});

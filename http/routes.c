@@ -17,7 +17,7 @@ const struct route http_routes[] = {
      false, true, RIGHT_READ, REACH_HANDLER},
     {"POST", "/api/bulk_messages", message_publish_bulk, "", true, true,
      RIGHT_PUBLISH, REACH_HANDLER},
-    {"POST", "/api/messages/batch", message_publish_batch, "", false, true,
+    {"POST", "/api/messages/batch", message_publish_batch, "group", false, true,
      RIGHT_PUBLISH, REACH_HANDLER},
     {"POST", "/api/schedule_messages", message_schedule, "", true, true,
      RIGHT_PUBLISH, REACH_HANDLER},

@@ -32,6 +32,8 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
         advise("If the node serves without TLS, its URL begins with http://.");
         break;
     default:
+        if (failure == CLIENT_UNREADABLE)
+            advise("Is a node of Postoffice at --url?");
         if (!client_only_read(client))
             advise("What was asked for may have been done: look before you "
                    "ask again.");

@@ -68,7 +68,7 @@ static void print_text(struct encoder *out, const char *text)
 
 static void print_value(struct encoder *out, const json_t *value)
 {
-    char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+    char *text = json_tree_text(value);
     if (text != NULL)
         visible_json(out, slice_text(text));
     free(text);
@@ -119,7 +119,7 @@ static void print_plan(const struct plan *plan)
                       counts[CHANGE_CREATE], counts[CHANGE_OPTIONS],
                       counts[CHANGE_DELETE]);
     fwrite(out.data, 1, out.length, stdout);
-    fflush(stdout);
+    (void)output_flush();
     encoder_close(&out);
 }
 
@@ -137,9 +137,10 @@ static void print_json(const struct plan *plan)
         json_array_append_new(list, entry);
     }
     json_t *all = json_pack("{s:o}", "changes", list);
-    json_dumpf(all, stdout, JSON_INDENT(2));
-    putchar('\n');
-    fflush(stdout);
+    char *text = json_tree_indented(all);
+    puts(text);
+    free(text);
+    (void)output_flush();
     json_decref(all);
 }
 

@@ -11,7 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { FORMAT = 2, DIGEST_DIGITS = 16 };
+/* Version 0.2.0 knows no groups, and must not repeat a request that had them. */
+enum { FORMAT = 2, FORMAT_GROUPED = 3, DIGEST_DIGITS = 16 };
 
 /* ---- Reading ---- */
 
@@ -32,8 +33,10 @@ static bool take_all(const json_t *file, struct bookmark *bookmark)
     const char *digest = json_string_value(json_object_get(file, "digest"));
     if (key == NULL || digest == NULL || strlen(digest) != DIGEST_DIGITS ||
         strlen(key) >= sizeof bookmark->key ||
-        !take_number(file, "format", &format) || format != FORMAT)
+        !take_number(file, "format", &format) ||
+        (format != FORMAT && format != FORMAT_GROUPED))
         return false;
+    bookmark->grouped = format == FORMAT_GROUPED;
     memcpy(bookmark->key, key, strlen(key) + 1);
     bookmark->digest = strtoull(digest, NULL, 16);
     return take_number(file, "line", &bookmark->line) &&
@@ -69,11 +72,12 @@ static char *text_of(const struct bookmark *bookmark)
 {
     char digest[DIGEST_DIGITS + 1];
     snprintf(digest, sizeof digest, "%016" PRIx64, bookmark->digest);
-    json_t *file = json_pack(
-        "{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format", FORMAT, "key",
-        bookmark->key, "line", (json_int_t)bookmark->line, "until",
-        (json_int_t)bookmark->until, "digest", digest, "stored",
-        (json_int_t)bookmark->stored, "refused", (json_int_t)bookmark->refused);
+    json_t *file = json_pack("{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format",
+                             bookmark->grouped ? FORMAT_GROUPED : FORMAT, "key",
+                             bookmark->key, "line", (json_int_t)bookmark->line,
+                             "until", (json_int_t)bookmark->until, "digest",
+                             digest, "stored", (json_int_t)bookmark->stored,
+                             "refused", (json_int_t)bookmark->refused);
     char *text = json_dumps(file, JSON_COMPACT);
     json_decref(file);
     return text;

@@ -22,7 +22,9 @@ struct bookmark {
     char key[BOOKMARK_KEY_SIZE]; /* What all idempotency keys begin with. */
     uint64_t line;               /* Lines that are done with. */
     uint64_t until;              /* Lines up to here may be stored already. */
-    uint64_t digest;             /* Of them, and of what was put around them. */
+    bool grouped;                /* Those were sent with ?group=topic. */
+    uint64_t
+        digest; /* Of the lines that are done with, and of what was put around them. */
     uint64_t stored;
     uint64_t refused;
 };

@@ -57,7 +57,12 @@ static void add_string(struct encoder *out, enum cell_kind kind,
                        const json_t *value)
 {
     const char *text = json_string_value(value);
-    if (kind == CELL_TIME)
+    const char *json = json_tree_verbatim(text);
+    if (json != NULL && kind == CELL_NUMBER)
+        encoder_print(out, "%.1f", strtod(json, NULL));
+    else if (json != NULL)
+        visible_json(out, slice_text(json));
+    else if (kind == CELL_TIME)
         add_time(out, text);
     else if (kind == CELL_AGE)
         add_age(out, text);
@@ -113,10 +118,8 @@ void cell_add(struct encoder *out, enum cell_kind kind, const json_t *value)
         add_size(out, json_integer_value(value));
     } else if (json_is_integer(value)) {
         encoder_print(out, "%lld", (long long)json_integer_value(value));
-    } else if (json_is_real(value)) {
-        encoder_print(out, "%.1f", json_real_value(value));
     } else if (!json_is_array(value) || !add_list(out, value)) {
-        char *text = json_dumps(value, JSON_COMPACT);
+        char *text = json_tree_text(value);
         visible_json(out, slice_text(text));
         free(text);
     }

@@ -6,8 +6,7 @@
 #define POSTOFFICE_CLI_CELL_H
 
 #include "base/codec.h"
-
-#include <jansson.h>
+#include "src/definitions/json_tree.h"
 
 enum cell_kind {
     CELL_TEXT,   /* May be cut short. */

@@ -30,7 +30,8 @@ struct client {
     char words[CURL_ERROR_SIZE];
     client_part *part; /* For a long answer; NULL: it is gathered. */
     void *part_context;
-    bool only_read;             /* The last request was a GET. */
+    bool only_read; /* The last request was a GET. */
+    bool any_body;
     struct curl_slist *headers; /* Of the request that is under way. */
 };
 
@@ -209,6 +210,7 @@ CURL *client_begin(struct client *client, const struct client_request *request)
     json_decref(client->json);
     client->json = NULL;
     client->only_read = strcmp(request->method, "GET") == 0;
+    client->any_body = request->any_body;
     client->headers = make_headers(client, request);
     encoder_print(&url, "%s%s", client->url, request->path);
     curl_easy_setopt(easy, CURLOPT_URL, encoder_text(&url));
@@ -276,6 +278,26 @@ static enum client_failure failure_of(CURL *easy, CURLcode code)
     }
 }
 
+bool answer_may_pass(const struct answer *answer)
+{
+    return answer->failure != CLIENT_ANSWERED || answer->status == 429 ||
+           (answer->status >= 502 && answer->status <= 504);
+}
+
+bool answer_refuses(const struct answer *answer, const char *parameter)
+{
+    const json_t *error =
+        json_array_get(json_object_get(answer->json, "errors"), 0);
+    return answer->status == 400 &&
+           strcmp(json_text_of(error, "parameter"), parameter) == 0;
+}
+
+void answer_unreadable(struct answer *answer)
+{
+    *answer = (struct answer){.failure = CLIENT_UNREADABLE,
+                              .words = "what came is not the JSON of the API"};
+}
+
 struct answer client_end(struct client *client, CURLcode code)
 {
     struct answer answer = {.words = client->words};
@@ -294,10 +316,12 @@ struct answer client_end(struct client *client, CURLcode code)
     curl_easy_getinfo(client->easy, CURLINFO_RETRY_AFTER, &wait_seconds);
     answer.retry_after_ms = (uint64_t)wait_seconds * 1000;
     answer.body = encoder_slice(&client->body);
-    client->json =
-        json_loadb((const char *)client->body.data, client->body.length,
-                   JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    client->json = json_tree_read(answer.body, false, NULL);
     answer.json = client->json;
+    const json_t *data = json_object_get(answer.json, "data");
+    if (answer.status / 100 == 2 && answer.status != 204 && !client->any_body &&
+        !json_is_object(data) && !json_is_array(data))
+        answer_unreadable(&answer);
     return answer;
 }
 
@@ -312,7 +336,8 @@ struct answer client_stream(struct client *client, const char *path,
                             client_part *part, void *context)
 {
     CURL *easy = client->easy;
-    struct client_request request = {.method = "GET", .path = path};
+    struct client_request request = {
+        .method = "GET", .path = path, .any_body = true};
     client->part = part;
     client->part_context = context;
     curl_easy_setopt(easy, CURLOPT_TIMEOUT, 0L);

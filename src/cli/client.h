@@ -28,8 +28,9 @@ bool client_only_read(const struct client *client);
 /* Why there was no answer. */
 enum client_failure {
     CLIENT_ANSWERED,
-    CLIENT_BROKEN, /* The request may have been carried out. */
-    CLIENT_CUT,    /* The same, and not a byte came back. */
+    CLIENT_BROKEN,     /* The request may have been carried out. */
+    CLIENT_CUT,        /* The same, and not a byte came back. */
+    CLIENT_UNREADABLE, /* A 2xx that is no answer of the API. */
     /* From here on nothing was sent. */
     CLIENT_REFUSED,         /* Nobody listens, or there is no such host. */
     CLIENT_UNTRUSTED,       /* The certificate is of an unknown authority. */
@@ -54,6 +55,9 @@ struct client_request {
     struct slice body;           /* May be empty. */
     const char *type;            /* NULL: application/json. */
     const char *idempotency_key; /* NULL: none. */
+    /* The caller checks the body of a 2xx. Otherwise one that is no JSON object with `data`
+     * counts as no answer, so that nobody takes it for an empty one. */
+    bool any_body;
 };
 
 struct answer client_call(struct client *client,
@@ -65,6 +69,13 @@ typedef bool client_part(void *context, struct slice bytes);
  * It may take any time, but not stand still for a minute. */
 struct answer client_stream(struct client *client, const char *path,
                             client_part *part, void *context);
+
+/* Returns whether the same request may succeed later. */
+bool answer_may_pass(const struct answer *answer);
+/* Returns whether the node has refused this parameter, as one of an older version does. */
+bool answer_refuses(const struct answer *answer, const char *parameter);
+/* Turns a 2xx that lacks what the caller needs into a failure. */
+void answer_unreadable(struct answer *answer);
 
 /* Says on standard error what is wrong and what to do about it. */
 void client_report(const struct client *client,

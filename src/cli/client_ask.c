@@ -22,7 +22,7 @@ void answer_print(const struct answer *answer)
 int client_ask(const struct invocation *invocation, const char *method,
                struct encoder *path, json_t *body, answer_show *show)
 {
-    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    char *text = body == NULL ? NULL : json_tree_text(body);
     struct client *client = client_new(invocation);
     struct answer answer =
         client_call(client, &(struct client_request){.method = method,
@@ -36,7 +36,7 @@ int client_ask(const struct invocation *invocation, const char *method,
     else
         show(invocation, json_object_get(answer.json, "data"));
     if (good) {
-        fflush(stdout);
+        (void)output_flush();
         client_warn(invocation, &answer);
     }
     client_free(client);

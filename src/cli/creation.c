@@ -38,7 +38,7 @@ static json_t *find(struct client *client, const struct creation *creation)
 static void print_json(json_t *found)
 {
     json_t *whole = json_pack("{s:O}", "data", found);
-    char *text = json_dumps(whole, JSON_COMPACT);
+    char *text = json_tree_text(whole);
     answer_print(&(struct answer){.body = slice_text(text)});
     free(text);
     json_decref(whole);
@@ -69,7 +69,7 @@ static int take_refusal(struct client *client,
 int creation_run(const struct invocation *invocation,
                  const struct creation *creation)
 {
-    char *text = json_dumps(creation->body, JSON_COMPACT);
+    char *text = json_tree_text(creation->body);
     struct client *client = client_new(invocation);
     int status = STATUS_DONE;
     const struct client_request request = {
@@ -83,7 +83,7 @@ int creation_run(const struct invocation *invocation,
     else
         creation->show(invocation, json_object_get(answer.json, "data"));
     if (good) {
-        fflush(stdout);
+        (void)output_flush();
         client_warn(invocation, &answer);
     }
     client_free(client);

@@ -2,6 +2,7 @@
 #include "apply.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Copies the options that differ from those of `plain`. */
@@ -80,8 +81,9 @@ static void print(const json_t *topics, const json_t *publishers)
         json_array_append_new(made[1], publisher_entry(shown));
     json_t *all =
         json_pack("{s:o, s:o}", "topics", made[0], "publishers", made[1]);
-    json_dumpf(all, stdout, JSON_INDENT(2));
-    putchar('\n');
+    char *text = json_tree_indented(all);
+    puts(text);
+    free(text);
     json_decref(all);
 }
 

@@ -7,9 +7,8 @@
 #define POSTOFFICE_CLI_INVOCATION_H
 
 #include "base/codec.h"
+#include "src/definitions/json_tree.h"
 #include "subcommand.h"
-
-#include <jansson.h>
 
 enum {
     /* More flags in one call than a person or script has a use for. */
@@ -72,5 +71,8 @@ bool is_number(const char *text);
 _Noreturn void usage_error(const struct invocation *invocation,
                            const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Flushes standard output. Returns false, and says so once, if some of it was lost. */
+bool output_flush(void);
 
 #endif

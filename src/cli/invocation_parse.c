@@ -67,8 +67,7 @@ static bool is_one_of(const char *text, const char *words)
 
 static bool is_json(const char *text)
 {
-    json_t *value = json_loads(
-        text, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+    json_t *value = json_tree_read(slice_text(text), true, NULL);
     json_decref(value);
     return value != NULL;
 }

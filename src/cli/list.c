@@ -74,6 +74,9 @@ static bool take_page(struct walk *walk, const char *base)
         walk->client,
         &(struct client_request){.method = "GET", .path = encoder_text(&path)});
     encoder_close(&path);
+    if (answer.status == 200 &&
+        !json_is_array(json_object_get(answer.json, "data")))
+        answer_unreadable(&answer);
     if (answer.status != 200) {
         client_report(walk->client, walk->invocation, &answer);
         return false;
@@ -91,7 +94,7 @@ static bool take_page(struct walk *walk, const char *base)
 
 static void say_end(const struct walk *walk, const char *none)
 {
-    fflush(stdout);
+    (void)output_flush();
     grid_end(&walk->grid);
     if (walk->cursor[0] != '\0')
         fprintf(stderr,

@@ -31,25 +31,6 @@ static struct slice member_of(struct slice object, const char *wanted)
     return slice_of(NULL, 0);
 }
 
-/* A payload may hold what no JSON library takes, such as 1e400: it is cut out
- * before the rest is read. */
-static json_t *read_without(struct slice body, struct slice payload)
-{
-    struct encoder rest = {0};
-    size_t before =
-        payload.length == 0 ? body.length : (size_t)(payload.data - body.data);
-    encoder_bytes(&rest, slice_of(body.data, before));
-    if (payload.length > 0) {
-        encoder_bytes(&rest, slice_text("null"));
-        encoder_bytes(&rest, slice_of(payload.data + payload.length,
-                                      body.length - before - payload.length));
-    }
-    json_t *answer =
-        json_loadb((const char *)rest.data, rest.length, JSON_ALLOW_NUL, NULL);
-    encoder_close(&rest);
-    return answer;
-}
-
 static const struct grid_column delivery_columns[] = {
     {"PUBLISHER", "publisher", CELL_WORD, 0},
     {"STATE", "state", CELL_STATE, 0},
@@ -111,7 +92,7 @@ static void show_message(struct slice body)
 {
     static const char *const apart[] = {"payload", "deliveries", NULL};
     struct slice payload = member_of(member_of(body, "data"), "payload");
-    json_t *answer = read_without(body, payload);
+    json_t *answer = json_tree_read(body, false, NULL);
     const json_t *data = json_object_get(answer, "data");
     struct encoder visible = {0};
     sheet_print(data, apart);
@@ -129,7 +110,7 @@ static int ask(struct invocation *invocation, const char *method,
     struct encoder path = path_of(invocation, after);
     struct client *client = client_new(invocation);
     json_t *body = flag_body(invocation);
-    char *text = json_dumps(body, JSON_COMPACT);
+    char *text = json_tree_text(body);
     struct answer answer = client_call(
         client, &(struct client_request){.method = method,
                                          .path = encoder_text(&path),
@@ -255,8 +236,7 @@ static void show_explanation(const struct invocation *invocation,
 /* By one line a publisher. */
 static void show_explanations(struct slice body)
 {
-    json_t *answer =
-        read_without(body, member_of(member_of(body, "data"), "payload"));
+    json_t *answer = json_tree_read(body, false, NULL);
     const json_t *deliveries =
         json_object_get(json_object_get(answer, "data"), "deliveries");
     size_t i;

@@ -64,7 +64,7 @@ bool outcome_agreed(const char *format, ...)
     va_start(arguments, format);
     add_visible(&line, format, arguments);
     va_end(arguments);
-    fflush(stdout);
+    (void)output_flush();
     fprintf(stderr, "%s [y/N] ", encoder_text(&line));
     encoder_close(&line);
     return fgets(answer, sizeof answer, stdin) != NULL &&

@@ -25,7 +25,8 @@ static bool count_messages(const json_t *publisher, struct encoder *out)
     return out->length > 0;
 }
 
-/* Asks when the publisher has messages that nobody will get without it. */
+/* Asks when the publisher has messages that nobody will get without it. Returns false if
+ * the node does not tell. */
 static bool is_agreed(const struct invocation *invocation,
                       struct client *client, const char *path)
 {
@@ -33,9 +34,15 @@ static bool is_agreed(const struct invocation *invocation,
     struct answer answer = client_call(
         client, &(struct client_request){.method = "GET", .path = path});
     const json_t *publisher = json_object_get(answer.json, "data");
-    /* The deletion itself reports what is wrong with another answer. */
+    if (answer.status == 200 &&
+        !json_is_integer(json_object_get(publisher, "backlog")))
+        answer_unreadable(&answer);
+    if (answer.status != 200) {
+        client_report(client, invocation, &answer);
+        return false;
+    }
     bool agreed =
-        answer.status != 200 || !count_messages(publisher, &counts) ||
+        !count_messages(publisher, &counts) ||
         outcome_agreed(
             "Publisher %s (%s to %s) has messages that were not "
             "delivered: %s. Delete it with them?",

@@ -17,7 +17,7 @@ static struct answer ask(const struct invocation *invocation,
     json_t *body = flag_body(invocation);
     json_object_set_new(body, "action", json_string("discard"));
     json_object_set_new(body, "dry_run", json_boolean(dry_run));
-    char *text = json_dumps(body, JSON_COMPACT);
+    char *text = json_tree_text(body);
     struct answer answer = client_call(
         client, &(struct client_request){
                     .method = "POST", .path = path, .body = slice_text(text)});
@@ -54,26 +54,43 @@ int discard_ask(const struct invocation *invocation, struct client *client,
 
 /* ---- The command ---- */
 
+static int follow(const struct invocation *invocation, struct client *client,
+                  long long id)
+{
+    struct encoder path = {0};
+    encoder_print(&path, "/api/replays/%lld", id);
+    struct answer answer = replay_watch(client, encoder_text(&path), true);
+    encoder_close(&path);
+    if (answer.status != 200) {
+        client_report(client, invocation, &answer);
+        fprintf(stderr,
+                "  The discarding has begun and goes on: `postoffice replay "
+                "watch %lld'\n",
+                id);
+        return STATUS_FAILED;
+    }
+    const json_t *data = json_object_get(answer.json, "data");
+    if (flag_given(invocation, "json"))
+        answer_print(&answer);
+    else
+        printf("%lld messages are discarded\n", json_count_of(data, "done"));
+    if (strcmp(json_text_of(data, "state"), "cancelled") != 0)
+        return STATUS_DONE;
+    fprintf(stderr, "postoffice: replay %lld was cancelled before its end\n",
+            id);
+    return STATUS_FAILED;
+}
+
 static int discard(const struct invocation *invocation, struct client *client,
                    const char *path)
 {
     struct answer answer = ask(invocation, client, path, false);
-    if (answer.status == 202) {
-        struct encoder replay = {0};
-        encoder_print(
-            &replay, "/api/replays/%lld",
+    if (answer.status == 202)
+        return follow(
+            invocation, client,
             json_count_of(json_object_get(answer.json, "data"), "id"));
-        answer = replay_watch(client, encoder_text(&replay));
-        encoder_close(&replay);
-    }
-    const json_t *data = json_object_get(answer.json, "data");
-    if (answer.status != 200)
-        client_report(client, invocation, &answer);
-    else if (flag_given(invocation, "json"))
-        answer_print(&answer);
-    else
-        printf("%lld messages are discarded\n", json_count_of(data, "done"));
-    return answer.status == 200 ? STATUS_DONE : STATUS_FAILED;
+    client_report(client, invocation, &answer);
+    return STATUS_FAILED;
 }
 
 static int run(struct invocation *invocation)

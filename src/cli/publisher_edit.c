@@ -26,7 +26,7 @@ static void show_created(const struct invocation *invocation,
                   json_count_of(data, "id"),
                   flag_given(invocation, "paused") ? ", paused" : "",
                   json_text_of(data, "topic"), json_text_of(data, "target"));
-    fflush(stdout);
+    (void)output_flush();
     tell_older(data);
 }
 

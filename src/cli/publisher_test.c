@@ -37,7 +37,7 @@ static int run(struct invocation *invocation)
         answer_print(&answer);
     else
         sheet_print(test, NULL);
-    fflush(stdout);
+    (void)output_flush();
     if (answer.status == 200 && !arrived)
         report_failure(invocation, test);
     encoder_close(&path);

@@ -26,7 +26,7 @@ static void warn(const struct recover_plan *plan)
     for (unsigned i = 0; i < plan->others_count; i++)
         printf("  node %u at %s\n", plan->others[i].node_id,
                plan->others[i].address);
-    fflush(stdout);
+    (void)output_flush();
 }
 
 static int go_on_alone(struct recover_plan *plan, const char *address,

@@ -164,7 +164,7 @@ static int watch(struct invocation *invocation)
 {
     struct encoder path = path_of(argument_at(invocation, 0));
     struct client *client = client_new(invocation);
-    struct answer answer = replay_watch(client, encoder_text(&path));
+    struct answer answer = replay_watch(client, encoder_text(&path), false);
     if (answer.status != 200)
         client_report(client, invocation, &answer);
     else if (flag_given(invocation, "json"))

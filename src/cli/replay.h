@@ -9,8 +9,10 @@
 extern const struct flag replay_filters[];
 
 /* Follows a replay until it has ended, on standard error if that is a terminal. Returns
- * the last answer; `path` is /api/replays/ID. */
-struct answer replay_watch(struct client *client, const char *path);
+ * the last answer; `path` is /api/replays/ID. Once the replay is known to run (`started`),
+ * this waits a minute for a node that does not answer. */
+struct answer replay_watch(struct client *client, const char *path,
+                           bool started);
 
 /* Nothing stands against it; no exit status. */
 enum { STATUS_GO_ON = -1 };

@@ -1,10 +1,12 @@
 #include "replay.h"
 
+#include "base/clock.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { WATCH_US = 500 * 1000 };
+enum { WATCH_US = 500 * 1000, PATIENCE_MS = 60 * 1000 };
 
 static void show_step(const json_t *data)
 {
@@ -21,19 +23,30 @@ static void show_step(const json_t *data)
     encoder_close(&line);
 }
 
-struct answer replay_watch(struct client *client, const char *path)
+struct answer replay_watch(struct client *client, const char *path,
+                           bool started)
 {
     struct client_request request = {.method = "GET", .path = path};
     bool steps = isatty(STDERR_FILENO) != 0;
+    uint64_t heard_ms = clock_ms();
+    bool away = false;
     struct answer answer;
     while (true) {
         answer = client_call(client, &request);
         const json_t *data = json_object_get(answer.json, "data");
-        if (answer.status != 200 ||
-            strcmp(json_text_of(data, "state"), "running") != 0)
+        if (strcmp(json_text_of(data, "state"), "running") == 0) {
+            heard_ms = clock_ms();
+            started = true;
+            if (steps)
+                show_step(data);
+        } else if (!started || !answer_may_pass(&answer) ||
+                   clock_ms() - heard_ms >= PATIENCE_MS) {
             break;
-        if (steps)
-            show_step(data);
+        } else if (!away) {
+            fprintf(stderr, "%s(%s does not answer; asking on)\n",
+                    steps ? "\r\033[K" : "", client_url(client));
+        }
+        away = answer.status != 200;
         usleep(WATCH_US);
     }
     if (steps)

@@ -78,8 +78,7 @@ static int add_member(json_t *body, const struct invocation_value *value)
                                    json_integer((json_int_t)value->number));
     case FLAG_JSON:
         return json_object_set_new(
-            body, name,
-            json_loads(value->text, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL));
+            body, name, json_tree_read(slice_text(value->text), false, NULL));
     case FLAG_PAIR:
         return add_pair(body, name, value->text);
     case FLAG_LIST:

@@ -20,13 +20,6 @@ enum {
 
 /* ---- Until a node has taken it ---- */
 
-static bool may_pass(const struct answer *answer)
-{
-    return answer->failure != CLIENT_ANSWERED || answer->status == 429 ||
-           answer->status == 502 || answer->status == 503 ||
-           answer->status == 504;
-}
-
 static void wait_before_retry(const struct answer *answer, uint64_t *wait_ms)
 {
     uint64_t wait =
@@ -53,9 +46,11 @@ enum delivery send_surely(const struct invocation *invocation,
             return SENT;
         if (answer.status == 413)
             return TOO_LARGE;
+        if (answer_refuses(&answer, "group"))
+            return UNGROUPED;
         bool nobody = first && answer.failure >= CLIENT_REFUSED;
         bool spent = (clock_ms() - began_ms) / 1000 >= seconds;
-        if (!may_pass(&answer) || nobody || spent) {
+        if (!answer_may_pass(&answer) || nobody || spent) {
             client_report(client, invocation, &answer);
             return GIVEN_UP;
         }
@@ -124,10 +119,15 @@ static int send_one(const struct invocation *invocation, struct client *client,
     struct client_request request = {.method = "POST",
                                      .path = "/api/messages",
                                      .body = encoder_slice(&body),
-                                     .idempotency_key = key};
+                                     .idempotency_key = key,
+                                     .any_body = true};
     enum delivery delivery =
         send_surely(invocation, client, &request, true, &answer);
-    if (delivery == TOO_LARGE)
+    if (delivery == SENT && json_object_get(answer.json, "id") == NULL) {
+        answer_unreadable(&answer);
+        client_report(client, invocation, &answer);
+        delivery = GIVEN_UP;
+    } else if (delivery == TOO_LARGE)
         client_report(client, invocation, &answer);
     else if (delivery == SENT && flag_given(invocation, "json"))
         answer_print(&answer);
@@ -146,7 +146,7 @@ static struct encoder begin_message(const struct invocation *invocation)
     if (flag_given(invocation, "topic")) {
         if (json_object_get(object, "attributes") == NULL)
             json_object_set_new(object, "attributes", json_object());
-        char *text = json_dumps(object, JSON_COMPACT);
+        char *text = json_tree_text(object);
         encoder_bytes(&begun, slice_of(text, strlen(text) - 1)); /* No } */
         encoder_bytes(&begun, slice_text(",\"payload\":"));
         free(text);

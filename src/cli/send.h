@@ -17,6 +17,7 @@ bool send_is_json(struct slice text);
 enum delivery {
     SENT,      /* There is an answer to show. */
     TOO_LARGE, /* 413: smaller ones may be taken. */
+    UNGROUPED, /* The lines have to be sent without ?group=topic. */
     GIVEN_UP,  /* Reported. */
 };
 

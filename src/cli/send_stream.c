@@ -1,10 +1,9 @@
 /* Messages from standard input, a line each, or over several lines.
  *
  * Lines gather into requests of bounded size. A request that begins with line
- * N has the idempotency key KEY:N, so that its n-th line counts as KEY:N:n;
- * the next one begins only when each of its lines has an outcome. So however
- * a request ends, the same lines are sent again from the same N, none fewer,
- * and what is stored already gives its id again.
+ * N has the idempotency key KEY:N; the next one begins only when each of its
+ * lines has an outcome. So however a request ends, the same lines are sent again
+ * from the same N, none fewer, and what is stored already gives its id again.
  *
  *     read lines --> request --> node --> outcomes shown --> bookmark
  *                       ^                     |

@@ -34,7 +34,9 @@ static void walk(const char *prefix, const json_t *value,
     if (json_object_size(value) > 0) {
         json_object_foreach((json_t *)value, name, member)
         {
-            snprintf(path, sizeof path, "%s%s%s", prefix, dot, name);
+            const char *json = json_tree_verbatim(name);
+            snprintf(path, sizeof path, "%s%s%s", prefix, dot,
+                     json != NULL ? json : name);
             if (!is_skipped(path, skip))
                 walk(path, member, skip, visit, context);
         }

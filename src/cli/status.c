@@ -100,7 +100,8 @@ static struct writable ask_writable(struct client *client)
     static const char before[] = "[-]write failed: ";
     struct answer answer =
         client_call(client, &(struct client_request){.method = "GET",
-                                                     .path = "/readyz/write"});
+                                                     .path = "/readyz/write",
+                                                     .any_body = true});
     struct writable writable = {.yes = answer.status == 200};
     const char *found = answer.status != 503
                             ? NULL

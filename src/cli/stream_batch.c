@@ -1,5 +1,8 @@
 /* One request of a stream, until each of its lines has an outcome that stays.
- */
+ *
+ * A cluster remembers a limited number of idempotency keys, so the lines of a topic share
+ * one (?group=topic). Each line has its own if the key is the user's, who may repeat the
+ * command with more lines, or with lines that were refused. */
 #include "stream.h"
 #include "terminal.h"
 
@@ -8,7 +11,8 @@
 #include <unistd.h>
 
 enum {
-    OUTCOME_RETRIES = 20, /* Of a request some of whose lines were put off. */
+    /* Of a request some of whose lines were put off, unless --retry-seconds is less. */
+    OUTCOME_RETRIES = 20,
     OUTCOME_WAIT_US = 500 * 1000,
 };
 
@@ -40,8 +44,8 @@ static bool pass(struct stream *stream, unsigned count)
         stream->batch[i] = stream->batch[i + count];
         stream->batch[i].end -= end;
     }
-    fflush(stdout);
-    return stream_save(stream);
+    /* The bookmark stays behind ids that were lost: the next run prints them again. */
+    return output_flush() && stream_save(stream);
 }
 
 /* ---- One request ---- */
@@ -92,8 +96,7 @@ static enum outcomes show_outcomes(struct stream *stream, unsigned count,
     enum outcomes result = ALL_KNOWN;
     for (unsigned i = 0; i < count; i++) {
         struct slice text = next_outcome(&answer);
-        json_t *outcome = json_loadb((const char *)text.data, text.length,
-                                     JSON_ALLOW_NUL, NULL);
+        json_t *outcome = json_tree_read(text, false, NULL);
         const json_t *problem = json_object_get(outcome, "error");
         if (problem == NULL && json_object_get(outcome, "id") == NULL)
             result = NOT_OUTCOMES;
@@ -122,10 +125,12 @@ static enum delivery send_lines(struct stream *stream, unsigned count,
              stream->mark.line + 1);
     struct client_request request = {
         .method = "POST",
-        .path = "/api/messages/batch",
+        .path = stream->mark.grouped ? "/api/messages/batch?group=topic"
+                                     : "/api/messages/batch",
         .type = "application/x-ndjson",
         .body = slice_of(stream->body.data, stream->batch[count - 1].end),
         .idempotency_key = key,
+        .any_body = true,
     };
     enum delivery delivery =
         send_surely(stream->invocation, stream->client, &request,
@@ -134,10 +139,60 @@ static enum delivery send_lines(struct stream *stream, unsigned count,
     return delivery;
 }
 
-/* Until each of the lines has an outcome that stays. False: given up. */
-static bool settle(struct stream *stream, unsigned count, struct answer *answer)
+/* Returns the first problem that may pass, or NULL. The caller releases it. */
+static json_t *find_put_off(struct slice answer, bool *ret_all_full)
+{
+    json_t *found = NULL;
+    *ret_all_full = true;
+    while (answer.length > 0) {
+        json_t *outcome = json_tree_read(next_outcome(&answer), false, NULL);
+        json_t *problem = json_object_get(outcome, "error");
+        if (problem == NULL || is_put_off(problem))
+            *ret_all_full &= json_count_of(problem, "status") == 507;
+        if (found == NULL && is_put_off(problem))
+            found = json_incref(problem);
+        json_decref(outcome);
+    }
+    return found;
+}
+
+/* Returns SENT if the same request shall be sent again. */
+static enum delivery judge_put_off(struct stream *stream, struct slice answer,
+                                   unsigned tries)
+{
+    bool all_full;
+    json_t *problem = find_put_off(answer, &all_full);
+    enum delivery delivery = SENT;
+    /* Nothing was stored. A topic at its limit may have room for some of the lines. */
+    if (all_full && stream->mark.grouped) {
+        delivery = UNGROUPED;
+    } else if (tries == OUTCOME_RETRIES ||
+               tries / 2 >= flag_number(stream->invocation, "retry-seconds",
+                                        UINT64_MAX)) {
+        progress_clear(stream);
+        client_report(
+            stream->client, stream->invocation,
+            &(struct answer){.status = (long)json_count_of(problem, "status"),
+                             .json = problem});
+        delivery = GIVEN_UP;
+    }
+    json_decref(problem);
+    return delivery;
+}
+
+/* Sends the lines until each has an outcome that stays, and shows those. */
+static enum delivery settle(struct stream *stream, unsigned count,
+                            struct answer *answer)
 {
     for (unsigned tries = 0;; tries++) {
+        enum delivery delivery = send_lines(stream, count, answer);
+        if (delivery != SENT && tries > 0 && delivery != GIVEN_UP) {
+            /* Some lines are stored, so that the request must stay as it is. */
+            client_report(stream->client, stream->invocation, answer);
+            return GIVEN_UP;
+        }
+        if (delivery != SENT)
+            return delivery;
         enum outcomes outcomes =
             show_outcomes(stream, count, answer->body, false);
         if (outcomes == ALL_KNOWN)
@@ -146,43 +201,56 @@ static bool settle(struct stream *stream, unsigned count, struct answer *answer)
             fputs("postoffice: the answer does not tell what became of each "
                   "message\n  Is a node of Postoffice at --url?\n",
                   stderr);
-            return false;
+            return GIVEN_UP;
         }
-        if (tries == OUTCOME_RETRIES) {
-            fputs("postoffice: the node goes on refusing some messages for "
-                  "now\n  `postoffice status' shows how the cluster is.\n",
-                  stderr);
-            return false;
-        }
+        delivery = judge_put_off(stream, answer->body, tries);
+        if (delivery != SENT)
+            return delivery;
         usleep(OUTCOME_WAIT_US);
-        if (send_lines(stream, count, answer) != SENT)
-            return false;
     }
     show_outcomes(stream, count, answer->body, true);
-    return true;
+    return SENT;
+}
+
+/* Returns how many lines the next request has. One that may have been stored is repeated
+ * in the same way, and a group with exactly its lines. */
+static unsigned choose_lines(struct stream *stream, unsigned most)
+{
+    struct bookmark *mark = &stream->mark;
+    unsigned count = most < stream->count ? most : stream->count;
+    if (mark->until <= mark->line)
+        mark->grouped = !flag_given(stream->invocation, "idempotency-key");
+    else
+        while (mark->grouped && count > 1 &&
+               stream->batch[count - 1].last.line > mark->until)
+            count--;
+    return count;
 }
 
 /* Sends what has gathered; halves what is too large for the node. False: given
  * up, with words. */
 bool stream_send(struct stream *stream)
 {
-    unsigned count = stream->count;
+    unsigned most = stream->count;
     while (stream->count > 0) {
         struct answer answer;
-        if (count > stream->count)
-            count = stream->count;
+        unsigned count = choose_lines(stream, most);
         if (!note_sending(stream, count))
             return false;
-        enum delivery delivery = send_lines(stream, count, &answer);
+        enum delivery delivery = settle(stream, count, &answer);
+        if (delivery == UNGROUPED && stream->mark.grouped) {
+            stream->mark.grouped = false;
+            continue;
+        }
         if (delivery == TOO_LARGE && count > 1) {
-            count /= 2;
+            most = count / 2;
             continue;
         }
         if (delivery == TOO_LARGE) {
             stream->mark.refused++;
             progress_refused(stream, stream->batch[0].first, answer.json,
                              "is too large");
-        } else if (delivery == GIVEN_UP || !settle(stream, count, &answer)) {
+        } else if (delivery != SENT) {
             return false;
         }
         if (!pass(stream, count))

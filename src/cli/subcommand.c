@@ -163,14 +163,26 @@ static char **find_command(const struct subcommand **command,
     return words;
 }
 
+bool output_flush(void)
+{
+    static bool said;
+    bool flushed = fflush(stdout) == 0;
+    if (flushed && ferror(stdout) == 0)
+        return true;
+    /* If only an earlier write has failed, errno may be that of another call. */
+    int number = !flushed || errno == ENOSPC || errno == EDQUOT ? errno : 0;
+    if (!said)
+        fprintf(stderr, "postoffice: standard output: %s\n",
+                number != 0 ? strerror(number) : "it cannot be written");
+    said = true;
+    return false;
+}
+
 /* What was printed and is lost, such as a token that is shown once, is no
  * success. */
 static int finish_output(int status)
 {
-    if (fflush(stdout) == 0 && ferror(stdout) == 0)
-        return status;
-    fprintf(stderr, "postoffice: standard output: %s\n", strerror(errno));
-    return status == STATUS_DONE ? STATUS_FAILED : status;
+    return !output_flush() && status == STATUS_DONE ? STATUS_FAILED : status;
 }
 
 static int run(const struct subcommand *root, const struct subcommand *command,

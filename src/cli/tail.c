@@ -5,7 +5,10 @@
  * way, so that it asks now and then in any case; and only for what has come
  * since it asked before, for filters may fit so little that the node would look
  * at all it has each time. When the node goes away it keeps asking, and goes on
- * where it stood. */
+ * where it stood.
+ *
+ * Messages die, fail or are delivered in another order than that of their ids. With a
+ * filter for that, "new" means that the last question did not return the message. */
 #include "client.h"
 #include "event_wait.h"
 #include "path.h"
@@ -26,11 +29,23 @@ enum {
     TIME_SIZE = 32,
 };
 
+/* How the new messages are found. */
+enum way {
+    BY_ID,   /* They have higher ids than the last one. */
+    BY_TIME, /* They were processed since the last one. */
+    BY_LIST, /* All that match are read, as far as PAGES_MAX goes. */
+};
+
 struct tail {
     const struct invocation *invocation;
     struct client *client;
     struct grid grid;
-    long long last;        /* The highest id that was shown. */
+    enum way way;
+    long long last; /* Ids up to this one are not new. */
+    json_t *known;  /* The ids that the last question returned, as names. */
+    /* BY_TIME: when the latest message was processed, at the first and the last question. */
+    char processed_first[TIME_SIZE];
+    char processed_last[TIME_SIZE];
     uint64_t left;         /* How many more to show. */
     char since[TIME_SIZE]; /* When the newest message came that was there at the
                             * last question; empty: there was none. */
@@ -59,16 +74,56 @@ static bool fits_at_once(const struct invocation *invocation)
     return !given;
 }
 
+static enum way way_of(const struct invocation *invocation)
+{
+    bool processed = false, open = false;
+    bool failed =
+        flag_given(invocation, "class") || flag_given(invocation, "status");
+    for (unsigned i = 0; i < invocation->value_count; i++) {
+        const struct invocation_value *value = &invocation->values[i];
+        if (strcmp(value->flag->name, "state") != 0)
+            continue;
+        bool ended =
+            strstr("delivered dead discarded ambiguous", value->text) != NULL;
+        processed |= ended;
+        open |= !ended;
+        failed |= strcmp(value->text, "retrying") == 0;
+    }
+    if ((processed && !open) || flag_given(invocation, "processed-from") ||
+        flag_given(invocation, "processed-to"))
+        return BY_TIME;
+    return processed || failed ? BY_LIST : BY_ID;
+}
+
+/* With processed_from the node sorts by that time, latest first. */
+static void add_filters(const struct tail *tail, struct encoder *path)
+{
+    struct invocation others = *tail->invocation;
+    const char *from = flag_text(tail->invocation, "processed-from");
+    others.value_count = 0;
+    for (unsigned i = 0; i < tail->invocation->value_count; i++)
+        if (strcmp(tail->invocation->values[i].flag->name, "processed-from") !=
+            0)
+            others.values[others.value_count++] = tail->invocation->values[i];
+    flag_query(&others, path);
+    if (tail->processed_last[0] != '\0')
+        from = tail->processed_last;
+    if (tail->way == BY_TIME)
+        path_query(path, "processed_from",
+                   from != NULL ? from : "2000-01-01T00:00:00Z");
+}
+
 static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
                      struct answer *ret_answer)
 {
     struct encoder path = {0};
     char number[24];
     path_add(&path, "/api/messages", NULL, NULL);
-    flag_query(tail->invocation, &path);
+    add_filters(tail, &path);
     snprintf(number, sizeof number, "%llu", (unsigned long long)limit);
     path_query(&path, "limit", number);
-    if (tail->since[0] != '\0' && fits_at_once(tail->invocation))
+    if (tail->since[0] != '\0' && tail->way == BY_ID &&
+        fits_at_once(tail->invocation))
         path_query(&path, "received_from", tail->since);
     if (cursor != NULL)
         path_query(&path, "cursor", cursor);
@@ -94,7 +149,7 @@ static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
     return true;
 }
 
-/* Adds the page's unseen messages to the list; false: the rest is known. */
+/* Adds the page's messages above `last` to the list; false: the rest is known. */
 static bool gather(const struct tail *tail, const json_t *page, json_t *list)
 {
     size_t i;
@@ -108,14 +163,15 @@ static bool gather(const struct tail *tail, const json_t *page, json_t *list)
     return true;
 }
 
-/* All that is new, newest first; at the first time the last few. */
+/* All that may be new, newest first; at the first time the last few. */
 static bool gather_all(struct tail *tail, json_t *list,
                        struct answer *ret_answer)
 {
     char cursor[1024];
     const char *next = NULL;
     uint64_t first = flag_number(tail->invocation, "last", FIRST_STANDARD);
-    uint64_t limit = tail->begun || first == 0 ? PAGE : first;
+    bool few = !tail->begun && tail->way != BY_LIST;
+    uint64_t limit = few && first > 0 ? first : PAGE;
     for (unsigned pages = 0; pages < PAGES_MAX; pages++) {
         if (!ask_page(tail, next, limit, ret_answer))
             return false;
@@ -123,15 +179,74 @@ static bool gather_all(struct tail *tail, json_t *list,
         next =
             json_string_value(json_object_get(ret_answer->json, "next_cursor"));
         if (!gather(tail, page, list) || next == NULL ||
-            (!tail->begun && json_array_size(list) >= limit) ||
+            (few && json_array_size(list) >= limit) ||
             strlen(next) >= sizeof cursor)
             return true;
         memcpy(cursor, next, strlen(next) + 1);
         next = cursor;
     }
-    if (tail->begun)
+    /* Older ones are out of sight. They are not new when they come into it. */
+    if (tail->way == BY_LIST && json_array_size(list) > 0)
+        tail->last =
+            json_count_of(json_array_get(list, json_array_size(list) - 1),
+                          "id") -
+            1;
+    if (tail->begun && tail->way != BY_LIST)
         fputs("(more arrived than can be shown: some are left out)\n", stderr);
     return true;
+}
+
+/* Returns when the last of the message's deliveries was processed; empty: none was. */
+static const char *processed_at(const json_t *message)
+{
+    const char *latest = "";
+    size_t i;
+    json_t *delivery;
+    json_array_foreach(json_object_get(message, "deliveries"), i, delivery)
+    {
+        const char *time =
+            json_string_value(json_object_get(delivery, "processed_at"));
+        if (time != NULL && strcmp(time, latest) > 0)
+            latest = time;
+    }
+    return latest;
+}
+
+/* Notes where the next question begins. */
+static void advance(struct tail *tail, const json_t *newest)
+{
+    if (tail->way == BY_ID)
+        tail->last = json_count_of(newest, "id");
+    if (tail->way != BY_TIME)
+        return;
+    snprintf(tail->processed_last, TIME_SIZE, "%s", processed_at(newest));
+    if (!tail->begun)
+        memcpy(tail->processed_first, tail->processed_last, TIME_SIZE);
+}
+
+/* Replaces the list by its messages that are new. */
+static void keep_new(struct tail *tail, json_t *list)
+{
+    json_t *all = json_copy(list);
+    json_t *known = json_object();
+    size_t i;
+    json_t *message;
+    json_array_clear(list);
+    json_array_foreach(all, i, message)
+    {
+        char id[24];
+        snprintf(id, sizeof id, "%lld", json_count_of(message, "id"));
+        if (json_object_get(tail->known, id) == NULL &&
+            (tail->way != BY_TIME ||
+             strcmp(processed_at(message), tail->processed_first) > 0))
+            json_array_append(list, message);
+        json_object_set_new(known, id, json_true());
+    }
+    if (json_array_size(all) > 0)
+        advance(tail, json_array_get(all, 0));
+    json_decref(tail->known);
+    tail->known = known;
+    json_decref(all);
 }
 
 static bool look(struct tail *tail, json_t *list, struct answer *ret_answer)
@@ -141,6 +256,7 @@ static bool look(struct tail *tail, json_t *list, struct answer *ret_answer)
         !gather_all(tail, list, ret_answer))
         return false;
     memcpy(tail->since, newest, sizeof newest);
+    keep_new(tail, list);
     return true;
 }
 
@@ -150,7 +266,7 @@ static void show_json(const json_t *messages)
     json_t *message;
     json_array_foreach(messages, i, message)
     {
-        char *text = json_dumps(message, JSON_COMPACT);
+        char *text = json_tree_text(message);
         struct answer line = {.body = slice_text(text)};
         answer_print(&line);
         free(text);
@@ -162,10 +278,10 @@ static void show(struct tail *tail, const json_t *newest_first)
 {
     json_t *list = json_array();
     size_t count = json_array_size(newest_first);
-    if (count > 0)
-        tail->last = json_count_of(json_array_get(newest_first, 0), "id");
-    bool silent = !tail->begun && flag_number(tail->invocation, "last", 1) == 0;
-    while (count-- > 0 && tail->left > 0 && !silent) {
+    uint64_t first = flag_number(tail->invocation, "last", FIRST_STANDARD);
+    if (!tail->begun && count > first)
+        count = (size_t)first;
+    while (count-- > 0 && tail->left > 0) {
         json_array_append(list, json_array_get(newest_first, count));
         tail->left--;
     }
@@ -174,15 +290,8 @@ static void show(struct tail *tail, const json_t *newest_first)
     else if (json_array_size(list) > 0)
         grid_rows(&tail->grid, list);
     json_decref(list);
-    fflush(stdout);
+    (void)output_flush();
     tail->begun = true;
-}
-
-/* What a later question may answer otherwise. */
-static bool is_passing(const struct answer *answer)
-{
-    return answer->failure != CLIENT_ANSWERED || answer->status == 429 ||
-           answer->status >= 502;
 }
 
 static struct event_wait *follow(const struct tail *tail)
@@ -202,6 +311,7 @@ static int run(struct invocation *invocation)
 {
     struct tail tail = {.invocation = invocation,
                         .client = client_new(invocation),
+                        .way = way_of(invocation),
                         .grid = {.columns = message_columns},
                         .left = flag_number(invocation, "count", UINT64_MAX)};
     struct event_wait *wait = follow(&tail);
@@ -213,7 +323,7 @@ static int run(struct invocation *invocation)
         if (good)
             show(&tail, list);
         json_decref(list);
-        if (!good && (!tail.begun || !is_passing(&answer))) {
+        if (!good && (!tail.begun || !answer_may_pass(&answer))) {
             client_report(tail.client, invocation, &answer);
             status = STATUS_FAILED;
             break;
@@ -227,6 +337,7 @@ static int run(struct invocation *invocation)
         usleep(REST_MS * 1000);
         event_wait(wait, ASK_MS);
     }
+    json_decref(tail.known);
     event_wait_free(wait);
     client_free(tail.client);
     return status;

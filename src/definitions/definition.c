@@ -201,7 +201,7 @@ char *definition_key_publisher(const json_t *shown)
 
 static json_t *read_back(struct encoder *text)
 {
-    json_t *value = json_loadb((const char *)text->data, text->length, 0, NULL);
+    json_t *value = json_tree_read(encoder_slice(text), false, NULL);
     encoder_close(text);
     return value;
 }
@@ -216,7 +216,7 @@ int definition_topic(const json_t *entry, const char *where,
         rc = resolve(ret->body, where, ret, error);
     if (rc != 0)
         return rc;
-    char *text = json_dumps(ret->body, JSON_COMPACT);
+    char *text = json_tree_text(ret->body);
     struct arena arena = {0};
     struct problem problem = {0};
     struct topic topic = {0};
@@ -287,7 +287,7 @@ int definition_publisher(const json_t *entry, const char *where,
         json_object_set_new(ret->body, "type", json_string("http"));
     if (json_object_get(ret->body, "active") == NULL)
         json_object_set_new(ret->body, "active", json_true());
-    char *text = json_dumps(ret->body, JSON_COMPACT);
+    char *text = json_tree_text(ret->body);
     rc = check_publisher(text, where, ret, error);
     free(text);
     return rc;

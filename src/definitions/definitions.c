@@ -12,15 +12,10 @@ enum { FILE_BYTES_MAX = 64 * 1024 * 1024 };
 
 static int parse(struct slice text, json_t **ret, struct error *error)
 {
-    json_error_t fault;
     if (text.length == 0)
         return error_set(error, ERR_INVALID, "it is empty");
-    *ret = json_loadb((const char *)text.data, text.length,
-                      JSON_REJECT_DUPLICATES, &fault);
-    if (*ret == NULL)
-        return error_set(error, ERR_INVALID, "line %d, column %d: %s",
-                         fault.line, fault.column, fault.text);
-    return 0;
+    *ret = json_tree_read(text, true, error);
+    return *ret == NULL ? ERR_INVALID : 0;
 }
 
 typedef int read_entry(const json_t *entry, const char *where,

@@ -10,10 +10,7 @@
 #ifndef POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 #define POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 
-#include "base/error.h"
-
-#include <jansson.h>
-#include <stdbool.h>
+#include "json_tree.h"
 
 /* What one entry of the file stands for. */
 struct definition {

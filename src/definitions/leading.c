@@ -96,8 +96,7 @@ struct asked {
 static void take_list(uv_work_t *work)
 {
     struct definitions_leading *leading = work->data;
-    json_t *answer = json_loadb((const char *)leading->list.data,
-                                leading->list.length, 0, NULL);
+    json_t *answer = json_tree_read(encoder_slice(&leading->list), false, NULL);
     leading->error = (struct error){0};
     definitions_run_take(leading->run, answer, &leading->error);
     json_decref(answer);

@@ -114,8 +114,7 @@ bool definitions_run_next(struct definitions_run *run,
         return false;
     run->sent++;
     free(run->body);
-    run->body =
-        change->body != NULL ? json_dumps(change->body, JSON_COMPACT) : NULL;
+    run->body = change->body != NULL ? json_tree_text(change->body) : NULL;
     ret->change = change;
     ret->method = change->method;
     ret->path = change->path;

@@ -235,6 +235,7 @@ static int keep_earlier(const struct data_dir *dir, struct error *error)
     char to[NAME_BYTES];
     char name[sizeof set_aside + 16];
     path_of(dir, set_aside, "", from);
+    (void)rmdir(from); /* A crash may have left it empty. */
     for (unsigned number = 2; exists(from); number++) {
         snprintf(name, sizeof name, "%s-%u", set_aside, number);
         path_of(dir, name, "", to);

@@ -219,6 +219,27 @@ def test_tail_of_a_state_that_comes_later(node, new_receiver):
     assert "\n1 " in plain(tail.text())
 
 
+@pytest.mark.parametrize("flag", ["--state=dead", "--status=400"])
+def test_tail_of_a_message_that_dies_after_a_newer_one(shared, name, new_receiver, flag):
+    shared.topic(name)
+    url = new_receiver(fail(400)).url
+    late, early = (
+        shared.publisher(
+            f"{url}/{kind}", name, max_attempts=1, active=kind == "early",
+            filter={"attributes": {"kind": kind}},
+        )["id"]
+        for kind in ("late", "early")
+    )  # fmt: skip
+    ids = [shared.publish(0, name, {"kind": kind})["id"] for kind in ("late", "early", "early")]
+    wait_until(lambda: shared.publisher_state(early)["dead"] == 2, "the newer ones are dead")
+    tail = Terminal("tail", flag, "-t", name, "--last=1", "--count=2", "--json", f"--url={shared.url}")
+    tail.wait_for(lambda text: "\n" in text, "the last dead one")
+    assert shared.post(f"/api/publishers/{late}/resume").status == 200
+    assert tail.end() == 0
+    shown = [json.loads(line)["id"] for line in tail.text().splitlines()]
+    assert shown[0] in ids[1:] and shown[1] == ids[0]
+
+
 class Vast(http.server.BaseHTTPRequestHandler):
     """A node with so many messages that a search for a text has no end."""
 

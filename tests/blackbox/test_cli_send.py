@@ -4,6 +4,7 @@ What breaks a connection stands between the command and the node: a proxy that
 cuts when it is told to, before or after the node has had the request."""
 
 import json
+import re
 import socket
 import subprocess
 import threading
@@ -14,6 +15,7 @@ import pytest
 
 from node import BINARY, environment, free_port, run_program, wait_until
 from terminal import Terminal, plain
+from test_feature_level import wait_level
 
 
 def good(done):
@@ -288,6 +290,7 @@ def new_proxy():
 
 
 def test_what_breaks_is_sent_again_and_stored_once(node, new_proxy):
+    wait_level(node)
     node.topic()
     verdicts = {2: "before", 4: "after", 5: "after", 8: "before"}
     proxy = new_proxy(node, verdicts.get)
@@ -309,6 +312,7 @@ def test_one_message_is_sent_again_too(node, new_proxy):
 
 @pytest.mark.parametrize("verdict", ["before", "after"])
 def test_resumes_where_it_was_cut(node, new_proxy, tmp_path, verdict):
+    wait_level(node)
     node.topic()
     proxy = new_proxy(node, lambda number: verdict if 3 <= number < 6 else None)
     mark = tmp_path / "mark"
@@ -323,6 +327,65 @@ def test_resumes_where_it_was_cut(node, new_proxy, tmp_path, verdict):
     # All is done: nothing more is sent; what has been added is.
     assert good(run_program(*arguments, stdin=lines(range(4500)))) == ""
     assert len(good(run_program(*arguments, stdin=lines(range(4503)))).split()) == 3
+
+
+def keys_of(node):
+    return int(re.search(r"\npostoffice_idempotency_keys (\d+)", node.get("/metrics").body.decode())[1])
+
+
+def test_a_batch_uses_a_key_for_each_topic(node, new_proxy, tmp_path):
+    """Its answer is lost, and the input has grown when it is repeated."""
+    wait_level(node)
+    topics = [node.topic(name)["name"] for name in ("b", "a", "long")] + ["missing"]
+    messages = [{"topic": topics[n % 4], "payload": n, "attributes": {}} for n in range(2500)]
+    messages[4] = {"topic": "b"}
+    proxy = new_proxy(node, {2: "after", 3: "after"}.get)
+    arguments = ["send", "-", f"--url={proxy.url}", f"--resume={tmp_path / 'mark'}", "--json"]
+    first = run_program(*arguments, "--retry-seconds=0", stdin=lines(messages[:1500]))
+    second = run_program(*arguments, stdin=lines(messages))
+    assert (first.returncode, second.returncode) == (3, 1)
+    outcomes = [json.loads(line) for line in (first.stdout + second.stdout).splitlines()]
+    stored = {n: each["id"] for n, each in enumerate(outcomes) if "id" in each}
+    assert list(stored) == [n for n in range(2500) if n % 4 != 3 and n != 4]
+    assert [published(node, name) for name in topics[:3]] == [624, 625, 625]
+    for number in list(stored)[::97]:
+        assert node.message(stored[number])["payload"] == number
+    wait_until(lambda: keys_of(node) >= 9, "the keys are counted")
+    assert keys_of(node) <= 12
+
+
+def test_a_bookmark_of_lines_with_keys_of_their_own(node, new_proxy, tmp_path):
+    """As version 0.2.0 leaves it, and as a key that the user gives."""
+    wait_level(node)
+    node.topic()
+    arguments = ["send", "-t", "orders", f"--resume={tmp_path / 'mark'}", "--retry-seconds=0"]
+    lossy = new_proxy(node, lambda _: "after").url
+    done = run_program(*arguments, "--idempotency-key=k", f"--url={lossy}", stdin=lines(range(5)))
+    assert done.returncode == 3 and json.loads((tmp_path / "mark").read_text())["format"] == 2
+    ids = good(run_program(*arguments, f"--url={node.url}", stdin=lines(range(7)))).split()
+    assert ids == list("1234567") and published(node, "orders") == 7
+
+
+def test_ids_that_cannot_be_printed_are_printed_next_time(shared, name, tmp_path):
+    shared.topic(name)
+    arguments = ["send", "-t", name, f"--url={shared.url}", f"--resume={tmp_path / 'mark'}"]
+    with open("/dev/full", "w") as full:
+        done = subprocess.run(
+            [BINARY, *arguments], input=lines(range(5)), stdout=full, stderr=subprocess.PIPE,
+            text=True, env=environment(),
+        )  # fmt: skip
+    assert done.returncode == 3 and "standard output: No space left" in done.stderr, done
+    assert len(good(run_program(*arguments, stdin=lines(range(5)))).split()) == 5
+    assert published(shared, name) == 5
+
+
+def test_a_full_topic_takes_what_fits_and_says_why_not_more(shared, name):
+    wait_level(shared)
+    shared.topic(name, max_backlog_bytes=2000)
+    done = run_program("send", "-t", name, f"--url={shared.url}", "--retry-seconds=0",
+                       stdin=lines(range(500)))  # fmt: skip
+    assert done.returncode == 3 and "has reached its max_backlog_bytes" in done.stderr, done
+    assert 0 < published(shared, name) < 500
 
 
 def test_refusals_are_remembered(node, tmp_path):

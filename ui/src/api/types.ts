@@ -2215,7 +2215,10 @@ export interface operations {
     };
     publishBatch: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description `topic`: the lines of one topic are stored all or none, and share one idempotency key. Needs feature level 4. */
+                group?: "topic";
+            };
             header?: {
                 /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
                 "Idempotency-Key"?: components["parameters"]["idempotency-key"];
