@@ -120,9 +120,9 @@ enum {
      * topics are walked as one, through all messages. */
     BOUND_SEARCH_PUBLISHERS = 65536,
     BOUND_SEARCH_TOPICS = 4096,
-    /* One page of messages with what is known of their deliveries, in memory:
-     * a topic may have thousands of publishers. Some ten thousand deliveries,
-     * which make an answer of a few MiB. */
+    /* One page of a list, in memory: a topic may have thousands of publishers, and
+     * a publisher 50 KB of options. The page ends there, with a cursor. It holds
+     * some ten thousand deliveries, which make an answer of a few MiB. */
     BOUND_PAGE_BYTES = 8 * 1024 * 1024,
     /* Messages read ahead for one publisher in one look. */
     BOUND_FEED_MESSAGES = 512,

@@ -136,6 +136,7 @@ struct backend_replay {
     struct replay_request request;
     struct slice filter;
     bool dry_run;
+    const struct idempotency *idempotency; /* NULL: the request has no key. */
 };
 
 /* Why a message is where it is: what the store knows, ... */
@@ -149,6 +150,8 @@ struct backend_explanation {
 struct backend_page {
     uint32_t after_id;
     uint32_t limit;
+    struct slice
+        reach; /* Of topics: only those with these names; empty: all. */
 };
 
 struct backend_result {
@@ -425,9 +428,9 @@ struct backend {
     void (*topic_change)(void *context, uint64_t ticket,
                          const struct backend_topic_change *change);
     /* ERR_NOT_FOUND; ERR_CONFLICT: it has publishers, or messages that wait,
-     * and is not forced. */
+     * and is not forced; ERR_STALE as above. */
     void (*topic_delete)(void *context, uint64_t ticket, struct slice name,
-                         bool force);
+                         bool force, struct slice if_match);
     /* topics[count], ascending by id. */
     void (*topic_list)(void *context, uint64_t ticket,
                        enum backend_consistency consistency,
@@ -449,16 +452,20 @@ struct backend {
     /* publishers[0]. ERR_NOT_FOUND. */
     void (*publisher_get)(void *context, uint64_t ticket,
                           enum backend_consistency consistency, uint32_t id);
-    void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id);
+    /* This and the next three return ERR_STALE if `if_match` does not match. */
+    void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id,
+                             struct slice if_match);
     /* These four: publishers[0], as it is afterwards. ERR_NOT_FOUND. */
     /* ERR_EXISTS on `target`; ERR_INVALID on a field, with words; ERR_STALE as
      * above. */
     void (*publisher_change)(void *context, uint64_t ticket,
                              const struct backend_publisher_change *change);
     void (*publisher_pause)(void *context, uint64_t ticket, uint32_t id,
-                            bool paused, struct slice reason);
+                            bool paused, struct slice reason,
+                            struct slice if_match);
     /* A new secret; the old one signs beside it for a while. */
-    void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id);
+    void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id,
+                             struct slice if_match);
     /* Sends one test message now; attempt. ERR_BUSY. */
     void (*publisher_test)(void *context, uint64_t ticket, uint32_t id);
     /* failures[count], most attempts first; since_ms. ERR_NOT_FOUND. */

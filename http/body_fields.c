@@ -195,6 +195,15 @@ void body_fields_topic(struct body_fields *fields, const char *name,
                            "or '-'");
 }
 
+void body_fields_forbid_dots(struct body_fields *fields, const char *name,
+                             struct slice text)
+{
+    if (slice_is(text, ".") || slice_is(text, ".."))
+        problem_field(fields->problem, name,
+                      PROBLEM_INVALID
+                      ": \".\" and \"..\" cannot be part of a URL");
+}
+
 bool body_fields_boolean(struct body_fields *fields, const char *name,
                          enum body_need need, bool *ret)
 {

@@ -56,6 +56,9 @@ bool body_fields_text(struct body_fields *fields, const char *name,
 /* The name of a topic, which must be given. */
 void body_fields_topic(struct body_fields *fields, const char *name,
                        struct slice *ret);
+/* Refuses "." and ".." as the name of something new: clients remove them from URLs. */
+void body_fields_forbid_dots(struct body_fields *fields, const char *name,
+                             struct slice text);
 /* true, false, "true" or "false". */
 bool body_fields_boolean(struct body_fields *fields, const char *name,
                          enum body_need need, bool *ret);

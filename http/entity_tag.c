@@ -1,5 +1,6 @@
 #include "http/entity_tag.h"
 
+#include "http/publisher_secrets.h"
 #include "http/request.h"
 #include "storage/model/command.h"
 
@@ -28,7 +29,9 @@ void entity_tag_publisher(const struct publisher *publisher,
 {
     static const struct slice none = {0};
     struct encoder content = {0};
+    struct arena arena = {0};
     struct publisher_options options = publisher->options;
+    options.headers = publisher_headers_masked(options.headers, &arena);
     options.secret = none;
     options.previous_secret = none;
     options.older_secret = none;
@@ -40,6 +43,7 @@ void entity_tag_publisher(const struct publisher *publisher,
     encoder_u64(&content, publisher->updated_ms);
     encoder_u8(&content, publisher->paused);
     publisher_options_encode(&content, &options);
+    arena_close(&arena);
     format(&content, tag);
 }
 

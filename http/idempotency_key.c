@@ -71,6 +71,22 @@ const struct idempotency *idempotency_key_read(struct request *request,
     return remember(request, route, key, request->body);
 }
 
+const struct idempotency *idempotency_key_of_replay(struct request *request,
+                                                    uint32_t publisher_id,
+                                                    struct problem *problem)
+{
+    struct slice key;
+    struct encoder asked = {0};
+    if (!find_key(request, problem, &key))
+        return NULL;
+    encoder_u32(&asked, publisher_id);
+    encoder_bytes(&asked, request->body);
+    const struct idempotency *idempotency =
+        remember(request, IDEMPOTENT_REPLAY, key, encoder_slice(&asked));
+    encoder_close(&asked);
+    return idempotency;
+}
+
 struct slice idempotency_key_of_lines(struct request *request,
                                       struct problem *problem)
 {

@@ -12,6 +12,11 @@ const struct idempotency *idempotency_key_read(struct request *request,
                                                enum idempotent_route route,
                                                struct problem *problem);
 
+/* Does the same for a replay, whose publisher is part of what is asked for. */
+const struct idempotency *idempotency_key_of_replay(struct request *request,
+                                                    uint32_t publisher_id,
+                                                    struct problem *problem);
+
 /* For a request of lines, each of which is carried out once for itself: the
  * key, empty as above; then that of line `number`, KEY:number. Without a key
  * NULL. */

@@ -43,7 +43,7 @@ void request_body_publisher(struct slice body, struct arena *arena,
     body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_create->active);
     body_fields_boolean(&fields, "from_now", BODY_OPTIONAL,
                         &ret_create->from_now);
-    publisher_options_read(&fields, &ret_create->options);
+    publisher_options_read(&fields, false, &ret_create->options);
     tell_conflict(&ret_create->options, problem);
 }
 
@@ -65,7 +65,8 @@ void request_body_publisher_change(struct slice body, struct arena *arena,
         body_fields_value(&fields, "active") != NULL &&
         body_fields_boolean(&fields, "active", BODY_REQUIRED,
                             &ret_change->active);
-    ret_change->given = publisher_options_read(&fields, &ret_change->options);
+    ret_change->given =
+        publisher_options_read(&fields, true, &ret_change->options);
     tell_conflict(&ret_change->options, problem);
 }
 

@@ -6,6 +6,7 @@
 #include "base/bounds.h"
 #include "base/client_certificate.h"
 #include "base/clock.h"
+#include "http/publisher_secrets.h"
 #include "http/target.h"
 
 #include <assert.h>
@@ -112,7 +113,8 @@ static void write_masked(struct json_writer *json, const struct option *option,
                          const void *member)
 {
     const struct slice *secret = member;
-    json_member_string(json, option->name, secret->length > 0 ? "***" : NULL);
+    json_member_string(json, option->name,
+                       secret->length > 0 ? SECRET_MASK : NULL);
 }
 
 /* `fault` stands behind "is invalid: ". */
@@ -249,31 +251,6 @@ static void write_filter(struct json_writer *json, const struct option *option,
         json_write_null(json);
 }
 
-/* Names compare in any case, as receivers read them. */
-static bool same_header(struct slice a, struct slice b)
-{
-    if (a.length != b.length)
-        return false;
-    for (size_t i = 0; i < a.length; i++) {
-        uint8_t x = a.data[i];
-        uint8_t y = b.data[i];
-        bool letter = (x | 0x20) >= 'a' && (x | 0x20) <= 'z';
-        if (x != y && !(letter && (x ^ y) == 0x20))
-            return false;
-    }
-    return true;
-}
-
-static bool header_is_there(struct slice list, struct slice name)
-{
-    struct slice known, value;
-    while (text_list_next(&list, &known) == 0 &&
-           text_list_next(&list, &value) == 0)
-        if (same_header(known, name))
-            return true;
-    return false;
-}
-
 /* NULL, or what is wrong with it. What may be in a header is decided where
  * requests are made (backend.h). */
 static const char *add_header(struct encoder *list, struct slice name,
@@ -287,7 +264,7 @@ static const char *add_header(struct encoder *list, struct slice name,
         return "has a name that is not 1 to 128 bytes long";
     if (text.length > BOUND_HEADER_VALUE)
         return "is longer than 1024 bytes";
-    if (header_is_there(encoder_slice(list), name))
+    if (publisher_header_find(encoder_slice(list), name, NULL))
         return "is given twice";
     text_list_add(list, name);
     text_list_add(list, text);
@@ -338,7 +315,7 @@ static void write_headers(struct json_writer *json, const struct option *option,
     while (text_list_next(&list, &name) == 0 &&
            text_list_next(&list, &value) == 0) {
         json_write_name_slice(json, name);
-        json_write_text(json, value);
+        json_write_text(json, slice_text(SECRET_MASK));
     }
     json_write_end(json, '}');
 }
@@ -422,7 +399,7 @@ void publisher_options_init(struct publisher_options *options)
                    &options_table[i].standard, sizeof(uint32_t));
 }
 
-static bool gives(uint32_t given, const char *name)
+bool publisher_options_gives(uint32_t given, const char *name)
 {
     for (unsigned i = 0; i < OPTIONS; i++)
         if (strcmp(options_table[i].name, name) == 0)
@@ -437,20 +414,29 @@ static bool goes_along(uint32_t given, const char *name,
 {
     static const char oauth[] = "oauth_";
     if (strcmp(name, "client_key") == 0)
-        return gives(given, "client_certificate") &&
+        return publisher_options_gives(given, "client_certificate") &&
                options->client_certificate.length == 0;
     return strncmp(name, oauth, sizeof oauth - 1) == 0 &&
-           gives(given, "oauth_token_url") &&
+           publisher_options_gives(given, "oauth_token_url") &&
            options->oauth_token_url.length == 0;
 }
 
-uint32_t publisher_options_read(struct body_fields *fields,
+/* Returns whether a change sends back the mask that an answer had for this secret. */
+static bool is_mask(const struct option *option, const struct json_value *value)
+{
+    return option->write == write_masked && value->kind == KIND_STRING &&
+           json_value_is(value, SECRET_MASK);
+}
+
+uint32_t publisher_options_read(struct body_fields *fields, bool change,
                                 struct publisher_options *options)
 {
     uint32_t given = 0;
     for (unsigned i = 0; i < OPTIONS; i++) {
         const struct option *option = &options_table[i];
-        if (body_fields_value(fields, option->name) == NULL)
+        const struct json_value *value =
+            body_fields_value(fields, option->name);
+        if (value == NULL || (change && is_mask(option, value)))
             continue;
         option->read(fields, option, member_of(options, option));
         given |= 1u << i;
@@ -505,7 +491,8 @@ authorization_conflict(const struct publisher_options *options,
         return "oauth_token_url";
     }
     if ((basic || bearer || oauth) &&
-        header_is_there(options->headers, slice_text("authorization"))) {
+        publisher_header_find(options->headers, slice_text("authorization"),
+                              NULL)) {
         *ret_text = oauth ? "holds an authorization beside oauth_token_url"
                           : "holds an authorization beside basic_auth or "
                             "bearer_token";

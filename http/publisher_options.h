@@ -26,9 +26,11 @@ void publisher_options_init(struct publisher_options *options);
 
 /* Reads those options that the body gives and leaves the others alone;
  * returns which they are. Texts borrow from the body or live in the fields'
- * arena. */
-uint32_t publisher_options_read(struct body_fields *fields,
+ * arena. In a change, a secret that is only the mask counts as not given. */
+uint32_t publisher_options_read(struct body_fields *fields, bool change,
                                 struct publisher_options *options);
+/* Returns whether the option with this name is among those given. */
+bool publisher_options_gives(uint32_t given, const char *name);
 
 /* Takes the given ones over from `from`; texts are shared. */
 void publisher_options_merge(struct publisher_options *options,

@@ -1,6 +1,7 @@
 #include "http/entity_tag.h"
 #include "http/identity.h"
 #include "http/publisher_options.h"
+#include "http/publisher_secrets.h"
 #include "http/resources.h"
 
 /* A secret shows once: in the answer to what has set it. */
@@ -72,6 +73,7 @@ void publisher_create(struct request *request)
     struct backend_publisher_create create;
     request_body_publisher(request->body, &request->arena, &problem, &create);
     publisher_options_tell_gap(&create.options, &problem);
+    publisher_secrets_tell_mask(&create.options, &problem);
     identity_check_topic(request, create.topic, &problem);
     tell_faults(request, &create.options, &problem);
     if (!request_failed(request, &problem))
@@ -104,11 +106,10 @@ void publisher_change(struct request *request)
     if (request_failed(request, &problem))
         return;
     change.id = id;
+    bool sets_secret = change.options.secret.length > 0;
     backend->publisher_change(
         backend->context,
-        request_wait(request,
-                     change.options.secret.length > 0 ? on_rotated : on_one),
-        &change);
+        request_wait(request, sets_secret ? on_rotated : on_one), &change);
 }
 
 static void on_deleted(struct request *request,
@@ -121,10 +122,14 @@ static void on_deleted(struct request *request,
 void publisher_delete(struct request *request)
 {
     const struct backend *backend = request_backend(request);
+    struct problem problem = {0};
     uint32_t id;
-    if (request_small_id(request, &id))
-        backend->publisher_delete(backend->context,
-                                  request_wait(request, on_deleted), id);
+    if (!request_small_id(request, &id))
+        return;
+    struct slice if_match = entity_tag_condition(request, &problem);
+    if (!request_failed(request, &problem))
+        backend->publisher_delete(
+            backend->context, request_wait(request, on_deleted), id, if_match);
 }
 
 void publisher_pause(struct request *request)
@@ -136,38 +141,45 @@ void publisher_pause(struct request *request)
     if (!request_small_id(request, &id))
         return;
     request_body_pause(request->body, &request->arena, &problem, &reason);
+    struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
-        backend->publisher_pause(
-            backend->context, request_wait(request, on_one), id, true, reason);
+        backend->publisher_pause(backend->context,
+                                 request_wait(request, on_one), id, true,
+                                 reason, if_match);
 }
 
-/* The id, of a request whose body has nothing to say. */
-static bool read_bare(struct request *request, uint32_t *ret_id)
+/* Reads the id and If-Match of a request whose body has no fields. */
+static bool read_bare(struct request *request, uint32_t *ret_id,
+                      struct slice *ret_if_match)
 {
     struct problem problem = {0};
     if (!request_small_id(request, ret_id))
         return false;
     request_body_none(request->body, &request->arena, &problem);
+    if (ret_if_match != NULL)
+        *ret_if_match = entity_tag_condition(request, &problem);
     return !request_failed(request, &problem);
 }
 
 void publisher_resume(struct request *request)
 {
     const struct backend *backend = request_backend(request);
+    struct slice if_match;
     uint32_t id;
-    if (read_bare(request, &id))
+    if (read_bare(request, &id, &if_match))
         backend->publisher_pause(backend->context,
                                  request_wait(request, on_one), id, false,
-                                 slice_of(NULL, 0));
+                                 slice_of(NULL, 0), if_match);
 }
 
 void publisher_rotate(struct request *request)
 {
     const struct backend *backend = request_backend(request);
+    struct slice if_match;
     uint32_t id;
-    if (read_bare(request, &id))
-        backend->publisher_rotate(backend->context,
-                                  request_wait(request, on_rotated), id);
+    if (read_bare(request, &id, &if_match))
+        backend->publisher_rotate(
+            backend->context, request_wait(request, on_rotated), id, if_match);
 }
 
 static void on_tested(struct request *request,
@@ -186,7 +198,7 @@ void publisher_test(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     uint32_t id;
-    if (read_bare(request, &id))
+    if (read_bare(request, &id, NULL))
         backend->publisher_test(backend->context,
                                 request_wait(request, on_tested), id);
 }

@@ -10,7 +10,13 @@ void request_body_decision(struct slice body, struct arena *arena,
     static const char *const names[] = {"publisher", NULL};
     struct body_fields fields;
     *ret_publisher = 0;
-    if (body_fields_scan_strict(&fields, body, names, arena, problem))
+    if (!body_fields_scan_strict(&fields, body, names, arena, problem))
+        return;
+    /* A script whose variable is empty does not mean all publishers. */
+    const struct json_value *value = body_fields_value(&fields, "publisher");
+    if (value != NULL && value->kind == KIND_STRING)
+        body_fields_expect(&fields, "publisher", "the id of a publisher");
+    else
         body_fields_integer(&fields, "publisher", 1, UINT32_MAX, ret_publisher);
 }
 

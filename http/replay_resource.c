@@ -1,4 +1,5 @@
 /* Replays: what has gone through is sent once more, or the rest discarded. */
+#include "http/idempotency_key.h"
 #include "http/resources.h"
 
 static const char *state_text(enum replay_state state)
@@ -149,6 +150,8 @@ static void on_one(struct request *request, const struct backend_result *result)
 static void on_started(struct request *request,
                        const struct backend_result *result)
 {
+    if (result->replayed)
+        request_header(request, "idempotent-replayed", slice_text("true"));
     send_one(request, result, 202);
 }
 
@@ -177,6 +180,8 @@ void replay_start(struct request *request)
     if (!request_small_id(request, &id))
         return;
     request_body_replay(request->body, &request->arena, &problem, &replay);
+    if (!replay.dry_run)
+        replay.idempotency = idempotency_key_of_replay(request, id, &problem);
     if (request_failed(request, &problem))
         return;
     replay.publisher_id = id;

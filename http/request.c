@@ -336,7 +336,8 @@ void request_problem(const struct request *request,
                      const struct backend_result *result,
                      struct problem *problem)
 {
-    if (request->keyed && result->code == ERR_CONFLICT)
+    if (request->keyed && result->code == ERR_CONFLICT &&
+        result->detail == NULL)
         problem_set(problem, 422, "idempotency_key_reused",
                     "This Idempotency-Key came with another body less than 24 "
                     "hours ago.");

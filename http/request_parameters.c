@@ -64,6 +64,7 @@ bool request_page(struct request *request, char kind,
                       &request->page_limit, &problem);
     ret_page->after_id = (uint32_t)after;
     ret_page->limit = request->page_limit + 1;
+    ret_page->reach = request->caller.topics;
     return !request_failed(request, &problem);
 }
 

@@ -33,6 +33,7 @@ void request_body_token(struct slice body, struct arena *arena,
         return;
     bool named = body_fields_text(&fields, "name", BODY_REQUIRED,
                                   BOUND_TOKEN_NAME, &ret_token->name);
+    body_fields_forbid_dots(&fields, "name", ret_token->name);
     read_role(&fields, &ret_token->role);
     /* A program that has found no topics does not mean all of them. */
     if (body_fields_list(&fields, "topics", &topics, &ret_token->topics) &&

@@ -105,6 +105,7 @@ void request_body_topic(struct slice body, struct arena *arena,
     if (!body_fields_scan(&fields, body, names, arena, problem))
         return;
     body_fields_topic(&fields, "name", &ret_options->name);
+    body_fields_forbid_dots(&fields, "name", ret_options->name);
     if (!(read_options(&fields, ret_options) & TOPIC_GIVES_ORIGIN_HOST))
         problem_field(problem, "origin_host", PROBLEM_BLANK);
 }

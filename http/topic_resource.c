@@ -172,8 +172,9 @@ void topic_delete(struct request *request)
     if (given && !force && !slice_is(text, "false"))
         problem_parameter(&problem, "force",
                           "is invalid: true or false is expected");
+    struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
         backend->topic_delete(backend->context,
                               request_wait(request, on_deleted),
-                              request->parameter, force);
+                              request->parameter, force, if_match);
 }

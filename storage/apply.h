@@ -72,14 +72,12 @@ void topic_place(struct store *store, struct topic_state *topic,
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position,
                   struct error *error);
 
-/* Checks an idempotency key before its command is applied: result->code says
- * whether to apply it, or has the first result. After that,
- * idempotency_remember() stores the result: apply_idempotency.c. */
-int idempotency_check(struct store *store, const struct idempotency *request,
-                      struct command_result *result, struct error *error);
-int idempotency_remember(struct store *store, const struct idempotency *request,
-                         const struct command_result *result,
-                         struct error *error);
+/* Applies a command with `function`, unless its idempotency key is known: then the result
+ * is that of the first time. The key ends with the topic that `function` names in its
+ * result: apply_idempotency.c. */
+int idempotency_apply(struct store *store, const struct command *command,
+                      apply_function *function, struct command_result *result,
+                      struct error *error);
 /* Removes the oldest expired keys, and this one, which must have expired if it is
  * there. */
 int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms,

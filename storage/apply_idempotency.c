@@ -14,6 +14,7 @@
  * Rows are written at once, not at the entry's end: the next command of the
  * entry may be the same request. */
 #include "storage/apply.h"
+#include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
 enum {
@@ -211,8 +212,15 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms,
 
 /* ---- Requests ---- */
 
-int idempotency_check(struct store *store, const struct idempotency *request,
-                      struct command_result *result, struct error *error)
+/* The key of a deleted topic is a new one: its messages are gone. */
+static bool is_valid(struct store *store, const struct idempotency_row *row)
+{
+    return row->until_ms > store->global.clock_ms &&
+           (row->topic_id == 0 || machine_topic(store, row->topic_id) != NULL);
+}
+
+static int check(struct store *store, const struct idempotency *request,
+                 struct command_result *result, struct error *error)
 {
     struct key key = key_of_idempotency(request);
     struct idempotency_row row;
@@ -228,7 +236,7 @@ int idempotency_check(struct store *store, const struct idempotency *request,
     if (rc != 0)
         return rc;
     rc = find(&store->transaction, key_slice(&key), &row, error);
-    if (rc == 0 && row.until_ms > store->global.clock_ms) {
+    if (rc == 0 && is_valid(store, &row)) {
         replay(request, &row, result);
         return 0;
     }
@@ -252,9 +260,8 @@ static uint64_t kept_until(const struct store *store,
                : store->global.clock_ms + IDEMPOTENCY_KEPT_MS;
 }
 
-int idempotency_remember(struct store *store, const struct idempotency *request,
-                         const struct command_result *result,
-                         struct error *error)
+static int remember(struct store *store, const struct idempotency *request,
+                    const struct command_result *result, struct error *error)
 {
     struct key key = key_of_idempotency(request);
     struct idempotency_row row = {
@@ -262,6 +269,9 @@ int idempotency_remember(struct store *store, const struct idempotency *request,
         .id = result->id,
         .count = result->count,
     };
+    if (store->level >= FEATURE_LEVEL_KEYS &&
+        request->route != IDEMPOTENT_RECOVERY)
+        row.topic_id = result->topic_id;
     struct key time_key =
         key_of_idempotency_time(row.until_ms, key_slice(&key));
     memcpy(row.request_hash, request->request_hash, sizeof row.request_hash);
@@ -273,6 +283,26 @@ int idempotency_remember(struct store *store, const struct idempotency *request,
     if (rc == 0)
         rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
                            key_slice(&time_key), slice_of(NULL, 0), error);
+    return rc;
+}
+
+int idempotency_apply(struct store *store, const struct command *command,
+                      apply_function *function, struct command_result *result,
+                      struct error *error)
+{
+    struct idempotency request;
+    if ((command->flags & COMMAND_KEYED) == 0)
+        return function(store, command, result, error);
+    int rc = idempotency_decode(command->idempotency, &request);
+    if (rc != 0)
+        return command_error(
+            error, rc,
+            command->type == COMMAND_MESSAGES ? "messages" : "replay start");
+    rc = check(store, &request, result, error);
+    if (rc == 0 && result->code == 0)
+        rc = function(store, command, result, error);
+    if (rc == 0 && result->code == 0)
+        rc = remember(store, &request, result, error);
     return rc;
 }
 

@@ -2,7 +2,6 @@
  * and are copied once, at its end, to runs that all its commands share
  * (machine_flush.c). */
 #include "storage/apply.h"
-#include "storage/model/idempotency.h"
 
 /* ---- Gathering ---- */
 
@@ -131,30 +130,14 @@ static int take(struct store *store, const struct command *command,
     if (count > 0) {
         result->id = gathered->notes[before].id;
         result->position = gathered->notes[before].position;
+        result->topic_id = gathered->notes[before].topic_id;
     }
     return 0;
 }
 
 /* A repeated request is recognized by its key; its messages are not read. */
-static int take_once(struct store *store, const struct command *command,
-                     struct command_result *result, struct error *error)
-{
-    struct idempotency request;
-    int rc = idempotency_decode(command->idempotency, &request);
-    if (rc != 0)
-        return command_error(error, rc, "messages");
-    rc = idempotency_check(store, &request, result, error);
-    if (rc == 0 && result->code == 0)
-        rc = take(store, command, result, error);
-    if (rc == 0 && result->code == 0)
-        rc = idempotency_remember(store, &request, result, error);
-    return rc;
-}
-
 int apply_messages(struct store *store, const struct command *command,
                    struct command_result *result, struct error *error)
 {
-    return (command->flags & COMMAND_KEYED) != 0
-               ? take_once(store, command, result, error)
-               : take(store, command, result, error);
+    return idempotency_apply(store, command, take, result, error);
 }

@@ -145,8 +145,8 @@ static int trim(struct store *store, struct error *error)
     return rc == ERR_END ? 0 : rc;
 }
 
-int apply_replay_start(struct store *store, const struct command *command,
-                       struct command_result *result, struct error *error)
+static int start_job(struct store *store, const struct command *command,
+                     struct command_result *result, struct error *error)
 {
     struct command_replay_start start;
     int rc = command_replay_start_decode(command->body, &start);
@@ -179,6 +179,12 @@ int apply_replay_start(struct store *store, const struct command *command,
     result->id = job.id;
     rc = job_put(store, &job, error);
     return rc == 0 ? trim(store, error) : rc;
+}
+
+int apply_replay_start(struct store *store, const struct command *command,
+                       struct command_result *result, struct error *error)
+{
+    return idempotency_apply(store, command, start_job, result, error);
 }
 
 int apply_replay_cancel(struct store *store, const struct command *command,

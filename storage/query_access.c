@@ -262,8 +262,10 @@ int query_audit(struct view *view, const struct audit_query *query,
     int rc = cursor_open(&view->transaction, DATABASE_AUDIT, &cursor, error);
     if (rc == 0)
         rc = cursor_seek_back(&cursor, key_slice(&key), error);
+    size_t full = arena->total + BOUND_PAGE_BYTES;
     for (uint32_t looked = 0;
-         rc == 0 && page.count < query->limit && looked < BOUND_READ_RECORDS;
+         rc == 0 && page.count < query->limit && looked < BOUND_READ_RECORDS &&
+         arena->total < full;
          looked++) {
         rc = look(view, &cursor, query, arena, &page, error);
         if (rc == 0)

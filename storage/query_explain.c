@@ -319,13 +319,15 @@ int query_explain_message(struct view *view, const struct message_view *message,
     *ret = (struct explain){.message = message->message,
                             .position = message->position};
     int rc = query_publisher(view, publisher_id, arena, &ret->publisher, error);
-    if (rc != 0)
-        return rc;
     const struct publisher *publisher = &ret->publisher.publisher;
-    if (publisher->topic_id != ret->message.topic_id)
+    /* The text does not tell whether another topic has a publisher with this id. */
+    if (rc == ERR_NOT_FOUND ||
+        (rc == 0 && publisher->topic_id != ret->message.topic_id))
         return error_set(error, ERR_NOT_FOUND,
                          "publisher %u is not one of the message's topic",
                          publisher_id);
+    if (rc != 0)
+        return rc;
     ret->topic = publisher->topic;
     ret->delivery = (struct delivery){.publisher_id = publisher_id,
                                       .target = publisher->options.target,

@@ -200,20 +200,24 @@ static int fill_page(struct listing *listing, struct arena *arena,
                      struct publisher_page *page, struct error *error)
 {
     uint32_t limit = listing->query->limit;
-    bool more = listing->found_count > limit;
+    size_t begun = arena->total;
+    uint32_t count = 0;
     int rc = 0;
     if (listing->query->order != PUBLISHER_BY_ID)
         qsort(listing->found, listing->found_count, sizeof *listing->found,
               compare_places);
-    page->count = more ? limit : listing->found_count;
-    page->publishers =
-        arena_take(arena, page->count * sizeof *page->publishers);
+    if (limit > listing->found_count)
+        limit = listing->found_count;
+    page->publishers = arena_take(arena, limit * sizeof *page->publishers);
+    for (; rc == 0 && count < limit && arena->total - begun < BOUND_PAGE_BYTES;
+         count++)
+        rc = query_publisher(listing->view, listing->found[count].id, arena,
+                             &page->publishers[count], error);
+    page->count = count;
     page->totals = listing->totals;
-    page->next = more && limit > 0 ? listing->found[limit - 1]
-                                   : (struct publisher_cursor){0};
-    for (uint32_t i = 0; rc == 0 && i < page->count; i++)
-        rc = query_publisher(listing->view, listing->found[i].id, arena,
-                             &page->publishers[i], error);
+    page->next = count > 0 && count < listing->found_count
+                     ? listing->found[count - 1]
+                     : (struct publisher_cursor){0};
     return rc;
 }
 

@@ -71,10 +71,13 @@ static int topic_of(struct view *view, uint32_t publisher_id,
 {
     struct publisher publisher;
     struct topic topic;
-    int rc = view_publisher(view, publisher_id, arena, &publisher, error);
+    struct arena scratch = {0};
+    int rc = view_publisher(view, publisher_id, &scratch, &publisher, error);
     if (rc == 0)
-        rc = view_topic(view, publisher.topic_id, arena, &topic, error);
-    *ret_name = rc == 0 ? topic.options.name : slice_of(NULL, 0);
+        rc = view_topic(view, publisher.topic_id, &scratch, &topic, error);
+    *ret_name =
+        rc == 0 ? arena_copy(arena, topic.options.name) : slice_of(NULL, 0);
+    arena_close(&scratch);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -121,9 +124,11 @@ int query_replay_page(struct view *view, const struct replay_query *query,
     int rc = cursor_open(&view->transaction, DATABASE_REPLAY, &cursor, error);
     if (rc == 0)
         rc = cursor_seek_back(&cursor, key_slice(&from), error);
+    size_t full = arena->total + BOUND_PAGE_BYTES;
     for (uint32_t looks = 0; rc == 0; looks++) {
         struct replay *replay = &page.replays[page.count].replay;
-        if (page.count == query->limit || looks == BOUND_READ_RECORDS) {
+        if (page.count == query->limit || looks == BOUND_READ_RECORDS ||
+            arena->total >= full) {
             page.next = get_key_u32(cursor.key.data) + 1;
             break;
         }

@@ -321,6 +321,8 @@ void idempotency_row_encode(struct encoder *out,
     encoder_u64(out, row->id);
     encoder_u32(out, row->count);
     encoder_bytes(out, slice_of(row->request_hash, sizeof row->request_hash));
+    if (row->topic_id != 0)
+        encoder_u32(out, row->topic_id);
 }
 
 int idempotency_row_decode(struct slice content,
@@ -331,6 +333,7 @@ int idempotency_row_decode(struct slice content,
     ret_row->id = decoder_u64(&in);
     ret_row->count = decoder_u32(&in);
     struct slice hash = decoder_bytes(&in, sizeof ret_row->request_hash);
+    ret_row->topic_id = decoder_left(&in) > 0 ? decoder_u32(&in) : 0;
     int rc = decoder_end(&in);
     if (rc == 0)
         memcpy(ret_row->request_hash, hash.data, hash.length);

@@ -248,6 +248,8 @@ struct idempotency_row {
     uint64_t id;       /* The first message's; 0: there was none. */
     uint32_t count;
     uint8_t request_hash[REQUEST_HASH_SIZE];
+    /* The key ends with this topic (FEATURE_LEVEL_KEYS); 0, not encoded: with none. */
+    uint32_t topic_id;
 };
 void idempotency_row_encode(struct encoder *out,
                             const struct idempotency_row *row);

@@ -54,7 +54,7 @@ struct command_result {
                         * PUBLISHER_CREATE: its first position. Steps: where
                         * to go on; 0: at the end. DISCARD: what a scheduled
                         * message has taken; 0: nothing. */
-    uint32_t topic_id; /* RETRY, DISCARD: the message's. */
+    uint32_t topic_id; /* MESSAGES, RETRY, DISCARD: the message's. */
     uint64_t time_ms;  /* The log's clock at this command. */
 };
 

@@ -1,12 +1,18 @@
-/* Changes to the options of topics and publishers.
+/* Changes to topics and publishers: options, pauses, rotations and deletions.
  *
  * A command has all options, a request only some; the rest is taken from the
  * catalog. Changes to the same topic or publisher are proposed one after
- * another, so that none undoes another that is still in flight.
+ * another, so that none undoes another that is still in flight, and so that
+ * If-Match is compared with the state that the change will meet.
  *
  *   request --no earlier change to it--> proposed --applied--> answered
  *      |                                                   |
- *      +-- waits until the earlier one is answered <-------+ */
+ *      +-- waits until the earlier one is answered <-------+
+ *
+ * A change of options together with `active` is two commands in one log entry, so
+ * that both are committed or neither is. Apply must not refuse one of them alone. It
+ * would do so only for a target that another publisher has taken meanwhile, so that
+ * targets in flight are checked here, those of new publishers included. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -14,31 +20,51 @@
 #include "base/memory.h"
 #include "http/entity_tag.h"
 #include "http/publisher_options.h"
+#include "http/publisher_secrets.h"
 #include "http/target.h"
 #include "src/targets/signature.h"
 
 #include <stdlib.h>
 
-enum edit_kind { EDIT_TOPIC, EDIT_PUBLISHER, EDIT_ROTATION };
+enum edit_kind {
+    EDIT_TOPIC,
+    EDIT_TOPIC_DELETION,
+    EDIT_CREATION,
+    EDIT_PUBLISHER,
+    EDIT_ROTATION,
+    EDIT_DELETION,
+};
 
 struct service_edit {
     TAILQ_ENTRY(service_edit) link;
     struct service *service;
     uint64_t ticket;
     enum edit_kind kind;
-    uint32_t id;  /* Of the topic, or of the publisher. */
-    bool settled; /* Options are changed; only `active` remains. */
+    uint32_t id; /* Of the topic, or of the publisher; 0: there is none. */
+    bool started;
+    uint32_t open; /* Commands without a result. */
+    int code;      /* The first error among their results. */
     struct author author;
     struct arena texts; /* Copied from the request. */
     struct slice if_match;
     struct backend_topic_change topic;
+    bool force;
     struct backend_publisher_change publisher;
+    struct slice pause_reason;
+    /* The target that a command in flight takes, and its topic; 0: none. */
+    uint32_t claim_topic_id;
+    struct slice claim;
 };
+
+static bool is_of_topic(const struct service_edit *edit)
+{
+    return edit->kind == EDIT_TOPIC || edit->kind == EDIT_TOPIC_DELETION;
+}
 
 static bool same_subject(const struct service_edit *a,
                          const struct service_edit *b)
 {
-    return a->id == b->id && (a->kind == EDIT_TOPIC) == (b->kind == EDIT_TOPIC);
+    return a->id != 0 && a->id == b->id && is_of_topic(a) == is_of_topic(b);
 }
 
 static void edit_free(struct service_edit *edit)
@@ -53,7 +79,7 @@ static void start(struct service_edit *edit);
 static void finish(struct service_edit *edit)
 {
     struct service *service = edit->service;
-    struct service_edit *next = TAILQ_NEXT(edit, link);
+    struct service_edit *next = edit->id == 0 ? NULL : TAILQ_NEXT(edit, link);
     while (next != NULL && !same_subject(next, edit))
         next = TAILQ_NEXT(next, link);
     TAILQ_REMOVE(&service->edits, edit, link);
@@ -72,8 +98,7 @@ static void refuse(struct service_edit *edit, int code, const char *field,
 /* Refuses a change that was made for another state than the current one. */
 static bool is_stale(struct service_edit *edit, const char *tag)
 {
-    if (edit->if_match.length == 0 || edit->settled ||
-        entity_tag_match(edit->if_match, tag))
+    if (edit->if_match.length == 0 || entity_tag_match(edit->if_match, tag))
         return false;
     refuse(edit, ERR_STALE, NULL,
            "It was changed after you had read it, so that If-Match does not "
@@ -83,27 +108,44 @@ static bool is_stale(struct service_edit *edit, const char *tag)
 
 /* ---- Proposing ---- */
 
+static void answer(struct service_edit *edit, uint64_t index,
+                   const struct command_result *result)
+{
+    struct backend_result answered = {.ticket = edit->ticket,
+                                      .code = edit->code};
+    if (edit->code == ERR_EXISTS)
+        answered.field = "target";
+    if (edit->code == ERR_CONFLICT && edit->kind == EDIT_TOPIC_DELETION)
+        answered.detail = "The topic has publishers, or messages that wait for "
+                          "their time: ?force=true deletes them too.";
+    if (edit->code != 0 || edit->kind == EDIT_TOPIC_DELETION ||
+        edit->kind == EDIT_DELETION)
+        service_answer(edit->service, &answered);
+    else if (edit->kind == EDIT_TOPIC)
+        service_topic_answer(edit->service, edit->ticket, edit->id, index);
+    else
+        service_publisher_answer(edit->service, edit->ticket,
+                                 (uint32_t)result->id, index);
+}
+
 static void on_applied(void *context, uint64_t ticket, int code, uint64_t index,
                        const struct command_result *result)
 {
     struct service_edit *edit = context;
-    struct service *service = edit->service;
-    bool failed = service_failed(service, ticket, code, result, "target");
-    if (!failed && edit->publisher.gives_active && !edit->settled) {
-        edit->settled = true;
-        start(edit);
+    (void)ticket;
+    if (edit->code == 0)
+        edit->code = code != 0 ? code : result->code;
+    if (--edit->open > 0)
         return;
-    }
-    if (!failed && edit->kind == EDIT_TOPIC)
-        service_topic_answer(service, ticket, edit->id, index);
-    else if (!failed)
-        service_publisher_answer(service, ticket, edit->id, index);
+    answer(edit, index, result);
     finish(edit);
 }
 
 static struct encoder *begin_proposal(struct service_edit *edit)
 {
-    return proposer_begin(edit->service->parts.proposer);
+    struct proposer *proposer = edit->service->parts.proposer;
+    return edit->open++ == 0 ? proposer_begin(proposer)
+                             : proposer_begin_joined(proposer);
 }
 
 static void end_proposal(struct service_edit *edit)
@@ -126,6 +168,14 @@ static void start_topic(struct service_edit *edit)
     entity_tag_topic(topic, tag);
     if (is_stale(edit, tag))
         return;
+    if (edit->kind == EDIT_TOPIC_DELETION) {
+        struct command_topic_delete deletion = {.topic_id = edit->id,
+                                                .force = edit->force};
+        command_topic_delete_encode(begin_proposal(edit), clock_wall_ms(),
+                                    &deletion);
+        end_proposal(edit);
+        return;
+    }
     struct command_topic_update update = {.topic_id = edit->id,
                                           .options = topic->options};
     const struct topic_options *from = &edit->topic.options;
@@ -147,13 +197,13 @@ static void start_topic(struct service_edit *edit)
     end_proposal(edit);
 }
 
-static void start_active(struct service_edit *edit)
+static void propose_active(struct service_edit *edit)
 {
-    bool active = edit->publisher.active;
-    struct command_pause pause = {.publisher_id = edit->id, .paused = !active};
-    if (!active)
+    struct command_pause pause = {.publisher_id = edit->id,
+                                  .paused = !edit->publisher.active,
+                                  .reason = edit->pause_reason};
+    if (pause.paused && pause.reason.length == 0)
         pause.reason = service_pause_reason(edit->service);
-    edit->settled = true;
     command_pause_encode(begin_proposal(edit), clock_wall_ms(), &pause);
     end_proposal(edit);
 }
@@ -175,11 +225,25 @@ static void settle_secret(const struct publisher_options *stored,
     }
 }
 
-static void start_change(struct service_edit *edit,
-                         const struct publisher *publisher)
+/* Returns whether a command in flight gives this target to a publisher of the topic. */
+static bool is_claimed(const struct service *service, uint32_t topic_id,
+                       struct slice target)
 {
-    struct command_publisher_update update = {.publisher_id = edit->id,
-                                              .options = publisher->options};
+    const struct service_edit *each;
+    bool claimed = false;
+    TAILQ_FOREACH(each, &service->edits, link)
+    claimed |=
+        each->claim_topic_id == topic_id && slice_equal(each->claim, target);
+    return claimed;
+}
+
+/* Applies the request to `options`, which are those of the publisher. Returns false if
+ * it has refused the change. */
+static bool merge_options(struct service_edit *edit,
+                          const struct publisher *publisher,
+                          struct publisher_options *options)
+{
+    struct service *service = edit->service;
     const char *detail = NULL;
     if (edit->publisher.options.target.length > 0 &&
         edit->publisher.options.type != publisher->options.type) {
@@ -187,31 +251,82 @@ static void start_change(struct service_edit *edit,
                publisher->options.type == PUBLISHER_PUBSUB
                    ? "is invalid: projects/PROJECT/topics/TOPIC is expected"
                    : "is invalid: a URL is expected");
-        return;
+        return false;
     }
-    publisher_options_merge(&update.options, &edit->publisher.options,
+    publisher_options_merge(options, &edit->publisher.options,
                             edit->publisher.given);
-    const char *field = publisher_options_conflict(&update.options, &detail);
+    const char *field = publisher_options_conflict(options, &detail);
     if (field == NULL)
-        field = publisher_options_gap(&update.options, &detail);
+        field = publisher_options_gap(options, &detail);
+    if (field == NULL)
+        field = publisher_secrets_keep(options, &publisher->options,
+                                       edit->publisher.given, &edit->texts,
+                                       &detail);
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);
-        return;
+        return false;
     }
-    field = service_publisher_too_new(edit->service, &update.options, &detail);
+    field = service_publisher_too_new(service, options, &detail);
     if (field != NULL) {
-        refuse(edit, service_level_code(edit->service), field, detail);
-        return;
+        refuse(edit, service_level_code(service), field, detail);
+        return false;
     }
-    if (catalog_publisher_same(edit->service->parts.catalog,
-                               publisher->topic_id, &update.options,
-                               edit->id) != NULL) {
+    if (catalog_publisher_same(service->parts.catalog, publisher->topic_id,
+                               options, edit->id) != NULL ||
+        (!slice_equal(options->target, publisher->options.target) &&
+         is_claimed(service, publisher->topic_id, options->target))) {
         refuse(edit, ERR_EXISTS, "target", NULL);
+        return false;
+    }
+    return true;
+}
+
+static bool same_options(const struct publisher_options *a,
+                         const struct publisher_options *b)
+{
+    struct encoder one = {0};
+    struct encoder other = {0};
+    publisher_options_encode(&one, a);
+    publisher_options_encode(&other, b);
+    bool same = slice_equal(encoder_slice(&one), encoder_slice(&other));
+    encoder_close(&one);
+    encoder_close(&other);
+    return same;
+}
+
+static void start_change(struct service_edit *edit,
+                         const struct publisher *publisher)
+{
+    const struct backend_publisher_change *change = &edit->publisher;
+    struct command_publisher_update update = {.publisher_id = edit->id,
+                                              .options = publisher->options};
+    if (!merge_options(edit, publisher, &update.options))
+        return;
+    /* Clients cannot compare secrets, so they send them again. That is no change. */
+    if (!change->gives_active &&
+        same_options(&update.options, &publisher->options)) {
+        service_publisher_get(edit->service, edit->ticket, BACKEND_LINEARIZABLE,
+                              edit->id);
+        finish(edit);
         return;
     }
     settle_secret(&publisher->options, &update);
+    edit->claim_topic_id = publisher->topic_id;
+    edit->claim = change->options.target;
+    /* Delivery follows each command at once: it must not run between the two. */
+    if (change->gives_active && !change->active)
+        propose_active(edit);
     command_publisher_update_encode(begin_proposal(edit), clock_wall_ms(),
                                     &update);
+    end_proposal(edit);
+    if (change->gives_active && change->active)
+        propose_active(edit);
+}
+
+static void start_deletion(struct service_edit *edit)
+{
+    command_id_encode(begin_proposal(edit), COMMAND_PUBLISHER_DELETE,
+                      clock_wall_ms(), edit->id);
     end_proposal(edit);
 }
 
@@ -247,9 +362,10 @@ static void start_publisher(struct service_edit *edit)
         return;
     if (edit->kind == EDIT_ROTATION)
         start_rotation(edit, &known->publisher);
-    else if (edit->publisher.gives_active &&
-             (edit->settled || edit->publisher.given == 0))
-        start_active(edit);
+    else if (edit->kind == EDIT_DELETION)
+        start_deletion(edit);
+    else if (edit->publisher.gives_active && edit->publisher.given == 0)
+        propose_active(edit);
     else
         start_change(edit, &known->publisher);
 }
@@ -257,9 +373,10 @@ static void start_publisher(struct service_edit *edit)
 static void start(struct service_edit *edit)
 {
     int rc = service_change_check(edit->service);
+    edit->started = true;
     if (rc != 0)
         refuse(edit, rc, NULL, NULL);
-    else if (edit->kind == EDIT_TOPIC)
+    else if (is_of_topic(edit))
         start_topic(edit);
     else
         start_publisher(edit);
@@ -267,74 +384,116 @@ static void start(struct service_edit *edit)
 
 /* ---- Requests ---- */
 
-/* Returns NULL, and answers with ERR_BUSY, if too many changes wait. */
 static struct service_edit *edit_new(struct service *service, uint64_t ticket,
-                                     enum edit_kind kind, uint32_t id)
+                                     enum edit_kind kind, uint32_t id,
+                                     struct slice if_match)
 {
-    uint32_t waiting = 0;
-    const struct service_edit *each;
-    TAILQ_FOREACH(each, &service->edits, link)
-    waiting++;
-    if (waiting >= BOUND_EDITS) {
-        service_refuse(service, ticket, ERR_BUSY, NULL, NULL);
-        return NULL;
-    }
     struct service_edit *edit = memory_new_zeroed(1, sizeof *edit);
     edit->service = service;
     edit->ticket = ticket;
     edit->kind = kind;
     edit->id = id;
     edit->author = service_author_keep(service, &edit->texts);
+    edit->if_match = arena_copy(&edit->texts, if_match);
     return edit;
 }
 
+/* Starts or queues the change; answers with ERR_BUSY if too many wait. */
 static void edit_submit(struct service_edit *edit)
 {
     const struct service_edit *each;
+    uint32_t waiting = 0;
     bool waits = false;
     TAILQ_FOREACH(each, &edit->service->edits, link)
-    waits |= same_subject(each, edit);
+    {
+        waits |= same_subject(each, edit);
+        waiting += !each->started;
+    }
+    if (waits && waiting >= BOUND_EDITS) {
+        service_refuse(edit->service, edit->ticket, ERR_BUSY, NULL, NULL);
+        edit_free(edit);
+        return;
+    }
     TAILQ_INSERT_TAIL(&edit->service->edits, edit, link);
     if (!waits)
         start(edit);
 }
 
+static uint32_t topic_id_of(const struct service *service, struct slice name)
+{
+    const struct topic *topic =
+        catalog_topic_named(service->parts.catalog, name);
+    return topic == NULL ? 0 : topic->id;
+}
+
 void service_topic_change(void *context, uint64_t ticket,
                           const struct backend_topic_change *change)
 {
-    struct service *service = context;
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, change->name);
     struct service_edit *edit =
-        edit_new(service, ticket, EDIT_TOPIC, topic == NULL ? 0 : topic->id);
-    if (edit == NULL)
-        return;
+        edit_new(context, ticket, EDIT_TOPIC,
+                 topic_id_of(context, change->name), change->if_match);
     edit->topic = *change;
-    edit->if_match = arena_copy(&edit->texts, change->if_match);
     struct topic_options *options = &edit->topic.options;
     options->origin_host = arena_copy(&edit->texts, options->origin_host);
     options->indexed_fields = arena_copy(&edit->texts, options->indexed_fields);
     edit_submit(edit);
 }
 
+void service_topic_delete(void *context, uint64_t ticket, struct slice name,
+                          bool force, struct slice if_match)
+{
+    struct service_edit *edit = edit_new(context, ticket, EDIT_TOPIC_DELETION,
+                                         topic_id_of(context, name), if_match);
+    edit->force = force;
+    edit_submit(edit);
+}
+
+void service_publisher_propose(struct service *service, uint64_t ticket,
+                               const struct command_publisher_create *create)
+{
+    struct service_edit *edit =
+        edit_new(service, ticket, EDIT_CREATION, 0, slice_of(NULL, 0));
+    edit->started = true;
+    edit->claim_topic_id = create->topic_id;
+    edit->claim = arena_copy(&edit->texts, create->options.target);
+    TAILQ_INSERT_TAIL(&service->edits, edit, link);
+    command_publisher_create_encode(begin_proposal(edit), clock_wall_ms(),
+                                    create);
+    end_proposal(edit);
+}
+
 void service_publisher_change(void *context, uint64_t ticket,
                               const struct backend_publisher_change *change)
 {
     struct service_edit *edit =
-        edit_new(context, ticket, EDIT_PUBLISHER, change->id);
-    if (edit == NULL)
-        return;
+        edit_new(context, ticket, EDIT_PUBLISHER, change->id, change->if_match);
     edit->publisher = *change;
-    edit->if_match = arena_copy(&edit->texts, change->if_match);
     publisher_options_copy(&edit->publisher.options, &edit->texts);
     edit_submit(edit);
 }
 
-void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id)
+void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
+                             bool paused, struct slice reason,
+                             struct slice if_match)
 {
-    struct service_edit *edit = edit_new(context, ticket, EDIT_ROTATION, id);
-    if (edit != NULL)
-        edit_submit(edit);
+    struct service_edit *edit =
+        edit_new(context, ticket, EDIT_PUBLISHER, id, if_match);
+    edit->publisher.gives_active = true;
+    edit->publisher.active = !paused;
+    edit->pause_reason = arena_copy(&edit->texts, reason);
+    edit_submit(edit);
+}
+
+void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
+                              struct slice if_match)
+{
+    edit_submit(edit_new(context, ticket, EDIT_ROTATION, id, if_match));
+}
+
+void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
+                              struct slice if_match)
+{
+    edit_submit(edit_new(context, ticket, EDIT_DELETION, id, if_match));
 }
 
 void service_edits_free(struct service *service)

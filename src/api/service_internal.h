@@ -137,8 +137,6 @@ void service_topic_list(void *context, uint64_t ticket,
                         const struct backend_page *page);
 void service_topic_get(void *context, uint64_t ticket,
                        enum backend_consistency consistency, struct slice name);
-void service_topic_delete(void *context, uint64_t ticket, struct slice name,
-                          bool force);
 
 /* Answers with the topic as of the log entry at this index. */
 void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id,
@@ -152,7 +150,6 @@ void service_publisher_create(void *context, uint64_t ticket,
                               const struct backend_publisher_create *request);
 void service_publisher_get(void *context, uint64_t ticket,
                            enum backend_consistency consistency, uint32_t id);
-void service_publisher_delete(void *context, uint64_t ticket, uint32_t id);
 /* Returns the reason to propose for a pause that names none. */
 struct slice service_pause_reason(const struct service *service);
 /* Answers with the publisher as of the log entry at this index. */
@@ -166,9 +163,6 @@ int service_level_code(const struct service *service);
 const char *service_publisher_too_new(const struct service *service,
                                       const struct publisher_options *options,
                                       const char **ret_text);
-
-void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                             bool paused, struct slice reason);
 
 void service_publisher_test(void *context, uint64_t ticket, uint32_t id);
 
@@ -221,7 +215,18 @@ void service_topic_change(void *context, uint64_t ticket,
                           const struct backend_topic_change *change);
 void service_publisher_change(void *context, uint64_t ticket,
                               const struct backend_publisher_change *change);
-void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id);
+void service_topic_delete(void *context, uint64_t ticket, struct slice name,
+                          bool force, struct slice if_match);
+/* Proposes a new publisher that has been checked, and answers with it. */
+void service_publisher_propose(struct service *service, uint64_t ticket,
+                               const struct command_publisher_create *create);
+void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
+                             bool paused, struct slice reason,
+                             struct slice if_match);
+void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
+                              struct slice if_match);
+void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
+                              struct slice if_match);
 void service_edits_free(struct service *service);
 
 /* service_message.c */

@@ -227,6 +227,11 @@ static const char *conflict_text(enum command_type type, int code)
                  "filtered, or its topic has no publisher.";
 }
 
+/* One text for a publisher of another topic and for one that does not exist, so that a
+ * limited token does not learn which ids exist. */
+static const char no_such_publisher[] =
+    "The message's topic has no such publisher.";
+
 static void decided(struct service *service, enum command_type type,
                     uint64_t ticket, int code, uint64_t index,
                     const struct command_result *result)
@@ -239,6 +244,11 @@ static void decided(struct service *service, enum command_type type,
             .code = ERR_CONFLICT,
             .detail = conflict_text(type, result->code)};
         service_answer(service, &answered);
+        return;
+    }
+    if (code == 0 && result->code == ERR_NOT_FOUND && result->topic_id != 0) {
+        service_refuse(service, ticket, ERR_NOT_FOUND, "publisher",
+                       no_such_publisher);
         return;
     }
     if (service_failed(service, ticket, code, result, NULL))
@@ -270,7 +280,8 @@ static void decide(struct service *service, uint64_t ticket,
         field = "publisher";
     }
     if (rc != 0) {
-        service_refuse(service, ticket, rc, field, NULL);
+        service_refuse(service, ticket, rc, field,
+                       field == NULL ? NULL : no_such_publisher);
         return;
     }
     struct command_decision decision = {.message_id = id,

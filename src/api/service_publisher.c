@@ -1,5 +1,4 @@
-/* Publishers: create, get, list, pause, test and delete. service_edit.c changes
- * their options. */
+/* Publishers: create, get and test. service_edit.c changes and deletes them. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -121,14 +120,6 @@ service_publisher_faults(void *context, const struct publisher_options *options,
 
 /* ---- Changes ---- */
 
-static void on_changed(void *context, uint64_t ticket, int code, uint64_t index,
-                       const struct command_result *result)
-{
-    struct service *service = context;
-    if (!service_failed(service, ticket, code, result, "target"))
-        service_publisher_answer(service, ticket, (uint32_t)result->id, index);
-}
-
 #define LEVEL_WORDS                                                            \
     " needs feature level 3, which the cluster reaches when all members run "  \
     "version 0.2.0 or later and nobody holds the level."
@@ -198,9 +189,7 @@ static void create(struct service *service, uint64_t ticket,
                                               .from_now = request->from_now,
                                               .paused = !request->active,
                                               .options = request->options};
-    command_publisher_create_encode(proposer_begin(service->parts.proposer),
-                                    clock_wall_ms(), &create);
-    service_propose(service, on_changed, ticket);
+    service_publisher_propose(service, ticket, &create);
 }
 
 void service_publisher_create(void *context, uint64_t ticket,
@@ -223,57 +212,10 @@ void service_publisher_create(void *context, uint64_t ticket,
     encoder_close(&name);
 }
 
-static bool change_refused(struct service *service, uint64_t ticket,
-                           uint32_t id)
-{
-    int rc = service_change_check(service);
-    if (rc == 0 && catalog_publisher(service->parts.catalog, id) == NULL)
-        rc = ERR_NOT_FOUND;
-    if (rc != 0)
-        service_refuse(service, ticket, rc, NULL, NULL);
-    return rc != 0;
-}
-
-static void on_deleted(void *context, uint64_t ticket, int code, uint64_t index,
-                       const struct command_result *result)
-{
-    struct service *service = context;
-    (void)index;
-    if (service_failed(service, ticket, code, result, NULL))
-        return;
-    struct backend_result answered = {.ticket = ticket};
-    service_answer(service, &answered);
-}
-
-void service_publisher_delete(void *context, uint64_t ticket, uint32_t id)
-{
-    struct service *service = context;
-    if (change_refused(service, ticket, id))
-        return;
-    command_id_encode(proposer_begin(service->parts.proposer),
-                      COMMAND_PUBLISHER_DELETE, clock_wall_ms(), id);
-    service_propose(service, on_deleted, ticket);
-}
-
 struct slice service_pause_reason(const struct service *service)
 {
     uint32_t level = catalog_identity(service->parts.catalog)->level;
     return slice_text(level < FEATURE_LEVEL_REASONS ? "requested" : "");
-}
-
-void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                             bool paused, struct slice reason)
-{
-    struct service *service = context;
-    if (change_refused(service, ticket, id))
-        return;
-    if (paused && reason.length == 0)
-        reason = service_pause_reason(service);
-    struct command_pause pause = {
-        .publisher_id = id, .paused = paused, .reason = reason};
-    command_pause_encode(proposer_begin(service->parts.proposer),
-                         clock_wall_ms(), &pause);
-    service_propose(service, on_changed, ticket);
 }
 
 /* ---- Tests ---- */

@@ -24,6 +24,7 @@ enum {
 struct replay_work {
     struct backend_replay ask;
     struct author author;
+    struct idempotency idempotency; /* Its key is empty if there is none. */
     struct arena texts;
     struct replay job; /* With positions instead of ids and times. */
     struct filter *filter;
@@ -86,11 +87,13 @@ static int find_id(struct view *view, uint32_t topic_id, uint64_t id,
                    uint64_t *ret_position, struct error *error)
 {
     struct arena scratch = {0};
-    struct message_view message;
+    struct message_view message = {0};
     int rc = query_message(view, id, &scratch, &message, error);
-    if (rc == 0 && message.message.topic_id != topic_id)
+    /* The text does not tell whether another topic has a message with this id. */
+    if (rc == ERR_NOT_FOUND ||
+        (rc == 0 && message.message.topic_id != topic_id))
         rc = error_set(error, ERR_NOT_FOUND,
-                       "is a message of another topic than the publisher's");
+                       "The publisher's topic has no such message.");
     if (rc == 0 && message.position == 0)
         rc = error_set(error, ERR_NOT_FOUND,
                        "is a message that waits for its time");
@@ -281,10 +284,12 @@ static void on_changed(void *context, uint64_t ticket, int code, uint64_t index,
                        const struct command_result *result)
 {
     struct service *service = context;
-    if (service_failed(service, ticket, code, result, NULL))
+    bool repeated = code == 0 && result->code == ERR_EXISTS;
+    if (!repeated && service_failed(service, ticket, code, result, NULL))
         return;
     struct service_read *read = service_read_new(service, ticket, run_replay);
     read->id = result->id;
+    read->result.replayed = repeated;
     service_read_behind(read, index);
 }
 
@@ -301,6 +306,8 @@ static bool start_then(struct service_read *read)
                                          .filter = work->ask.filter,
                                          .detailed = work->job.detailed,
                                          .request = work->ask.request};
+    if (work->idempotency.key.length > 0)
+        start.idempotency = &work->idempotency;
     if (read->result.code == 0)
         read->result.code = service_change_check(service);
     bool proposes = read->result.code == 0;
@@ -360,6 +367,13 @@ static struct replay_work *work_new(const struct service *service,
     work->ask.request.key = arena_copy(&work->texts, ask->request.key);
     work->ask.request.text = arena_copy(&work->texts, ask->request.text);
     work->author = service_author_keep(service, &work->texts);
+    work->ask.idempotency = NULL;
+    /* Older members do not know replays with a key, and have always ignored it. */
+    if (ask->idempotency != NULL &&
+        catalog_identity(service->parts.catalog)->level >= FEATURE_LEVEL_KEYS) {
+        work->idempotency = *ask->idempotency;
+        work->idempotency.key = arena_copy(&work->texts, ask->idempotency->key);
+    }
     work->deadline_ms = clock_ms() + DRY_RUN_MS;
     work->job = (struct replay){.publisher_id = ask->publisher_id,
                                 .filter = work->ask.filter,

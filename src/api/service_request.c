@@ -5,6 +5,7 @@
 #include "base/endpoint.h"
 #include "base/json_write.h"
 #include "base/public_id.h"
+#include "http/publisher_secrets.h"
 #include "src/targets/outgoing.h"
 #include "src/targets/pubsub_message.h"
 
@@ -46,9 +47,9 @@ static void write_value(struct json_writer *json, const char *name,
 }
 
 /* Lines are "name: value", or "name;" for an empty value. Returns whether it is
- * this header. */
+ * this header. The values of the publisher's `own` headers are masked. */
 static bool write_line(struct json_writer *json, const char *line,
-                       const char *looked_for)
+                       struct slice own, const char *looked_for)
 {
     char name[BOUND_HEADER_NAME + 1];
     size_t length = strcspn(line, ":;");
@@ -57,7 +58,11 @@ static bool write_line(struct json_writer *json, const char *line,
     memcpy(name, line, length);
     name[length] = '\0';
     json_write_name(json, name);
-    write_value(json, name, line[length] == ':' ? line + length + 2 : "");
+    if (strcasecmp(name, "authorization") != 0 &&
+        publisher_header_find(own, slice_text(name), NULL))
+        json_write_text(json, slice_text(SECRET_MASK));
+    else
+        write_value(json, name, line[length] == ':' ? line + length + 2 : "");
     return strcasecmp(name, looked_for) == 0;
 }
 
@@ -70,7 +75,7 @@ static void write_headers(struct json_writer *json,
     json_write_begin(json, '{');
     json_member_text(json, "host", host_of(options->target));
     for (uint32_t i = 0; i < outgoing->header_count; i++) {
-        accepts |= write_line(json, line, "accept");
+        accepts |= write_line(json, line, options->headers, "accept");
         line += strlen(line) + 1;
     }
     if (!accepts)

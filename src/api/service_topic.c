@@ -4,6 +4,8 @@
 #include "base/clock.h"
 #include "base/memory.h"
 
+#include <stdlib.h>
+
 static int run_topic(struct service_read *read, struct view *view,
                      struct error *error)
 {
@@ -64,12 +66,63 @@ static int run_list(struct service_read *read, struct view *view,
     return rc;
 }
 
+static int compare_topics(const void *a, const void *b)
+{
+    const struct topic *left = a;
+    const struct topic *right = b;
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+/* Lists the topics that a limited token names, however many others there are. */
+static int run_reach(struct service_read *read, struct view *view,
+                     struct error *error)
+{
+    struct topic *topics =
+        arena_take(&read->job.arena, BOUND_TOKEN_TOPICS * sizeof *topics);
+    const uint32_t *ids = read->data;
+    uint32_t count = 0;
+    for (; *ids != 0; ids++) {
+        struct error own = {0};
+        int rc =
+            query_topic(view, *ids, &read->job.arena, &topics[count], &own);
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return error_set(error, rc, "%s", own.text);
+        count += rc == 0;
+    }
+    qsort(topics, count, sizeof *topics, compare_topics);
+    read->result.topics = topics;
+    read->result.count = count < read->page.limit ? count : read->page.limit;
+    return 0;
+}
+
+/* Returns the ids of the page's named topics behind its cursor, and 0 after the last. */
+static uint32_t *reach_ids(const struct catalog *catalog,
+                           const struct backend_page *page)
+{
+    uint32_t *ids = memory_new_zeroed(BOUND_TOKEN_TOPICS + 1, sizeof *ids);
+    struct slice names = page->reach;
+    struct slice name;
+    uint32_t count = 0;
+    while (count < BOUND_TOKEN_TOPICS && text_list_next(&names, &name) == 0) {
+        const struct topic *topic = catalog_topic_named(catalog, name);
+        if (topic != NULL && topic->id > page->after_id)
+            ids[count++] = topic->id;
+    }
+    return ids;
+}
+
 void service_topic_list(void *context, uint64_t ticket,
                         enum backend_consistency consistency,
                         const struct backend_page *page)
 {
-    struct service_read *read = service_read_new(context, ticket, run_list);
-    read->page = *page;
+    struct service *service = context;
+    bool limited = page->reach.length > 0;
+    struct service_read *read =
+        service_read_new(service, ticket, limited ? run_reach : run_list);
+    read->page =
+        (struct backend_page){.after_id = page->after_id, .limit = page->limit};
+    if (limited)
+        read->data = reach_ids(service->parts.catalog, page);
     service_read_submit(read, consistency);
 }
 
@@ -82,40 +135,4 @@ void service_topic_get(void *context, uint64_t ticket,
     struct service_read *read = service_read_new(service, ticket, run_topic);
     read->id = topic == NULL ? 0 : topic->id;
     service_read_submit(read, consistency);
-}
-
-static void on_deleted(void *context, uint64_t ticket, int code, uint64_t index,
-                       const struct command_result *result)
-{
-    struct service *service = context;
-    struct backend_result answered = {.ticket = ticket};
-    (void)index;
-    if (code == 0 && result->code == ERR_CONFLICT) {
-        answered.code = ERR_CONFLICT;
-        answered.detail = "The topic has publishers, or messages that wait for "
-                          "their time: ?force=true deletes them too.";
-        service_answer(service, &answered);
-    } else if (!service_failed(service, ticket, code, result, NULL)) {
-        service_answer(service, &answered);
-    }
-}
-
-void service_topic_delete(void *context, uint64_t ticket, struct slice name,
-                          bool force)
-{
-    struct service *service = context;
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, name);
-    int rc = service_change_check(service);
-    if (rc == 0 && topic == NULL)
-        rc = ERR_NOT_FOUND;
-    if (rc != 0) {
-        service_refuse(service, ticket, rc, NULL, NULL);
-        return;
-    }
-    struct command_topic_delete deletion = {.topic_id = topic->id,
-                                            .force = force};
-    command_topic_delete_encode(proposer_begin(service->parts.proposer),
-                                clock_wall_ms(), &deletion);
-    service_propose(service, on_deleted, ticket);
 }

@@ -104,6 +104,8 @@ static void print_plan(const struct plan *plan)
     size_t counts[CHANGE_DELETE + 1] = {0};
     for (size_t i = 0; i < plan->count; i++) {
         const struct change *change = &plan->changes[i];
+        if (change->unseen)
+            continue;
         counts[change->kind]++;
         encoder_print(&out, "%s%s ", terminal_paint(kinds[change->kind].colour),
                       kinds[change->kind].sign);
@@ -112,7 +114,7 @@ static void print_plan(const struct plan *plan)
                       terminal_unpaint(kinds[change->kind].colour));
         print_options(&out, change);
     }
-    if (plan->count == 0)
+    if (plan->count == plan->unseen)
         encoder_print(&out, "nothing to change\n");
     else
         encoder_print(&out, "%zu to create, %zu to change, %zu to delete\n",
@@ -128,6 +130,8 @@ static void print_json(const struct plan *plan)
     json_t *list = json_array();
     for (size_t i = 0; i < plan->count; i++) {
         const struct change *change = &plan->changes[i];
+        if (change->unseen)
+            continue;
         json_t *entry = json_pack("{s:s, s:s}", "do", kinds[change->kind].word,
                                   "subject", change->subject);
         if (change->from != NULL) {
@@ -152,15 +156,19 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         print_json(plan);
     else
         print_plan(plan);
+    if (plan->unseen > 0)
+        fprintf(stderr, "The values of headers cannot be read and compared: "
+                        "applying the file sets them again.\n");
     if (plan->count == 0 || flag_given(invocation, "dry-run"))
         return STATUS_DONE;
-    if (!flag_given(invocation, "yes") && !outcome_agreed("Go on?")) {
+    bool seen = plan->count > plan->unseen;
+    if (seen && !flag_given(invocation, "yes") && !outcome_agreed("Go on?")) {
         fprintf(stderr, "nothing was changed\n");
         return STATUS_FAILED;
     }
     definitions_run_go(run);
     int status = apply_carry_out(run, pool, invocation);
-    if (status == STATUS_DONE && !flag_given(invocation, "json"))
+    if (status == STATUS_DONE && seen && !flag_given(invocation, "json"))
         printf("done\n");
     return status;
 }

@@ -1,6 +1,7 @@
 /* `postoffice export`: topics and publishers as a file for `postoffice apply`. */
 #include "apply.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,24 +18,33 @@ static void add_options(json_t *entry, const json_t *shown, const json_t *plain,
     }
 }
 
+/* Returns {"env": "PUBLISHER_7_BEARER_TOKEN"}, or the like for a header. */
+static json_t *variable_of(long long id, const char *kind, const char *field)
+{
+    struct encoder name = {0};
+    encoder_print(&name, "PUBLISHER_%lld_%s%s", id, kind, field);
+    for (size_t i = 0; i < name.length; i++)
+        name.data[i] =
+            (uint8_t)(isalnum(name.data[i]) ? toupper(name.data[i]) : '_');
+    json_t *variable = json_pack("{s:s}", "env", encoder_text(&name));
+    encoder_close(&name);
+    return variable;
+}
+
 /* The API does not show them: whoever applies the file gives them by variables. */
 static void name_credentials(json_t *entry, long long id)
 {
+    json_t *headers = json_object_get(entry, "headers");
     const char *field;
     json_t *value;
     void *next;
     json_object_foreach_safe(entry, next, field, value)
     {
-        char name[64];
-        if (!definition_is_credential(field))
-            continue;
-        int length =
-            snprintf(name, sizeof name, "PUBLISHER_%lld_%s", id, field);
-        for (int i = 0; i < length; i++)
-            if (name[i] >= 'a' && name[i] <= 'z')
-                name[i] = (char)(name[i] - 'a' + 'A');
-        json_object_set_new(entry, field, json_pack("{s:s}", "env", name));
+        if (definition_is_credential(field))
+            json_object_set_new(entry, field, variable_of(id, "", field));
     }
+    json_object_foreach_safe(headers, next, field, value)
+        json_object_set_new(headers, field, variable_of(id, "HEADER_", field));
 }
 
 static json_t *topic_entry(const json_t *shown)

@@ -4,6 +4,7 @@
 
 #include "credential.h"
 #include "http/publisher_options.h"
+#include "http/publisher_secrets.h"
 #include "http/request_body.h"
 #include "http/resources.h"
 #include "storage/model/feature_level.h"
@@ -94,8 +95,16 @@ static void leave_out(json_t *object, const char *name,
     json_object_del(object, name);
 }
 
+/* Keeps the stored value of a header whose reference leads to nothing. */
+static void keep_header(json_t *headers, const char *name,
+                        struct definition *definition)
+{
+    definition->missing_field = "headers";
+    json_object_set_new(headers, name, json_string(SECRET_MASK));
+}
+
 /* Replaces references in an object by what they stand for. */
-static int resolve(json_t *object, const char *where,
+static int resolve(json_t *object, bool headers, const char *where,
                    struct definition *definition, struct error *error)
 {
     const char *name;
@@ -108,7 +117,7 @@ static int resolve(json_t *object, const char *where,
             (!credential && !json_is_object(value)))
             continue;
         if (strcmp(name, "headers") == 0) {
-            int rc = resolve(value, where, definition, error);
+            int rc = resolve(value, true, where, definition, error);
             if (rc != 0)
                 return rc;
             continue;
@@ -122,6 +131,8 @@ static int resolve(json_t *object, const char *where,
                              credential_words);
         if (found != NULL)
             json_object_set_new(object, name, found);
+        else if (headers)
+            keep_header(object, name, definition);
         else if (credential)
             leave_out(object, name, definition);
         else
@@ -213,7 +224,7 @@ int definition_topic(const json_t *entry, const char *where,
     int rc = check_names(entry, where, topic_identity, definition_topic_fields,
                          error);
     if (rc == 0)
-        rc = resolve(ret->body, where, ret, error);
+        rc = resolve(ret->body, false, where, ret, error);
     if (rc != 0)
         return rc;
     char *text = json_tree_text(ret->body);
@@ -279,7 +290,7 @@ int definition_publisher(const json_t *entry, const char *where,
     int rc = check_names(entry, where, publisher_identity,
                          definition_publisher_fields, error);
     if (rc == 0)
-        rc = resolve(ret->body, where, ret, error);
+        rc = resolve(ret->body, false, where, ret, error);
     if (rc != 0)
         return rc;
     /* What most mean, and what the API wants said. */

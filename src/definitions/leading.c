@@ -79,7 +79,8 @@ static void on_read(uv_work_t *work, int status)
 
 static void on_done(const struct definitions_leading *leading)
 {
-    size_t count = definitions_run_plan(leading->run)->count;
+    const struct plan *plan = definitions_run_plan(leading->run);
+    size_t count = plan->count - plan->unseen;
     if (count > 0)
         LOG_INFO("definitions", "topics and publishers are as the file says",
                  FIELD_TEXT("file", leading->path),

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/memory.h"
+#include "http/publisher_secrets.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -90,6 +91,21 @@ static json_t *masked(const char *field, json_t *value)
     return names;
 }
 
+/* Returns whether the file has values of headers. The API masks them, so that they cannot
+ * be compared. They are always sent, and the node ignores a PATCH that changes nothing. */
+static bool has_header_values(const struct definition *wanted)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach(json_object_get(wanted->body, "headers"), name, value)
+    {
+        if (json_is_string(value) &&
+            strcmp(json_string_value(value), SECRET_MASK) != 0)
+            return true;
+    }
+    return false;
+}
+
 static void add_options(struct planning *planning,
                         const struct definition *wanted, const json_t *shown,
                         const char *const *fields, char *subject, char *path)
@@ -108,6 +124,9 @@ static void add_options(struct planning *planning,
             to, *fields,
             masked(*fields, json_object_get(wanted->state, *fields)));
     }
+    if (has_header_values(wanted))
+        json_object_set(body, "headers",
+                        json_object_get(wanted->body, "headers"));
     if (json_object_size(body) == 0) {
         json_decref(body);
         json_decref(from);
@@ -123,6 +142,8 @@ static void add_options(struct planning *planning,
     change->body = body;
     change->from = from;
     change->to = to;
+    change->unseen = json_object_size(to) == 0;
+    planning->plan->unseen += change->unseen;
 }
 
 /* ---- Topics ---- */
@@ -178,7 +199,9 @@ static int plan_publisher(struct planning *planning,
     const json_t *own = wanted->missing == NULL
                             ? NULL
                             : json_object_get(shown, wanted->missing_field);
-    if (wanted->missing != NULL && (own == NULL || json_is_null(own)))
+    if (wanted->missing != NULL &&
+        (own == NULL || json_is_null(own) ||
+         (json_is_object(own) && json_object_size(own) == 0)))
         return error_set(planning->error, ERR_INVALID,
                          "the publisher %s -> %s lacks a credential: %s", topic,
                          target, wanted->missing);

@@ -28,11 +28,13 @@ struct change {
     const char *method;
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
+    bool unseen;  /* Only sends secrets again, which may be the stored ones. */
 };
 
 struct plan {
     struct change *changes;
     size_t count;
+    size_t unseen; /* Of them. */
 };
 
 /* `topics` and `publishers`: what the lists of the API have as data. Errors: ERR_INVALID

@@ -142,6 +142,13 @@ struct encoder *proposer_begin(struct proposer *proposer)
     return &batch->bytes;
 }
 
+struct encoder *proposer_begin_joined(struct proposer *proposer)
+{
+    assert(proposer->open != NULL);
+    proposer->begun = proposer->open->bytes.length;
+    return &proposer->open->bytes;
+}
+
 void proposer_sign(struct proposer *proposer, const struct author *author)
 {
     command_sign(&proposer->open->bytes, proposer->begun, author);

@@ -46,6 +46,9 @@ int proposer_check(const struct proposer *proposer, size_t size);
 /* Returns the encoder to append exactly one command to. Call proposer_end()
  * next, and nothing else but proposer_sign() in between. */
 struct encoder *proposer_begin(struct proposer *proposer);
+/* Does the same for a command that must be in the same log entry as the one that was
+ * just proposed: both are committed, or neither is. */
+struct encoder *proposer_begin_joined(struct proposer *proposer);
 /* Adds the author to the appended command, for the audit log. */
 void proposer_sign(struct proposer *proposer, const struct author *author);
 /* Completes the proposal. done() is called later, exactly once, with `context`

@@ -18,6 +18,8 @@ static uint16_t flags_known(uint8_t type)
 {
     if (type == COMMAND_MESSAGES)
         return COMMAND_KEYED;
+    if (type == COMMAND_REPLAY_START)
+        return COMMAND_KEYED | COMMAND_SIGNED;
     enum audit_action action;
     return audit_action_of(type, &action) ? COMMAND_SIGNED : 0;
 }
@@ -91,7 +93,8 @@ size_t command_begin(struct encoder *out, enum command_type type,
 
 void command_flag(struct encoder *out, size_t begun, enum command_flag flag)
 {
-    put_u16(out->data + begun + ENVELOPE_FLAGS_OFFSET, (uint16_t)flag);
+    uint8_t *flags = out->data + begun + ENVELOPE_FLAGS_OFFSET;
+    put_u16(flags, (uint16_t)(get_u16(flags) | flag));
 }
 
 void command_set_time(struct encoder *out, size_t begun, uint64_t time_ms)
@@ -110,6 +113,8 @@ void command_sign(struct encoder *out, size_t begun,
                   const struct author *author)
 {
     size_t body_at = begun + COMMAND_ENVELOPE_SIZE;
+    if (get_u16(out->data + begun + ENVELOPE_FLAGS_OFFSET) & COMMAND_KEYED)
+        body_at += 2 + (size_t)get_u16(out->data + body_at);
     size_t body_size = out->length - body_at;
     size_t field = 1 + author->who.length + author->request_id.length;
     assert(author->who.length > 0 && author->who.length <= UINT8_MAX &&

@@ -6,7 +6,7 @@
  *     version u8 | type u8 | flags u16 | length u32 | time_ms u64 | 0 u32
  *
  * `length` counts the bytes behind the envelope. Each flag adds a field {length
- * u16, bytes} in front of the body. COMMAND_KEYED, only for MESSAGES: the
+ * u16, bytes} in front of the body. COMMAND_KEYED, for MESSAGES and REPLAY_START: the
  * request's idempotency key (idempotency.h). COMMAND_SIGNED, for changes by
  * users: the author (struct author); apply then writes an audit row (audit.h).
  *
@@ -522,6 +522,8 @@ struct command_replay_start {
     /* From feature level 3 on: the rest of what was asked for. */
     bool detailed;
     struct replay_request request;
+    /* Only for the encoder, from FEATURE_LEVEL_KEYS on; NULL: it has no key. */
+    const struct idempotency *idempotency;
 };
 /* Stands for any_state in commands and rows that have a request. */
 enum { REPLAY_DETAILED = 2 };

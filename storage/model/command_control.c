@@ -1,6 +1,7 @@
 /* Commands that control deliveries: circuit breaker, retry, discard, replay. */
 #include "attempt.h"
 #include "command.h"
+#include "idempotency.h"
 
 /* Reads a delivery state. Errors: ERR_VERSION for one of a newer program. */
 static int state_take(struct decoder *in, enum delivery_state *ret_state)
@@ -175,6 +176,10 @@ void command_replay_start_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_replay_start *start)
 {
     size_t begun = command_begin(out, COMMAND_REPLAY_START, time_ms);
+    if (start->idempotency != NULL) {
+        command_flag(out, begun, COMMAND_KEYED);
+        idempotency_encode(out, start->idempotency);
+    }
     encoder_u32(out, start->publisher_id);
     encoder_u64(out, start->from);
     encoder_u64(out, start->upto);

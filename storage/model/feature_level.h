@@ -12,7 +12,8 @@
  *                     a second pause that keeps the reason of the first
  *     4      0.3.0    runs of messages in chunks, of which messages are removed
  *                     without writing the others again (storage/body.h); a clock
- *                     that was set back
+ *                     that was set back; idempotency keys of replays, and keys that
+ *                     end with their topic
  *
  * During an upgrade, members of several versions run together. New commands,
  * records and frames must not be used before every member knows them. The level
@@ -45,6 +46,7 @@ enum {
     FEATURE_LEVEL_REASONS = 3,
     FEATURE_LEVEL_CHUNKS = 4,
     FEATURE_LEVEL_CLOCK = 4,
+    FEATURE_LEVEL_KEYS = 4,
     FEATURE_LEVEL_KNOWN = 4, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

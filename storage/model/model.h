@@ -384,6 +384,7 @@ enum idempotent_route {
     IDEMPOTENT_SCHEDULE = 3, /* POST /api/schedule_messages */
     IDEMPOTENT_BATCH = 4,    /* POST /api/messages/batch, each line */
     IDEMPOTENT_RECOVERY = 5, /* Messages from origin hosts: recovered_key. */
+    IDEMPOTENT_REPLAY = 6,   /* POST /api/publishers/{id}/replay */
 };
 enum { REQUEST_HASH_SIZE = 16 };
 

@@ -42,7 +42,7 @@ def unpack(directory, version):
 def without_fleeting(value):
     if isinstance(value, dict):
         return {
-            name: without_fleeting(member)
+            name: dict.fromkeys(member, "***") if name == "headers" else without_fleeting(member)
             for name, member in value.items()
             if name not in FLEETING
         }

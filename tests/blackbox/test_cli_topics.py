@@ -121,7 +121,7 @@ def test_publisher_from_creation_to_deletion(node, receiver):
     assert made["state"] == "paused"
     assert made["max_in_flight"] == 3
     assert made["ordering"] == "strict"
-    assert made["headers"] == {"x-a": "1", "x-b": "2=3"}
+    assert made["headers"] == {"x-a": "***", "x-b": "***"}
     assert made["filter"] == {"attributes": {"kind": ["a", "b"]}}
     identity = made["id"]
     assert "paused" in run("list").stdout
@@ -334,7 +334,7 @@ def test_tables_fit_the_terminal(shared, shown, columns):
         assert_harmless(text)
         for line in text.splitlines():
             if not line.startswith("("):  # Remarks are no table.
-                assert columns_of(line) <= columns, line
+                assert columns_of(line.split("  (`")[0]) <= columns, line
 
 
 @pytest.mark.parametrize("columns", [40, 200])

@@ -138,3 +138,37 @@ def test_what_cannot_be_decided(node, new_receiver):
     problem = assert_problem(node.post(f"/api/messages/{flying}/discard"), 409)
     assert "being sent" in problem["detail"]
     receiver.release()
+
+
+def test_what_is_of_another_topic_looks_like_what_is_not_there(shared, name):
+    """So a token that is limited to one topic does not learn which ids exist."""
+    made = []
+    for topic in (name, name + "-other"):
+        shared.topic(topic)
+        publisher = shared.publisher("http://127.0.0.1:9/", topic, active=False)["id"]
+        made.append((publisher, shared.publish(1, topic)["id"]))
+    (publisher, message), (other_publisher, other_message) = made
+
+    def told(ask, identity):
+        problem = ask(identity).json()
+        return problem["status"], problem["detail"].replace(str(identity), "N"), problem["errors"]
+
+    path = f"/api/messages/{message}"
+    for ask, other, status in [
+        (lambda n: shared.post(f"{path}/retry", {"publisher": n}), other_publisher, 400),
+        (lambda n: shared.post(f"{path}/discard", {"publisher": n}), other_publisher, 400),
+        (lambda n: shared.get(f"{path}/explain?publisher={n}"), other_publisher, 404),
+        (lambda n: shared.get(f"{path}/request?publisher={n}"), other_publisher, 404),
+        (lambda n: shared.post(f"/api/publishers/{publisher}/replay", {"from": n}), other_message, 400),
+    ]:
+        assert told(ask, other) == told(ask, 999999999)
+        assert told(ask, other)[0] == status
+
+
+def test_an_empty_publisher_does_not_mean_all(shared, name):
+    shared.topic(name)
+    shared.publisher("http://127.0.0.1:9/", name, active=False)
+    message = shared.publish(1, name)["id"]
+    answer = shared.post(f"/api/messages/{message}/discard", {"publisher": ""})
+    assert answer.status == 400 and "publisher" in answer.errors, answer
+    assert shared.message(message)["state"] == "pending"

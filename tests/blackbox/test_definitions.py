@@ -51,14 +51,16 @@ def test_there_and_back(node, new_node, tmp_path):
     node.publisher("https://plain.example/", "other", active=False)
     exported = json.loads(good(run_at(node, "export")))
     assert exported["publishers"][0]["secret"] == {"env": "PUBLISHER_1_SECRET"}
-    assert exported["publishers"][0]["headers"] == {"x-tenant": "shop"}
+    assert exported["publishers"][0]["headers"] == {
+        "x-tenant": {"env": "PUBLISHER_1_HEADER_X_TENANT"}
+    }
     assert "AAAA" not in json.dumps(exported)
 
     other = new_node()
     done = apply(other, tmp_path, exported)
-    assert done.returncode == 1 and "PUBLISHER_1_SECRET" in done.stderr
+    assert done.returncode == 1 and "PUBLISHER_1_" in done.stderr
     assert other.get("/api/topics").json()["data"] == []
-    env = {"PUBLISHER_1_SECRET": "whsec_" + "B" * 32}
+    env = {"PUBLISHER_1_SECRET": "whsec_" + "B" * 32, "PUBLISHER_1_HEADER_X_TENANT": "shop"}
     assert "4 to create" in good(apply(other, tmp_path, exported, env=env))
     again = json.loads(good(run_at(other, "export")))
     assert again == exported
@@ -66,6 +68,19 @@ def test_there_and_back(node, new_node, tmp_path):
     assert "nothing to change" in good(apply(other, tmp_path, exported))
     renewed = apply(other, tmp_path, exported, "--renew-credentials", env=env)
     assert "1 to change" in good(renewed) and "BBBB" not in renewed.stdout
+
+
+def test_a_new_value_of_a_header_is_applied(shared, name, tmp_path, receiver):
+    """The API masks the values, so that they cannot be compared."""
+    publisher = {"topic": name, "target": receiver.url}
+    wanted = {"topics": [{**ORDERS, "name": name}], "publishers": [publisher]}
+    for value, sent in [("a", "a"), ("b", "b"), ("b", "b"), ({"env": "NOT_SET"}, "b")]:
+        publisher["headers"] = {"x-key": value}
+        good(apply(shared, tmp_path, wanted))
+        [made] = shared.get(f"/api/publishers?topic={name}").json()["data"]
+        shared.post(f"/api/publishers/{made['id']}/test")
+        assert receiver.arrived()[-1].headers["x-key"] == sent
+    assert len(shared.get(f"/api/audit?subject=publisher/{made['id']}").json()["data"]) == 2
 
 
 def test_changes_are_shown_and_made(node, tmp_path, receiver):
@@ -118,7 +133,7 @@ def test_credentials_that_are_missing_or_shown(node, tmp_path):
     publisher["headers"] = {"x-key": {"env": "KEY"}}
     told = good(apply(node, tmp_path, wanted, env={"KEY": "hidden"}))
     assert "x-key" in told and "hidden" not in told
-    assert node.publisher_state(1)["headers"] == {"x-key": "hidden"}
+    assert node.publisher_state(1)["headers"] == {"x-key": "***"}
     # One that is there, but has no secret yet, does not stay without it unnoticed.
     publisher["secret"] = {"env": "NOT_THERE"}
     done = apply(node, tmp_path, wanted, env={"KEY": "hidden"})

@@ -6,6 +6,7 @@ import threading
 
 import pytest
 
+from test_feature_level import wait_level
 from test_rules import assert_problem
 
 MESSAGES = "/api/messages"
@@ -257,3 +258,38 @@ def try_to_send(node, key):
         send(node, key, body_of("orders", key), quiet=True)
     except (OSError, http.client.HTTPException):
         pass
+
+
+def test_a_key_ends_with_its_topic(shared, name):
+    """Somebody resets a topic, and repeats an import."""
+    wait_level(shared)
+    body = {"topic": name, "payload": 1, "attributes": {}}
+    ids = []
+    for _ in range(2):
+        shared.topic(name)
+        first, again = (shared.post("/api/messages", body, {"idempotency-key": name}) for _ in "12")
+        assert first.status == 201 and "idempotent-replayed" not in first.headers
+        assert again.json() == first.json() and again.headers["idempotent-replayed"] == "true"
+        ids.append(shared.message(first.json()["id"])["id"])
+        assert shared.delete(f"/api/topics/{name}").status == 204
+    assert ids[0] != ids[1]
+
+
+def test_a_replay_with_a_key_starts_once(shared, name):
+    wait_level(shared)
+    shared.topic(name)
+    one, other = (shared.publisher(f"http://127.0.0.1:9/{n}", name)["id"] for n in "12")
+
+    def replay(publisher, body):
+        return shared.post(f"/api/publishers/{publisher}/replay", body, {"idempotency-key": name})
+
+    assert replay(one, {"dry_run": True}).status == 200
+    first, again = replay(one, {}), replay(one, {})
+    assert (first.status, again.status) == (202, 202)
+    assert again.json()["data"]["id"] == first.json()["data"]["id"]
+    assert again.headers["idempotent-replayed"] == "true"
+    assert len(shared.get(f"/api/replays?publisher={one}").json()["data"]) == 1
+    subject = f"replay/{first.json()['data']['id']}"
+    assert len(shared.get(f"/api/audit?subject={subject}").json()["data"]) == 1
+    assert replay(one, {"state": "dead"}).status == 422
+    assert replay(other, {}).status == 422

@@ -237,7 +237,8 @@ def test_changes_while_requests_wait_for_a_token(ready, tokens, target, new_rece
             lambda: ready.publisher_state(limited)["in_flight"] >= number,
             "the next request waits",
         )
-    ready.request("PATCH", f"/api/publishers/{moved}", {"target": new.url})
+    move = {"target": new.url, "oauth_client_secret": SECRET}
+    assert ready.request("PATCH", f"/api/publishers/{moved}", move).status == 200
     assert ready.post(f"/api/publishers/{paused}/pause").status == 200
     assert ready.delete(f"/api/publishers/{deleted}").status == 204
     wait_until(lambda: tokens.in_flight == 4, "the token server still thinks")

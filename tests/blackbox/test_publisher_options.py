@@ -51,6 +51,7 @@ OPTIONS = {
     "filter": {"attributes": {"kind": ["a", "b"]}, "payload": {"/n": 3}},
     "headers": {"X-One": "1", "x-two": "two words"},
 }
+SHOWN = {**OPTIONS, "headers": {"X-One": "***", "x-two": "***"}}
 
 
 def test_every_option_is_kept(node):
@@ -58,11 +59,11 @@ def test_every_option_is_kept(node):
     made = create(node, "orders", **OPTIONS)
     assert made.status == 201
     identity = made.json()["data"]["id"]
-    assert {key: made.json()["data"][key] for key in OPTIONS} == OPTIONS
+    assert {key: made.json()["data"][key] for key in OPTIONS} == SHOWN
     assert node.stop() == 0
     node.start()
     kept = node.publisher_state(identity)
-    assert {key: kept[key] for key in OPTIONS} == OPTIONS
+    assert {key: kept[key] for key in OPTIONS} == SHOWN
 
 
 def test_secrets_show_once(shared, name):
@@ -158,7 +159,7 @@ def test_only_what_is_given_changes(shared, name):
     after = answer.json()["data"]
     assert after["max_attempts"] == 3 and after["filter"] is None
     same = set(OPTIONS) - {"max_attempts", "filter"}
-    assert {key: after[key] for key in same} == {key: OPTIONS[key] for key in same}
+    assert {key: after[key] for key in same} == {key: SHOWN[key] for key in same}
     assert after["updated_at"] > before["updated_at"]
     assert shared.publisher_state(before["id"])["max_attempts"] == 3
 

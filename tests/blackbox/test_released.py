@@ -50,6 +50,10 @@ def test_data_opens_whole(new_node, tmp_path, version):
     node.token = told.pop("token")
     node.start()
     assert differences(told, tell(node)) == []
+    # The values of headers are not shown. The same ones again are no change.
+    first = node.publisher_state(1)
+    again = node.request("PATCH", "/api/publishers/1", {"headers": {"x-own": "1"}})
+    assert again.json()["data"]["updated_at"] == first["updated_at"]
     # A request that was sent before the upgrade is still the same one.
     made = node.publish("new")
     assert made["id"] > max(message["id"] for message in told["messages"])

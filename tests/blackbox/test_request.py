@@ -28,7 +28,8 @@ def same(request, arrived):
     assert request["method"] == "POST"
     assert request["body"].encode() == arrived.body
     for name in set(sent) - MOMENT - {"authorization"}:
-        assert shown[name] == sent[name], name
+        own = name == "x-a" or sent[name] == "x"
+        assert shown[name] == ("***" if own else sent[name]), name
     return sent, shown
 
 

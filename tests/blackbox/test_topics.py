@@ -213,3 +213,11 @@ def test_topic_of_limited_size(node):
     assert_problem(node.post("/api/messages", body), 507)
     node.request("PATCH", "/api/topics/tight", {"max_backlog_bytes": None})
     assert node.post("/api/messages", body).status == 201
+
+
+@pytest.mark.parametrize("dots", [".", ".."])
+def test_names_that_clients_remove_from_urls(shared, dots):
+    topic = shared.post("/api/topics", {"name": dots, "origin_host": "shop.example"})
+    token = shared.post("/api/tokens", {"name": dots, "role": "admin"})
+    for answer in (topic, token):
+        assert answer.status == 400 and "part of a URL" in answer.json()["detail"], answer

@@ -76,10 +76,13 @@ static void tell_messages(struct world *world, const struct command *command,
         chronicle->received_ms[id] = result->time_ms;
         if (message.schedule_ms <= result->time_ms)
             take_position(world, id, id, message.topic_id);
-        if (known->stored++ > 0 && known->keyed)
+        /* A key ends with its topic. */
+        if (known->stored++ > 0 && known->keyed &&
+            known->stored_topic_id == message.topic_id)
             oracle_violate(world, "token %lu has a key and is stored twice",
                            (unsigned long)token);
         known->id = id;
+        known->stored_topic_id = message.topic_id;
         world->result->totals.messages++;
     }
 }

@@ -101,6 +101,8 @@ struct chronicle_replay {
 struct chronicle_token {
     uint64_t id; /* Of the last one stored; 0: none. */
     uint32_t topic_id;
+    uint32_t
+        stored_topic_id; /* A topic that is deleted and made again has another. */
     struct likeness likeness;
     uint32_t stored; /* How many times, */
     uint32_t gone;   /* and how many of them are not kept any more. */

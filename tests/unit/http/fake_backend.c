@@ -169,8 +169,9 @@ static void on_topic_change(void *context, uint64_t ticket,
 }
 
 static void on_topic_delete(void *context, uint64_t ticket, struct slice name,
-                            bool force)
+                            bool force, struct slice if_match)
 {
+    (void)if_match;
     NOTE((struct fake_backend *)context, "topic delete %.*s%s\n",
          (int)name.length, name.data, force ? " by force" : "");
     answer(context, ticket, (struct backend_result){0});
@@ -268,8 +269,10 @@ static void on_publisher_get(void *context, uint64_t ticket,
     answer_publisher(context, ticket);
 }
 
-static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id)
+static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id,
+                                struct slice if_match)
 {
+    (void)if_match;
     NOTE((struct fake_backend *)context, "delete %u\n", id);
     answer(context, ticket, (struct backend_result){0});
 }
@@ -292,8 +295,10 @@ static void on_publisher_change(void *context, uint64_t ticket,
     answer_publisher(context, ticket);
 }
 
-static void on_publisher_rotate(void *context, uint64_t ticket, uint32_t id)
+static void on_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
+                                struct slice if_match)
 {
+    (void)if_match;
     NOTE((struct fake_backend *)context, "rotate %u\n", id);
     answer_publisher(context, ticket);
 }
@@ -339,8 +344,10 @@ static void on_publisher_errors(void *context, uint64_t ticket,
 }
 
 static void on_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                               bool paused, struct slice reason)
+                               bool paused, struct slice reason,
+                               struct slice if_match)
 {
+    (void)if_match;
     NOTE((struct fake_backend *)context, "%s %u%.*s\n",
          paused ? "pause" : "resume", id, (int)reason.length, reason.data);
     answer_publisher(context, ticket);

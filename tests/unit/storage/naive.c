@@ -245,6 +245,7 @@ static void key_fill(struct naive *naive, struct naive_key *key,
         .route = request->route,
         .id = result->id,
         .count = result->count,
+        .topic_id = naive->keys_have_topics ? result->topic_id : 0,
     };
     memcpy(key->key, request->key.data, request->key.length);
     memcpy(key->request_hash, request->request_hash, sizeof key->request_hash);
@@ -259,6 +260,11 @@ struct command_result naive_messages_once(struct naive *naive,
     for (uint32_t i = 0; i < NAIVE_KEYS; i++) {
         struct naive_key *key = &naive->keys[i];
         if (!key_counts(naive, key)) {
+            free_key = key;
+        } else if (key_fits(naive, key, request) && key->topic_id != 0 &&
+                   naive_topic(naive, key->topic_id) == NULL &&
+                   naive->twist != TWIST_KEY_OUTLIVES_TOPIC) {
+            key->until_ms = 0;
             free_key = key;
         } else if (key_fits(naive, key, request)) {
             bool same = memcmp(key->request_hash, request->request_hash,

@@ -34,6 +34,7 @@ enum naive_twist {
     TWIST_STALE_GRANT_TAKEN,
     TWIST_KEY_NEVER_EXPIRES,
     TWIST_KEY_WITHOUT_SCOPE,
+    TWIST_KEY_OUTLIVES_TOPIC,
     TWIST_FAILURE_REMEMBERED,
     TWIST_PARKED_NOT_IN_BACKLOG,
     TWIST_STRICT_IGNORED,
@@ -149,6 +150,7 @@ struct naive_key {
     uint8_t request_hash[REQUEST_HASH_SIZE];
     uint64_t id;
     uint32_t count;
+    uint32_t topic_id; /* The key ends with it; 0: with none. */
 };
 
 /* An entry of the history. */
@@ -173,6 +175,7 @@ struct naive {
     struct naive_message messages[NAIVE_MESSAGES + 1];
     uint64_t at[NAIVE_MESSAGES + 1]; /* The id at a position; 0: none. */
     struct naive_key keys[NAIVE_KEYS];
+    bool keys_have_topics; /* FEATURE_LEVEL_KEYS is reached. */
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];
     uint64_t event_count;                    /* That ever were. */

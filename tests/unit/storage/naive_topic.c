@@ -125,6 +125,7 @@ struct command_result naive_messages(struct naive *naive,
         if (i == 0) {
             result.id = id;
             result.position = message->position;
+            result.topic_id = message->topic_id;
         }
     }
     return result;

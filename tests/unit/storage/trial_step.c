@@ -11,8 +11,12 @@ static void maybe_raise_level(struct trial *trial)
 {
     const struct command_level level = {.level = FEATURE_LEVEL_KNOWN,
                                         .version = slice_text("0")};
-    if (trial_below(trial, 1000) != 0)
+    const struct naive *naive = trial->naive;
+    bool needed = naive->twist == TWIST_KEY_OUTLIVES_TOPIC &&
+                  naive->topic_count > 0 && !naive->keys_have_topics;
+    if (trial_below(trial, 1000) != 0 && !needed)
         return;
+    trial->naive->keys_have_topics = true;
     command_level_encode(&trial->entry, trial->now_ms, &level);
     trial->any_result[trial->expected_count++] = true;
 }

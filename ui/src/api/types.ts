@@ -1157,7 +1157,7 @@ export interface components {
             body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "" | null;
             /** @description Selects messages. Default: all. */
             filter?: components["schemas"]["Filter"] | null;
-            /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. */
+            /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. The value `***` keeps the stored one. Values must be given again when the target gets another scheme, host or port. */
             headers?: {
                 [key: string]: string;
             } | null;
@@ -1260,6 +1260,7 @@ export interface components {
             /** @enum {unknown} */
             body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope";
             filter: components["schemas"]["Filter"] | null;
+            /** @description Each value is `***`. */
             headers: {
                 [key: string]: string;
             };
@@ -1591,7 +1592,7 @@ export interface components {
             /** @constant */
             method: "POST";
             url: string;
-            /** @description Credentials are `***`. The signature is valid for this moment. */
+            /** @description Credentials and the values of the publisher's own headers are `***`. The signature is valid for this moment. */
             headers: {
                 [key: string]: string;
             };
@@ -2660,7 +2661,10 @@ export interface operations {
                  */
                 force?: "true" | "false";
             };
-            header?: never;
+            header?: {
+                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                "If-Match"?: components["parameters"]["if-match"];
+            };
             path: {
                 /** @example orders */
                 name: components["schemas"]["TopicName"];
@@ -2681,6 +2685,7 @@ export interface operations {
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
             409: components["responses"]["Conflict"];
+            412: components["responses"]["Changed"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
@@ -2882,7 +2887,10 @@ export interface operations {
     deletePublisher: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                "If-Match"?: components["parameters"]["if-match"];
+            };
             path: {
                 /**
                  * @description The publisher's id.
@@ -2905,6 +2913,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            412: components["responses"]["Changed"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];
@@ -2969,7 +2978,10 @@ export interface operations {
     pausePublisher: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                "If-Match"?: components["parameters"]["if-match"];
+            };
             path: {
                 /**
                  * @description The publisher's id.
@@ -3008,6 +3020,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            412: components["responses"]["Changed"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];
@@ -3019,7 +3032,10 @@ export interface operations {
     resumePublisher: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                "If-Match"?: components["parameters"]["if-match"];
+            };
             path: {
                 /**
                  * @description The publisher's id.
@@ -3051,6 +3067,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            412: components["responses"]["Changed"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];
@@ -3147,7 +3164,10 @@ export interface operations {
     rotateSecret: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
+                "If-Match"?: components["parameters"]["if-match"];
+            };
             path: {
                 /**
                  * @description The publisher's id.
@@ -3179,6 +3199,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            412: components["responses"]["Changed"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];
@@ -3190,7 +3211,10 @@ export interface operations {
     startReplay: {
         parameters: {
             query?: never;
-            header?: never;
+            header?: {
+                /** @description Makes it safe to repeat the request: for 24 hours the same key gets the same answer. In quotes, which are part of the key, it may have spaces. */
+                "Idempotency-Key"?: components["parameters"]["idempotency-key"];
+            };
             path: {
                 /**
                  * @description The publisher's id.
@@ -3220,6 +3244,8 @@ export interface operations {
             /** @description The replay has started. */
             202: {
                 headers: {
+                    /** @description true: an earlier request with the same key has started it. */
+                    "idempotent-replayed"?: "true";
                     [name: string]: unknown;
                 };
                 content: {
@@ -3235,6 +3261,7 @@ export interface operations {
             409: components["responses"]["Conflict"];
             413: components["responses"]["TooLarge"];
             415: components["responses"]["UnsupportedType"];
+            422: components["responses"]["KeyReused"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
             503: components["responses"]["Unavailable"];

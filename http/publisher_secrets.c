@@ -1,0 +1,149 @@
+#include "http/publisher_secrets.h"
+
+#include "base/endpoint.h"
+#include "http/publisher_options.h"
+
+#include <strings.h>
+
+/* ---- Headers ---- */
+
+bool publisher_header_find(struct slice headers, struct slice name,
+                           struct slice *ret_value)
+{
+    struct slice each, value;
+    while (text_list_next(&headers, &each) == 0 &&
+           text_list_next(&headers, &value) == 0) {
+        if (each.length != name.length ||
+            strncasecmp((const char *)each.data, (const char *)name.data,
+                        name.length) != 0)
+            continue;
+        if (ret_value != NULL)
+            *ret_value = value;
+        return true;
+    }
+    return false;
+}
+
+static struct slice list_keep(struct encoder *list, struct arena *arena)
+{
+    struct slice kept = list->length == 0
+                            ? slice_of(NULL, 0)
+                            : arena_copy(arena, encoder_slice(list));
+    encoder_close(list);
+    return kept;
+}
+
+struct slice publisher_headers_masked(struct slice headers, struct arena *arena)
+{
+    struct encoder list = {0};
+    struct slice name, value;
+    while (text_list_next(&headers, &name) == 0 &&
+           text_list_next(&headers, &value) == 0) {
+        text_list_add(&list, name);
+        text_list_add(&list, slice_text(SECRET_MASK));
+    }
+    return list_keep(&list, arena);
+}
+
+static bool has_mask(struct slice headers)
+{
+    struct slice name, value;
+    while (text_list_next(&headers, &name) == 0 &&
+           text_list_next(&headers, &value) == 0)
+        if (slice_is(value, SECRET_MASK))
+            return true;
+    return false;
+}
+
+/* Returns false if a mask stands for a header that is not stored. */
+static bool unmask(struct slice *headers, struct slice stored,
+                   struct arena *arena)
+{
+    struct encoder list = {0};
+    struct slice rest = *headers;
+    struct slice name, value;
+    bool known = true;
+    while (text_list_next(&rest, &name) == 0 &&
+           text_list_next(&rest, &value) == 0) {
+        if (slice_is(value, SECRET_MASK))
+            known &= publisher_header_find(stored, name, &value);
+        text_list_add(&list, name);
+        text_list_add(&list, value);
+    }
+    *headers = list_keep(&list, arena);
+    return known;
+}
+
+/* ---- New publishers ---- */
+
+static const char only_mask[] =
+    "has " SECRET_MASK ", which answers show in place of a secret, "
+    "but no such value is stored: give the value itself";
+
+void publisher_secrets_tell_mask(const struct publisher_options *options,
+                                 struct problem *problem)
+{
+    if (has_mask(options->headers))
+        problem_field(problem, "headers", only_mask);
+    if (slice_is(options->bearer_token, SECRET_MASK))
+        problem_field(problem, "bearer_token", only_mask);
+    if (slice_is(options->oauth_client_secret, SECRET_MASK))
+        problem_field(problem, "oauth_client_secret", only_mask);
+}
+
+/* ---- Changes ---- */
+
+/* Compares scheme, host and port. */
+static bool same_origin(struct slice a, struct slice b)
+{
+    struct endpoint one, other;
+    return slice_equal(a, b) ||
+           (endpoint_of_url(a, &one) && endpoint_of_url(b, &other) &&
+            endpoint_same_host(&one, &other) && one.port == other.port &&
+            endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
+}
+
+static bool is_kept(struct slice value, uint32_t given, const char *name)
+{
+    return value.length > 0 && !publisher_options_gives(given, name);
+}
+
+/* Returns a stored credential that the target would get. With OAuth the target gets a
+ * token that the client secret has bought. The signing secret and the client's key never
+ * leave the node. */
+static const char *kept_credential(const struct publisher_options *options,
+                                   uint32_t given)
+{
+    if (is_kept(options->basic_auth, given, "basic_auth"))
+        return "basic_auth";
+    if (is_kept(options->bearer_token, given, "bearer_token"))
+        return "bearer_token";
+    if (is_kept(options->oauth_client_secret, given, "oauth_client_secret"))
+        return "oauth_client_secret";
+    if (is_kept(options->headers, given, "headers") ||
+        has_mask(options->headers))
+        return "headers";
+    return NULL;
+}
+
+const char *publisher_secrets_keep(struct publisher_options *options,
+                                   const struct publisher_options *stored,
+                                   uint32_t given, struct arena *arena,
+                                   const char **ret_text)
+{
+    const char *kept = kept_credential(options, given);
+    if (kept != NULL && !same_origin(options->target, stored->target)) {
+        *ret_text = "must be given again, or removed with null, because the "
+                    "target gets "
+                    "another scheme, host or port";
+        return kept;
+    }
+    if (is_kept(options->oauth_client_secret, given, "oauth_client_secret") &&
+        !same_origin(options->oauth_token_url, stored->oauth_token_url)) {
+        *ret_text = "must be given again, because oauth_token_url gets another "
+                    "scheme, host or port";
+        return "oauth_client_secret";
+    }
+    *ret_text = only_mask;
+    return unmask(&options->headers, stored->headers, arena) ? NULL : "headers";
+}

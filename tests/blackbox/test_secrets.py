@@ -1,0 +1,183 @@
+"""Credentials of publishers are write-only, for every role and on every route."""
+
+import base64
+import json
+
+import pytest
+
+import openapi
+from node import wait_until
+from receiver import fail
+from test_feature_level import wait_level
+from test_oauth import CLIENT, SECRET, TokenServer
+from test_rules import assert_problem
+from test_tokens import bearer
+
+HEADERS = {"Authorization": "Key own-value", "X-Api-Key": "key-of-header"}
+SIGNING = base64.b64encode(b"s" * 32).decode()
+
+
+def patch(node, identity, body):
+    return node.request("PATCH", f"/api/publishers/{identity}", body)
+
+
+def headers_sent(node, identity, receiver):
+    assert node.post(f"/api/publishers/{identity}/test").status == 200
+    return receiver.arrived()[-1].headers
+
+
+@pytest.fixture
+def token_server():
+    made = TokenServer().up()
+    yield made
+    made.down()
+
+
+def test_no_answer_has_a_secret(node, new_receiver, token_server, authority):
+    """Every route of the API's description, with every role."""
+    wait_level(node)
+    tokens = {}
+    for name in ("admin", "publish", "read", "operate", "limited"):
+        body = {"name": name, "role": name}
+        if name == "limited":
+            body.update(role="operate", topics=["orders"])
+        tokens[name] = node.post("/api/tokens", body).json()["data"]["token"]
+        node.token = tokens["admin"]
+    certificate, key = (each.read_text() for each in authority.issue("client"))
+    target = new_receiver(fail(422)).url
+    node.topic(origin_host="https://user:origin-password@shop.example/")
+    node.publisher(target + "1", headers=HEADERS, secret=f"whsec_{SIGNING}")
+    node.publisher(target + "2", bearer_token="token-of-bearer")
+    node.publisher(target + "3", basic_auth="user:basic-password")
+    node.publisher(
+        target + "4",
+        oauth_token_url=token_server.token_url,
+        oauth_client_id=CLIENT,
+        oauth_client_secret=SECRET,
+    )
+    secure = target.replace("http", "https")
+    node.publisher(secure, client_certificate=certificate, client_key=key, seconds_timeout=1)
+    node.publish(1)
+    wait_until(lambda: node.publisher_state(4)["last_error"], "the token was used")
+    assert node.post("/api/publishers/1/replay", {}).status == 202
+    secrets = [
+        *"own-value key-of-header token-of-bearer basic-password".split(),
+        *("origin-password", SECRET, "token-1", SIGNING, key.splitlines()[1]),
+        base64.b64encode(b"user:basic-password").decode(),
+        *tokens.values(),
+    ]
+
+    # A backup is the whole state. The stream of events ends only with its token.
+    operations = [
+        each
+        for each in openapi.load().operations
+        if not each.streams and "/members/" not in each.path
+    ]
+    operations.sort(key=lambda each: (each.method != "GET", each.method == "DELETE"))
+    operations += [each for each in operations if each.id in ("listAudit", "listHistory")]
+    connection = node.connect()
+    events = node.connect()
+    events.request("GET", "/api/events?types=publisher,topic", headers=bearer(tokens["read"]))
+    stream = events.getresponse()
+    message = {"topic": "orders", "payload": [1], "attributes": {}}
+    new = {"topic": "orders", "type": "http", "active": False, "target": target}
+    bodies = {
+        "publishMessage": message,
+        "publishBulk": message,
+        "createPublisher": {**new, "headers": HEADERS},
+        "changePublisher": {"description": "changed"},
+        "changeTopic": {"retention_seconds": 100000},
+    }
+    allowed = set()
+    for operation in operations:
+        body = bodies.get(operation.id, {}) if operation.method in ("POST", "PATCH") else None
+        paths = [operation.address + "?" + query for query in ["", *operation.queries()]]
+        if "/publishers/{id}" in operation.path:
+            paths = [operation.path.replace("{id}", str(n)) for n in range(1, 6)]
+        elif "publisher=" in paths[-1]:
+            paths += [f"{operation.address}?publisher={n}" for n in range(1, 6)]
+        for role in ("publish", "read", "limited", "operate", "admin"):
+            for path in paths:
+                answer = node.request(
+                    operation.method, path, body, bearer(tokens[role]), connection=connection
+                )
+                text = str(answer.headers) + answer.body.decode(errors="replace")
+                assert [each for each in secrets if each in text] == [], (role, path, answer)
+                if answer.status < 300:
+                    allowed.add(operation.id)
+    assert allowed >= {each.id for each in operations if each.method == "GET"}
+    assert node.delete("/api/tokens/read").status == 204
+    told = stream.read().decode()
+    assert '"changed"' in told
+    assert [each for each in secrets if each in told + node.log()] == []
+
+
+def test_masks_that_come_back_keep_the_values(shared, name, receiver):
+    shared.topic(name)
+    own = {"X-Api-Key": "key", "X-Old": "old"}
+    made = shared.publisher(receiver.url, name, headers=own, bearer_token="token")
+    assert made["headers"] == {"X-Api-Key": "***", "X-Old": "***"}
+    back = {"headers": {"x-api-key": "***", "X-New": "new"}, "bearer_token": made["bearer_token"]}
+    assert patch(shared, made["id"], back).status == 200
+    sent = headers_sent(shared, made["id"], receiver)
+    assert [sent[each] for each in ("x-api-key", "x-new", "x-old")] == ["key", "new", None]
+    assert sent["authorization"] == "Bearer token"
+
+    # A mask without a stored value would be sent as it is.
+    unknown = patch(shared, made["id"], {"headers": {"X-Other": "***"}})
+    assert assert_problem(unknown, 400)["errors"][0]["pointer"] == "/headers"
+    copy = {"topic": name, "type": "http", "active": True, "target": receiver.url + "copy"}
+    copied = shared.post("/api/publishers", {**copy, "headers": made["headers"]})
+    assert assert_problem(copied, 400)["errors"][0]["pointer"] == "/headers"
+
+
+def test_the_same_values_again_are_no_change(shared, name):
+    shared.topic(name)
+    options = {"headers": {"X-Api-Key": "key"}, "bearer_token": "token"}
+    made = shared.publisher("http://127.0.0.1:9/", name, **options)
+    assert patch(shared, made["id"], options).json()["data"]["updated_at"] == made["updated_at"]
+    audit = shared.get(f"/api/audit?subject=publisher/{made['id']}").json()["data"]
+    assert len(audit) == 1
+
+
+@pytest.mark.parametrize(
+    "field, value, mask",
+    [
+        ("bearer_token", "token", "***"),
+        ("basic_auth", "user:password", "***"),
+        ("headers", {"X-Api-Key": "key"}, {"X-Api-Key": "***"}),
+    ],
+)
+def test_another_server_needs_the_credentials_again(shared, name, field, value, mask):
+    shared.topic(name)
+    identity = shared.publisher("http://127.0.0.1:9/", name, active=False, **{field: value})["id"]
+    for target in ("http://127.0.0.1:10/", "http://127.0.0.2:9/", "https://127.0.0.1:9/"):
+        for body in ({"target": target}, {"target": target, field: mask}):
+            [error] = assert_problem(patch(shared, identity, body), 400)["errors"]
+            assert error["pointer"] == f"/{field}" and "given again" in error["detail"]
+    same = patch(shared, identity, {"target": "HTTP://127.0.0.1:9/other?path"})
+    assert same.status == 200 and same.json()["data"][field] == mask
+    assert patch(shared, identity, {"target": "http://127.0.0.1:10/", field: value}).status == 200
+    assert patch(shared, identity, {"target": "http://127.0.0.1:11/", field: None}).status == 200
+
+
+def test_oauth_stays_with_its_servers(shared, name, token_server, new_receiver):
+    wait_level(shared)
+    shared.topic(name)
+    first, other = new_receiver(token_server.judges), new_receiver(token_server.judges)
+    identity = shared.publisher(
+        first.url,
+        name,
+        oauth_token_url=token_server.token_url,
+        oauth_client_id=CLIENT,
+        oauth_client_secret=SECRET,
+    )["id"]
+    assert headers_sent(shared, identity, first)["authorization"] == "Bearer token-1"
+    for field in ("target", "oauth_token_url"):
+        [error] = assert_problem(patch(shared, identity, {field: other.url}), 400)["errors"]
+        assert error["pointer"] == "/oauth_client_secret"
+    # The token that the right secret has bought is not used with a wrong one.
+    guess = {"target": other.url, "oauth_client_secret": "a guess"}
+    assert patch(shared, identity, guess).status == 200
+    tested = shared.post(f"/api/publishers/{identity}/test").json()
+    assert other.arrived() == [], json.dumps(tested)
