@@ -139,7 +139,7 @@ enum {
      * does in some 30 ms, in which nothing else is applied. */
     BOUND_MAINTENANCE_BYTES = 4 * 1024 * 1024,
     /* Newest messages, kept so that delivery need not read them back. */
-    BOUND_MESSAGE_CACHE_BYTES = 48 * 1024 * 1024,
+    BOUND_MESSAGE_CACHE_BYTES = 32 * 1024 * 1024,
     /* Open positions of one publisher: what a crash of the leader may put in
      * doubt, and a part of its `hot` record. */
     BOUND_OPEN_POSITIONS = 1024,

@@ -2,11 +2,13 @@
 
 Three nodes take 1 MB/s for 200 topics, whose messages expire after a minute. A fifth of
 the topics has a dead target, whose messages stay for ever as dead letters or wait. On
-the way a backup is read slowly, a member is away, and a large topic is deleted.
+the way a backup is read slowly, a member is away, and a large topic is deleted. Nothing
+else may write to the disk meanwhile.
 """
 
 import http.client
 import json
+import os
 import threading
 import time
 from pathlib import Path
@@ -22,6 +24,7 @@ PAYLOAD_BYTES = 1000
 PARTS = 10
 LARGE_MESSAGES = 300  # Of 1 MB each.
 MB = 1e6
+SECTOR_BYTES = 512
 
 
 class Sender:
@@ -59,10 +62,12 @@ class Sender:
         self.thread.join()
 
 
-def written_bytes(node):
-    """What the node has had written to the disk."""
-    lines = Path(f"/proc/{node.process.pid}/io").read_text().splitlines()
-    return int(next(line for line in lines if line.startswith("write_bytes")).split()[1])
+def written_bytes(place):
+    """What has been written to the device that has this folder, by anybody. A process's
+    own count has whole folios of the page cache, of which one page may be written."""
+    device = os.stat(place).st_dev
+    stat = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    return int(stat.read_text().split()[6]) * SECTOR_BYTES
 
 
 def add_topics(node, receiver):
@@ -104,7 +109,7 @@ def part(cluster, batches, singles, seconds):
     """Watches for so long; returns what one row says."""
     nodes = cluster.nodes
     alive = [node for node in nodes if node.process.poll() is None]
-    before = {node: written_bytes(node) for node in alive}
+    before = written_bytes(nodes[0].place)
     batches.took_ms, singles.took_ms = [], []
     began = time.monotonic()
     heap = 0
@@ -114,9 +119,9 @@ def part(cluster, batches, singles, seconds):
         heap = max([heap, *(node.anonymous_mib() for node in alive)])
     sent = len(batches.took_ms)
     published = (sent * TOPICS + len(singles.took_ms)) * PAYLOAD_BYTES
-    written = [written_bytes(node) - before[node] for node in alive]
+    written = written_bytes(nodes[0].place) - before
     return {
-        "written": sum(written) / len(written) / published,
+        "written": written / len(alive) / published,
         "heap": heap,
         "store": cluster.leader.metric("postoffice_store_file_bytes") / MB,
         "single": singles.take(),

@@ -3,6 +3,8 @@
 
 #include "base/bounds.h"
 #include "storage/model/feature_level.h"
+#include "storage/run.h"
+#include "storage/view.h"
 
 #include <malloc.h>
 #include <stdio.h>
@@ -145,6 +147,15 @@ static void test_retention_costs_no_more_than_publishing(void **state)
     end(&volume);
 }
 
+static void expire_all(struct volume *volume, uint32_t topic_id)
+{
+    uint64_t from = 0;
+    do {
+        from = expire(volume, topic_id, from, volume->now_ms);
+        apply(volume);
+    } while (from != 0);
+}
+
 /* Each topic expires by itself, as when each has a retention of its own. */
 static void test_each_topic_may_expire_by_itself(void **state)
 {
@@ -156,13 +167,8 @@ static void test_each_topic_may_expire_by_itself(void **state)
         publish(&volume);
     uint64_t then = bytes_written();
     volume.heap_max = 0;
-    for (uint32_t id = 1; id <= TOPICS; id++) {
-        uint64_t from = 0;
-        do {
-            from = expire(&volume, id, from, volume.now_ms);
-            apply(&volume);
-        } while (from != 0);
-    }
+    for (uint32_t id = 1; id <= TOPICS; id++)
+        expire_all(&volume, id);
     uint64_t now = bytes_written();
     print_message("written for publishing: %llu, for retention: %llu; "
                   "heap: %zu\n",
@@ -173,11 +179,60 @@ static void test_each_topic_may_expire_by_itself(void **state)
     end(&volume);
 }
 
+/* Until all members know better, what stays is written again, but little at once. */
+static void test_steps_are_small_at_an_older_level(void **state)
+{
+    struct volume volume;
+    (void)state;
+    begin(&volume, FEATURE_LEVEL_CHUNKS - 1);
+    for (int i = 0; i < ENTRIES; i++)
+        publish(&volume);
+    volume.heap_max = 0;
+    expire_all(&volume, 1);
+    print_message("heap: %zu\n", volume.heap_max);
+    assert_true(volume.heap_max < 3 * BOUND_MAINTENANCE_BYTES);
+    end(&volume);
+}
+
+/* What fills many pages would need them in a row. */
+static void test_records_fit_a_page(void **state)
+{
+    struct volume volume;
+    struct error error = {0};
+    struct view *view;
+    (void)state;
+    begin(&volume, FEATURE_LEVEL_KNOWN);
+    publish(&volume);
+    char *large = memory_new(1 << 20);
+    memset(large, '1', (1 << 20) - 1);
+    large[(1 << 20) - 1] = 0;
+    encode_messages(&volume.entry, volume.now_ms, 1, 1, large);
+    encode_messages(&volume.entry, volume.now_ms, 1, 3000, "1");
+    apply(&volume);
+    free(large);
+    expect_ok(view_begin(volume.fixture.store, &view, &error), &error);
+    for (int i = 0; i < DATABASE_COUNT; i++) {
+        struct cursor cursor = {0};
+        expect_ok(
+            cursor_open(&view->transaction, (enum database)i, &cursor, &error),
+            &error);
+        int rc = cursor_seek(&cursor, slice_of(NULL, 0), &error);
+        for (; rc == 0; rc = cursor_next(&cursor, &error))
+            assert_true(cursor.content.length <= RUN_CHUNK_BYTES);
+        assert_int_equal(rc, ERR_END);
+        cursor_close(&cursor);
+    }
+    view_end(view);
+    end(&volume);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_retention_costs_no_more_than_publishing),
         cmocka_unit_test(test_each_topic_may_expire_by_itself),
+        cmocka_unit_test(test_steps_are_small_at_an_older_level),
+        cmocka_unit_test(test_records_fit_a_page),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
