@@ -50,7 +50,9 @@ add_layer(storage storage model base PkgConfig::LMDB PkgConfig::XXHASH)
 add_layer(raftlog raft base PkgConfig::RAFT PkgConfig::UV PkgConfig::XXHASH
     PkgConfig::OPENSSL)
 add_layer(http http base model PkgConfig::UV PkgConfig::XXHASH
-    PkgConfig::OPENSSL PkgConfig::ZLIB)
+    PkgConfig::OPENSSL PkgConfig::ZLIB PkgConfig::H2O)
+target_compile_definitions(http PRIVATE H2O_USE_LIBUV=0)
+target_include_directories(http PRIVATE http/h2o_include)
 # Files that are part of the program (http/static_file.h): each as it is, and
 # compressed. An assembler's .incbin takes them in, which is no include.
 set(POSTOFFICE_UI_DIR ${CMAKE_SOURCE_DIR}/ui/dist CACHE PATH

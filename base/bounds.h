@@ -162,6 +162,12 @@ enum {
     BOUND_EDITS = 1024,
     /* HTTP API. */
     BOUND_HTTP_CONNECTIONS = 4096,
+    /* Requests of one HTTP/2 connection that are not answered, those included that were
+     * reset. A client may have 100 streams, and may give all up for new ones once. */
+    BOUND_HTTP2_UNANSWERED = 200,
+    /* Requests under way beyond one for each connection: HTTP/2 has many in one. */
+    BOUND_HTTP2_REQUESTS = 4096,
+    BOUND_HTTP_THREADS = 16,
     /* Messages in one request that gives each an outcome of its own: the loop
      * reads them in one go, and each is a command. */
     BOUND_BATCH_LINES = 10 * 1000,

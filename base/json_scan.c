@@ -1,5 +1,5 @@
 /* The grammar of RFC 8259 as one loop: a stack of open brackets (a byte
- * each, bounded) in place of recursion, and a string loop that takes eight
+ * each, bounded) in place of recursion, and a string loop that takes sixteen
  * plain bytes at a time, since most of a body is text.
  *
  *     value --> [ or { --push--> value or name
@@ -11,6 +11,8 @@
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/utf8.h"
+
+#include <endian.h>
 
 struct json_scan json_scan_of(struct slice text)
 {
@@ -43,19 +45,23 @@ static bool take(struct json_scan *scan, uint8_t byte)
     return true;
 }
 
-/* Whether one of eight bytes needs a look: a quote, a backslash, a control
- * byte or one beyond ASCII. Each term sets the high bit of such bytes; a
- * borrow may also set that of a plain neighbour, which only costs a look. */
-static bool word_is_plain(const uint8_t *at)
+/* Skips bytes that need no look, sixteen at a time: all but quotes, backslashes, control
+ * bytes and those beyond ASCII, which are negative here. */
+static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
 {
-    const uint64_t ones = 0x0101010101010101u;
-    uint64_t word;
-    memcpy(&word, at, sizeof word);
-    uint64_t quote = word ^ (ones * '"');
-    uint64_t backslash = word ^ (ones * '\\');
-    uint64_t special =
-        (word - ones * 0x20) | (quote - ones) | (backslash - ones) | word;
-    return (special & (ones * 0x80)) == 0;
+    typedef int8_t block __attribute__((vector_size(16)));
+    for (; end - at >= 16; at += 16) {
+        block bytes;
+        uint64_t halves[2];
+        memcpy(&bytes, at, sizeof bytes);
+        block special = (bytes < 0x20) | (bytes == '"') | (bytes == '\\');
+        memcpy(halves, &special, sizeof halves);
+        if (halves[0] != 0)
+            return at + __builtin_ctzll(le64toh(halves[0])) / 8;
+        if (halves[1] != 0)
+            return at + 8 + __builtin_ctzll(le64toh(halves[1])) / 8;
+    }
+    return at;
 }
 
 static int hex_digit(uint8_t byte)
@@ -88,8 +94,7 @@ static bool scan_string(struct json_scan *scan, bool *ret_escaped)
         return fail(scan, "a string should begin here");
     *ret_escaped = false;
     for (;;) {
-        while (scan->end - scan->at >= 8 && word_is_plain(scan->at))
-            scan->at += 8;
+        scan->at = skip_plain(scan->at, scan->end);
         if (scan->at == scan->end)
             return fail(scan, "a string does not end");
         uint8_t byte = *scan->at;

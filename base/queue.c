@@ -40,6 +40,17 @@ bool queue_push(struct queue *queue, struct queue_item *item)
     return was_empty;
 }
 
+bool queue_push_all(struct queue *queue, struct queue_items *from)
+{
+    if (STAILQ_EMPTY(from))
+        return false;
+    pthread_mutex_lock(&queue->mutex);
+    bool was_empty = STAILQ_EMPTY(&queue->items);
+    STAILQ_CONCAT(&queue->items, from);
+    pthread_mutex_unlock(&queue->mutex);
+    return was_empty;
+}
+
 void queue_take(struct queue *queue, struct queue_items *to)
 {
     pthread_mutex_lock(&queue->mutex);

@@ -35,6 +35,9 @@ void queue_close(struct queue *queue);
 bool queue_push(struct queue *queue, struct queue_item *item);
 /* The same without waking a thread: it finds the item at its deadline. */
 bool queue_push_quietly(struct queue *queue, struct queue_item *item);
+/* Appends all items of a list without waking a thread. Returns whether they are the only
+ * ones in the queue; false if there were none. */
+bool queue_push_all(struct queue *queue, struct queue_items *from);
 /* Moves all items to the end of a list. */
 void queue_take(struct queue *queue, struct queue_items *to);
 /* Takes the first item, or returns NULL. For pools of threads. */

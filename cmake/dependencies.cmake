@@ -25,6 +25,9 @@ endif()
 set_target_properties(PkgConfig::RAFT PROPERTIES
     INTERFACE_LINK_LIBRARIES ${RAFT_ARCHIVE})
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+# http/worker*.c rely on the inside of h2o 2.2. The library must be the shared one, whose
+# parsers the program replaces.
+pkg_check_modules(H2O REQUIRED IMPORTED_TARGET libh2o-evloop>=0.13.5 libh2o-evloop<0.14)
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)

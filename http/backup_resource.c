@@ -1,6 +1,7 @@
 /* GET /api/backup: the state of this node as one stream, as fast as its client takes
  * it. A client that takes a part too slowly (patience.h) is cut, and a backup that
  * breaks off is cut too, so that nobody takes it for a whole one. */
+#include "http/client.h"
 #include "http/resources.h"
 #include "http/server_inside.h"
 
@@ -21,7 +22,7 @@ struct backup_stream {
 static void send_part(struct backup_stream *stream, bool last)
 {
     stream->bytes += stream->request->answer.length;
-    request_send_part(stream->request, last);
+    client_send_part(stream->request, last);
 }
 
 static void log_end(struct backup_stream *stream)
@@ -41,7 +42,7 @@ static void cut(struct backup_stream *stream, const struct error *error)
              FIELD_U64("bytes", stream->bytes),
              FIELD_TEXT("error", error->text));
     stream->over = true;
-    stream_close(&stream->request->connection->stream);
+    client_cut(stream->request);
 }
 
 static void pump(struct backup_stream *stream)
@@ -69,16 +70,12 @@ static void on_ready(void *reader)
 
 static void on_proceed(struct request *request)
 {
-    struct backup_stream *stream =
-        container_of(request->stream, struct backup_stream, answer);
-    stream->answer.sending = false;
-    pump(stream);
+    pump(request->held);
 }
 
 static void forget(struct request *request)
 {
-    struct backup_stream *stream =
-        container_of(request->stream, struct backup_stream, answer);
+    struct backup_stream *stream = request->held;
     if (!stream->over)
         LOG_WARN("backup", "its client went, or was too slow",
                  FIELD_SLICE("request_id", request->id),
@@ -130,13 +127,14 @@ static void begin(struct request *request)
         request_fail(request, &problem);
         return;
     }
-    request->stream = &stream->answer;
+    request->held = stream;
     LOG_INFO("backup", "begun", FIELD_SLICE("request_id", request->id),
              FIELD_SLICE("who", request->caller.name));
     name_file(request);
     request_header(request, "cache-control", slice_text("no-store"));
     request_header(request, "x-accel-buffering", slice_text("no"));
-    request_begin_parts(request, 200, "application/octet-stream");
+    client_begin_parts(request, &stream->answer, 200,
+                       "application/octet-stream");
     pump(stream);
 }
 

@@ -46,6 +46,7 @@ struct compression {
     uv_work_t work; /* First, for casts in its callbacks. */
     struct http_server *server;
     uint64_t ticket;
+    compression_done send;
     int status;
     const char *type;
     struct encoder plain;
@@ -74,26 +75,27 @@ static void on_packed(uv_work_t *work, int status)
     if (request != NULL) {
         struct encoder *answer =
             compression->done ? &compression->packed : &compression->plain;
-        ticket_void(&server->tickets, request->ticket);
-        request->ticket = 0;
+        request_end_wait(request);
         encoder_close(&request->answer);
         request->answer = *answer;
         *answer = (struct encoder){0};
         if (compression->done)
             request_header(request, "content-encoding", slice_text("gzip"));
-        request_send_now(request, compression->status, compression->type);
+        compression->send(request, compression->status, compression->type);
     }
     encoder_close(&compression->plain);
     encoder_close(&compression->packed);
     free(compression);
-    server_handle_closed(server);
+    server->jobs--;
 }
 
-static void pack_later(struct request *request, int status, const char *type)
+static void pack_later(struct request *request, int status, const char *type,
+                       compression_done send)
 {
     struct http_server *server = request->server;
     struct compression *compression = memory_new_zeroed(1, sizeof *compression);
     compression->server = server;
+    compression->send = send;
     compression->status = status;
     compression->type = type;
     compression->plain = request->answer;
@@ -101,7 +103,7 @@ static void pack_later(struct request *request, int status, const char *type)
     request->answer = (struct encoder){0};
     request->ticket = ticket_issue(&server->tickets, request);
     compression->ticket = request->ticket;
-    server->handles++;
+    server->jobs++;
     uv_queue_work(server->loop, &compression->work, pack, on_packed);
 }
 
@@ -123,7 +125,8 @@ static void pack_now(struct request *request)
     encoder_close(&packed);
 }
 
-bool compression_begin(struct request *request, int status, const char *type)
+bool compression_begin(struct request *request, int status, const char *type,
+                       compression_done send)
 {
     if (!can_be_compressed(request, type))
         return false;
@@ -136,6 +139,6 @@ bool compression_begin(struct request *request, int status, const char *type)
     }
     if (request->server->packing_bytes >= BOUND_PACKING_BYTES)
         return false;
-    pack_later(request, status, type);
+    pack_later(request, status, type, send);
     return true;
 }

@@ -10,8 +10,12 @@
 
 #include "http/request.h"
 
-/* Compresses request->answer, if that is to be. True: it will be sent later;
+typedef void (*compression_done)(struct request *request, int status,
+                                 const char *type);
+
+/* Compresses request->answer, if that is to be. True: send() is called later;
  * `type` must live as long as the request. */
-bool compression_begin(struct request *request, int status, const char *type);
+bool compression_begin(struct request *request, int status, const char *type,
+                       compression_done send);
 
 #endif

@@ -1,7 +1,6 @@
 #include "http/cors.h"
 
 #include "base/endpoint.h"
-#include "http/resources.h"
 #include "http/server_inside.h"
 
 bool cors_is_origin(const char *text)
@@ -28,7 +27,7 @@ static bool same_origin(struct slice a, struct slice b)
 static bool find_origin(const struct request *request, struct slice *ret_origin)
 {
     const struct http_options *options = &request->server->options;
-    if (options->cors_count == 0 || request->forwarded != NULL ||
+    if (options->cors_count == 0 || request->forwarded ||
         !request_find_header(request, "origin", ret_origin))
         return false;
     for (uint32_t i = 0; i < options->cors_count; i++)
@@ -58,7 +57,7 @@ bool cors_preflight(struct request *request)
         !find_origin(request, &origin) ||
         !request_find_header(request, "access-control-request-method",
                              &method) ||
-        router_find(http_routes, method, request->path, &match) !=
+        router_find(request->server->routes, method, request->path, &match) !=
             ROUTER_FOUND ||
         !is_open(match.route))
         return false;
@@ -72,18 +71,18 @@ bool cors_preflight(struct request *request)
     return true;
 }
 
-void cors_add_headers(struct request *request)
+void cors_add_headers(const struct request *request, struct exchange *exchange)
 {
     struct slice origin;
     if (request->server->options.cors_count == 0 || !is_open(request->route))
         return;
     /* Caches must not give one origin's answer to another. */
-    request_add_header(request, "vary", slice_text("origin"));
+    exchange_header(exchange, "vary", slice_text("origin"));
     if (request->by_cookie || !find_origin(request, &origin))
         return;
-    request_add_header(request, "access-control-allow-origin", origin);
-    request_add_header(
-        request, "access-control-expose-headers",
+    exchange_header(exchange, "access-control-allow-origin", origin);
+    exchange_header(
+        exchange, "access-control-expose-headers",
         slice_text("etag, idempotent-replayed, postoffice-applied-index, "
                    "retry-after, x-request-id"));
 }

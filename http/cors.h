@@ -8,6 +8,7 @@
 #ifndef POSTOFFICE_HTTP_CORS_H
 #define POSTOFFICE_HTTP_CORS_H
 
+#include "http/exchange.h"
 #include "http/request.h"
 
 /* Returns whether the text is an origin: a scheme, a host and maybe a port. */
@@ -22,6 +23,6 @@ bool cors_admits(const struct request *request);
 bool cors_preflight(struct request *request);
 
 /* Adds what lets the page read the answer. */
-void cors_add_headers(struct request *request);
+void cors_add_headers(const struct request *request, struct exchange *exchange);
 
 #endif

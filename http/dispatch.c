@@ -31,22 +31,6 @@ static struct slice origin_path(struct slice path)
     return slice_of(slash, path.length - (size_t)(slash - path.data));
 }
 
-/* A media type without its parameters. */
-static struct slice bare_type(const struct request *request)
-{
-    struct slice type = request->content_type;
-    size_t length = 0;
-    while (length < type.length && type.data[length] != ';' &&
-           type.data[length] != ' ')
-        length++;
-    return slice_of(type.data, length);
-}
-
-bool request_type_is(const struct request *request, const char *type)
-{
-    return head_same_name(bare_type(request), slice_text(type));
-}
-
 /* Without a content-type the body speaks for itself, and what is empty is of
  * no type. */
 static bool type_is_json(const struct request *request)
@@ -55,7 +39,7 @@ static bool type_is_json(const struct request *request)
     size_t suffix_length = sizeof suffix - 1;
     if (request->content_type.data == NULL || request->body.length == 0)
         return true;
-    struct slice given = bare_type(request);
+    struct slice given = request_bare_type(request);
     return request_type_is(request, "application/json") ||
            request_type_is(request, "text/json") ||
            (given.length > suffix_length &&
@@ -95,7 +79,7 @@ static void hand_over(struct request *request)
     if (request_needs_leader(request) && forward_is_needed(request))
         forward_send(request);
     else
-        identity_confine(request, request->route->handle);
+        identity_confine(request);
 }
 
 /* What was found out by now stays, however often it is handed over. */
@@ -170,13 +154,12 @@ static enum router_verdict find_route(const struct request *request,
 /* False: the request has been refused, for want of room. */
 static bool check_room(struct request *request, const struct route *route)
 {
-    if (request->connection == NULL || !request->connection->spare ||
-        is_probe(route))
+    if (!request->spare || is_probe(route))
         return true;
     struct problem problem = {.retry_after = 1};
     problem_set(&problem, 503, "busy",
                 "As many clients are connected as this node takes.");
-    connection_refused(request->server);
+    request->server->refused_count++;
     request_fail(request, &problem);
     return false;
 }

@@ -1,5 +1,6 @@
 #include "http/events.h"
 
+#include "http/client.h"
 #include "http/event_text.h"
 #include "http/identity.h"
 #include "http/resources.h"
@@ -57,7 +58,7 @@ static void unlink_stream(struct event_stream *stream)
 
 static void forget(struct request *request)
 {
-    unlink_stream(container_of(request->stream, struct event_stream, answer));
+    unlink_stream(request->held);
 }
 
 /* ---- Parts ---- */
@@ -65,7 +66,7 @@ static void forget(struct request *request)
 static void send_part(struct event_stream *stream, bool last)
 {
     stream->spoken_ms = uv_now(stream->request->server->loop);
-    request_send_part(stream->request, last);
+    client_send_part(stream->request, last);
 }
 
 static void end(struct event_stream *stream)
@@ -124,9 +125,7 @@ static void beat(struct event_stream *stream)
 /* The client has taken the last part. */
 static void on_proceed(struct request *request)
 {
-    struct event_stream *stream =
-        container_of(request->stream, struct event_stream, answer);
-    stream->answer.sending = false;
+    struct event_stream *stream = request->held;
     if (stream->ending)
         end(stream);
     else
@@ -138,7 +137,7 @@ static void cut(struct event_stream *stream)
     LOG_INFO("http", "a client is too slow for its events",
              FIELD_SLICE("request_id", stream->request->id));
     stream->cut = true;
-    stream_close(&stream->request->connection->stream);
+    client_cut(stream->request);
 }
 
 void http_server_event(struct http_server *server,
@@ -276,11 +275,11 @@ static void begin(struct request *request, uint32_t types, struct slice topic)
     };
     LIST_INSERT_HEAD(&events->streams, stream, link);
     events->stream_count++;
-    request->stream = &stream->answer;
+    request->held = stream;
     request_header(request, "cache-control", slice_text("no-store"));
     /* nginx would gather the answer. */
     request_header(request, "x-accel-buffering", slice_text("no"));
-    request_begin_parts(request, 200, EVENT_STREAM_TYPE);
+    client_begin_parts(request, &stream->answer, 200, EVENT_STREAM_TYPE);
     write_beginning(stream);
     send_part(stream, false);
 }

@@ -19,22 +19,15 @@
 
 #include "http/request.h"
 
-enum { FORWARD_VERSION = 2 };
+enum { FORWARD_VERSION = 2, FORWARD_HEADERS = 4 };
+
+/* The headers that go along. */
+extern const char *const forward_headers[FORWARD_HEADERS];
 
 /* This node does not lead, another does, and the request came from a client. */
 bool forward_is_needed(const struct request *request);
 
 /* Sends it on and answers it with what comes back. */
 void forward_send(struct request *request);
-
-/* ---- For requests that were sent here ---- */
-
-bool forward_find_header(const struct forwarded *forwarded, const char *name,
-                         struct slice *ret_value);
-/* Encodes request->answer and its headers, gives them to whoever waits, and
- * frees the request. */
-void forward_answer(struct request *request, int status, const char *type);
-/* The server closes: those that wait are answered. */
-void forward_give_up(struct http_server *server);
 
 #endif

@@ -121,7 +121,7 @@ static const char *read_field(struct slice line, struct head *head)
     if (!is_text(value))
         return "A header has a control character.";
     if (head->field_count == HEAD_FIELDS_MAX)
-        return "There are more than 100 header lines.";
+        return HEAD_TOO_MANY_FIELDS;
     head->fields[head->field_count++] = (struct head_field){
         .name = slice_of(line.data, length), .value = value};
     return NULL;

@@ -17,8 +17,10 @@
 
 enum {
     HEAD_FIELDS_MAX = 100,
-    HEAD_BYTES_MAX = 416 * 1024,
+    HEAD_BYTES_MAX = 408 * 1024,
 };
+
+#define HEAD_TOO_MANY_FIELDS "There are more than 100 header lines."
 
 struct head_field {
     struct slice name; /* As it was sent. */

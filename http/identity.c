@@ -182,8 +182,7 @@ bool identity_admit(struct request *request)
     enum route_right right = request->route->right;
     if (right == RIGHT_NONE)
         return true;
-    bool known =
-        request->forwarded != NULL ? recognize(request) : identify(request);
+    bool known = request->forwarded ? recognize(request) : identify(request);
     if (!known)
         return false;
     if (role_has(request->caller.role, right))
@@ -226,7 +225,7 @@ static void on_topic_known(struct request *request,
 {
     struct problem problem = {0};
     if (identity_reaches(request, result->topics[0].options.name)) {
-        request->confined(request);
+        request->route->handle(request);
         return;
     }
     problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);
@@ -241,9 +240,9 @@ static void ask_topic(struct request *request, enum backend_thing thing,
                       request->consistency, thing, id);
 }
 
-void identity_confine(struct request *request,
-                      void (*handle)(struct request *request))
+void identity_confine(struct request *request)
 {
+    void (*handle)(struct request *) = request->route->handle;
     uint64_t id;
     uint32_t small;
     if (request->caller.topics.length == 0 ||
@@ -251,7 +250,6 @@ void identity_confine(struct request *request,
         handle(request);
         return;
     }
-    request->confined = handle;
     switch (request->route->reach) {
     case REACH_CLUSTER:
         refuse(request, 403, "forbidden",

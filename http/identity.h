@@ -38,10 +38,9 @@ void identity_refuse_token(struct request *request);
  * is answered for hours asks now and then. */
 bool identity_stands(struct request *request);
 
-/* Calls handle(), at once or later, if what the path names is within the
+/* Calls the route's handler, at once or later, if what the path names is within the
  * caller's topics; else the request is refused. */
-void identity_confine(struct request *request,
-                      void (*handle)(struct request *request));
+void identity_confine(struct request *request);
 
 /* Whether the topic is among the caller's. */
 bool identity_reaches(const struct request *request, struct slice topic);

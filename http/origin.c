@@ -75,7 +75,7 @@ bool origin_admit(struct request *request)
     struct problem problem = {0};
     struct slice host;
     const char *fault = NULL;
-    if (request->forwarded != NULL ||
+    if (request->forwarded ||
         (request->route->right == RIGHT_NONE && !changes(request)))
         return true;
     bool named = request_find_header(request, "host", &host);

@@ -20,9 +20,10 @@ static struct http_server *server_of(struct park *park)
     return container_of(park, struct http_server, park);
 }
 
-void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms)
+void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms,
+               park_handler first, park_handler again)
 {
-    *park = (struct park){.wait_ms = wait_ms};
+    *park = (struct park){.wait_ms = wait_ms, .first = first, .again = again};
     uv_timer_init(loop, &park->timer);
     park->timer.data = park;
 }
@@ -79,18 +80,19 @@ static void on_timer(uv_timer_t *timer)
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = ticket_holder(&server->tickets, tickets[i]);
         if (request == NULL)
-            continue; /* Its client has gone. */
+            continue;
+        if (request->source->is_gone != NULL &&
+            request->source->is_gone(request)) {
+            request_give_up(request);
+            continue;
+        }
         bool fresh = request->route == NULL;
         if (over || (!fresh && !known && may_wait(park, request))) {
             add(park, tickets[i], over ? NEXT_TURN_MS : TRY_AGAIN_MS);
             continue;
         }
-        ticket_void(&server->tickets, request->ticket);
-        request->ticket = 0;
-        if (fresh)
-            dispatch(request);
-        else
-            dispatch_again(request);
+        request_end_wait(request);
+        (fresh ? park->first : park->again)(request);
         over = turn_is_over(uv_now(server->loop), clock_us() - began_us);
     }
     free(tickets);
@@ -100,7 +102,7 @@ bool park_request(struct request *request)
 {
     struct http_server *server = request->server;
     struct park *park = &server->park;
-    if (request->forwarded != NULL || !request_needs_leader(request) ||
+    if (request->forwarded || !request_needs_leader(request) ||
         !may_wait(park, request) || server->state == SERVER_FINISHING)
         return false;
     add(park, request_wait(request, NULL), TRY_AGAIN_MS);
@@ -112,7 +114,7 @@ void park_begin(struct request *request)
     struct http_server *server = request->server;
     if (request->body.length < LARGE_BODY ||
         !turn_is_over(uv_now(server->loop), TURN_SHARE_US)) {
-        dispatch(request);
+        server->park.first(request);
         return;
     }
     request->ticket = ticket_issue(&server->tickets, request);

@@ -99,6 +99,17 @@ void message_schedule(struct request *request)
     publish_one(request, BODY_LATER, IDEMPOTENT_SCHEDULE, on_scheduled);
 }
 
+/* A bulk request whose topic is unknown has the original's status. */
+static void on_bulk_failed(struct request *request,
+                           const struct backend_result *result)
+{
+    struct problem problem = {0};
+    request_problem(request, result, &problem);
+    if (result->code == ERR_NOT_FOUND)
+        problem.status = 406;
+    request_fail(request, &problem);
+}
+
 void message_publish_bulk(struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -112,7 +123,7 @@ void message_publish_bulk(struct request *request)
     publish.traceparent = publish_trace(request);
     if (request_failed(request, &problem))
         return;
-    request->bulk = true;
-    backend->publish(backend->context, request_wait(request, on_published_bulk),
-                     &publish);
+    uint64_t ticket = request_wait(request, on_published_bulk);
+    request->fail = on_bulk_failed;
+    backend->publish(backend->context, ticket, &publish);
 }

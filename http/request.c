@@ -1,8 +1,5 @@
-/* A request's life: begun by its connection, answered at once or after a wait. */
+/* A request's life: it is answered at once or after a wait. */
 #include "http/server_inside.h"
-
-#include "http/cors.h"
-#include "http/forward.h"
 
 #include "base/certificate.h"
 #include "base/clock.h"
@@ -15,125 +12,15 @@
 
 /* ---- A request's life ---- */
 
-/* Unique within the process's life and unlikely to meet another's
- * (splitmix64 over a random seed). */
-void request_new_id(struct http_server *server, char text[20])
-{
-    uint64_t value = server->id_seed + ++server->id_count * 0x9e3779b97f4a7c15u;
-    value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9u;
-    value = (value ^ value >> 27) * 0x94d049bb133111ebu;
-    value ^= value >> 31;
-    for (int i = 0; i < 16; i++)
-        text[i] = "0123456789abcdef"[value >> (60 - 4 * i) & 15];
-    text[16] = '\0';
-}
-
-static bool id_is_sane(struct slice id)
-{
-    if (id.length < 1 || id.length > REQUEST_ID_MAX)
-        return false;
-    for (size_t i = 0; i < id.length; i++) {
-        uint8_t byte = id.data[i];
-        bool letter = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
-        bool digit = byte >= '0' && byte <= '9';
-        if (!letter && !digit && byte != '.' && byte != '_' && byte != '-')
-            return false;
-    }
-    return true;
-}
-
-static struct slice choose_id(struct request *request)
-{
-    struct slice given;
-    if (request_find_header(request, "x-request-id", &given) &&
-        id_is_sane(given))
-        return given;
-    request_new_id(request->server, request->id_text);
-    return slice_text(request->id_text);
-}
-
-static void log_access(const struct request *request, int status)
-{
-    /* A probe that is answered "not now" once a second is no news. */
-    bool probe =
-        status == 503 && request->route != NULL && !request->route->leader;
-    enum logger_level level =
-        status >= 400 && !probe ? LOGGER_INFO : LOGGER_DEBUG;
-    LOGGER_LINE(
-        level, "http",
-        status == 0 ? "client went before its answer" : "request",
-        FIELD_SLICE("request_id", request->id),
-        FIELD_SLICE("method", request->method),
-        FIELD_SLICE("path", request->path), FIELD_U64("status", status),
-        FIELD_U64("duration_us", clock_us() - request->started_us),
-        /* A NULL ends the list. */
-        FIELD_TEXT(request->refusal == NULL ? NULL : "code", request->refusal),
-        FIELD_SLICE(request->refused_fields.length == 0 ? NULL : "fields",
-                    request->refused_fields));
-}
-
-static void count_traffic(const struct request *request, int status)
-{
-    struct traffic *traffic = &request->server->traffic;
-    if (request->forwarded != NULL)
-        traffic->served++;
-    else
-        traffic_count(traffic, request->route, status,
-                      clock_us() - request->started_us);
-}
-
-void request_answered(struct request *request, int status)
-{
-    request->answered = true;
-    log_access(request, status);
-    count_traffic(request, status);
-}
-
-void request_free(struct request *request)
-{
-    if (request->ticket != 0)
-        ticket_void(&request->server->tickets, request->ticket);
-    if (!request->answered) {
-        log_access(request, 0);
-        count_traffic(request, 0);
-    }
-    if (request->stream != NULL)
-        request->stream->forget(request);
-    arena_close(&request->arena);
-    arena_close(&request->kept);
-    encoder_close(&request->answer);
-    free(request);
-}
-
-/* One that is given more than once counts as a list (RFC 9110, section 5.3): "a, b". It is
- * made at once with the first of them: made longer one by one, it would take many times the
- * memory of the header. */
-static void add_field(struct request *request, struct head_field *fields,
-                      const struct head *head, uint32_t at)
-{
-    struct head_field field = head->fields[at];
-    struct encoder list = {0};
-    for (uint32_t i = 0; i < request->field_count; i++)
-        if (head_same_name(fields[i].name, field.name))
-            return;
-    for (uint32_t i = at + 1; i < head->field_count; i++) {
-        if (!head_same_name(head->fields[i].name, field.name))
-            continue;
-        if (list.length == 0)
-            encoder_bytes(&list, field.value);
-        encoder_bytes(&list, slice_text(", "));
-        encoder_bytes(&list, head->fields[i].value);
-    }
-    if (list.length > 0)
-        field.value = arena_copy(&request->arena, encoder_slice(&list));
-    encoder_close(&list);
-    fields[request->field_count++] = field;
-}
-
-static void set_target(struct request *request, struct slice target)
+void request_begin(struct request *request, struct slice method,
+                   struct slice target)
 {
     const uint8_t *mark =
         target.length == 0 ? NULL : memchr(target.data, '?', target.length);
+    request->started_us = clock_us();
+    request->method = method;
+    request->head = slice_is(method, "HEAD");
+    request_find_header(request, "content-type", &request->content_type);
     request->path = target.length == 0 ? slice_text("/") : target;
     if (mark == NULL)
         return;
@@ -142,27 +29,18 @@ static void set_target(struct request *request, struct slice target)
         slice_of(mark + 1, target.length - request->path.length - 1);
 }
 
-struct request *request_new(struct connection *connection,
-                            const struct head *head, struct slice body)
+void request_end_wait(struct request *request)
 {
-    size_t fields = head->field_count * sizeof *head->fields;
-    struct request *request = memory_new(sizeof *request + fields);
-    memset(request, 0, sizeof *request);
-    request->server = connection->server;
-    request->started_us = clock_us();
-    request->connection = connection;
-    connection->steps++;
-    request->method = head->method;
-    request->head = slice_is(request->method, "HEAD");
-    request->old = head->old;
-    set_target(request, head->target);
-    request->body = body;
-    request->fields = (struct head_field *)(request + 1);
-    for (uint32_t i = 0; i < head->field_count; i++)
-        add_field(request, (struct head_field *)(request + 1), head, i);
-    request_find_header(request, "content-type", &request->content_type);
-    request->id = choose_id(request);
-    return request;
+    ticket_void(&request->server->tickets, request->ticket);
+    request->ticket = 0;
+}
+
+void request_close(struct request *request)
+{
+    request_end_wait(request);
+    arena_close(&request->arena);
+    arena_close(&request->kept);
+    encoder_close(&request->answer);
 }
 
 const struct backend *request_backend(const struct request *request)
@@ -178,12 +56,26 @@ const struct body_limits *request_limits(const struct request *request)
 bool request_find_header(const struct request *request, const char *name,
                          struct slice *ret_value)
 {
-    if (request->forwarded != NULL)
-        return forward_find_header(request->forwarded, name, ret_value);
     int at = head_find(request->fields, request->field_count, name);
     if (at >= 0)
         *ret_value = request->fields[at].value;
     return at >= 0;
+}
+
+/* A media type without its parameters. */
+struct slice request_bare_type(const struct request *request)
+{
+    struct slice type = request->content_type;
+    size_t length = 0;
+    while (length < type.length && type.data[length] != ';' &&
+           type.data[length] != ' ')
+        length++;
+    return slice_of(type.data, length);
+}
+
+bool request_type_is(const struct request *request, const char *type)
+{
+    return head_same_name(request_bare_type(request), slice_text(type));
 }
 
 void request_tell_server(struct request *request)
@@ -208,8 +100,9 @@ void request_tell_server(struct request *request)
         "certificate for clients expires; 0: there is none.\n"
         "# TYPE postoffice_http_certificate_expiry_timestamp_seconds gauge\n"
         "postoffice_http_certificate_expiry_timestamp_seconds %" PRIu64 "\n",
-        server->connection_count, server->options.connections_max,
-        server->refused_count, certificate_expires_s(server->tls));
+        server->threads == NULL ? 0 : threads_connection_count(server->threads),
+        server->options.connections_max, server->refused_count,
+        certificate_expires_s(server->tls));
 }
 
 struct encoder *request_scratch(struct request *request)
@@ -284,8 +177,7 @@ void request_fail(struct request *request, const struct problem *problem)
     problem_write(&told, request->path, request->id, &request->answer);
     if (problem->retry_after != 0)
         request_header_number(request, "retry-after", problem->retry_after);
-    if (problem->close && request->connection != NULL)
-        connection_drain(request->connection);
+    request->closes = problem->close;
     request_send(request, problem->status, PROBLEM_TYPE);
 }
 
@@ -345,9 +237,6 @@ void request_problem(const struct request *request,
     /* What asks has no body that could be wrong. */
     if (only_reads(request) && problem->error_count > 0)
         problem->errors[0].place = PROBLEM_IN_QUERY;
-    /* The original's status for a bulk request whose topic is unknown. */
-    if (request->bulk && result->code == ERR_NOT_FOUND)
-        problem->status = 406;
 }
 
 void request_fail_result(struct request *request,
@@ -374,9 +263,9 @@ uint64_t request_wait(struct request *request, request_finish finish)
     if (backend->asked_by != NULL)
         backend->asked_by(backend->context, &request->author);
     request->finish = finish;
+    request->fail = NULL;
     request->ticket = ticket_issue(&request->server->tickets, request);
-    /* There are as many tickets as connections, each with one request, and
-     * as requests that other nodes may have sent on. */
+    /* There are as many tickets as requests may be under way. */
     assert(request->ticket != 0);
     return request->ticket;
 }
@@ -401,21 +290,15 @@ static int code_of(const struct request *request,
                : result->code;
 }
 
-void http_server_done(void *context, const struct backend_result *given)
+bool request_finish_with(struct request *request, struct backend_result *result)
 {
-    struct http_server *server = context;
-    struct request *request = ticket_holder(&server->tickets, given->ticket);
-    if (request == NULL)
-        return;
-    ticket_void(&server->tickets, request->ticket);
-    request->ticket = 0;
-    struct backend_result result = *given;
-    result.code = code_of(request, given);
-    tell_applied_index(request, &result);
-    if (result.code == 0)
-        request->finish(request, &result);
-    else if (result.code != ERR_UNAVAILABLE || !park_request(request))
-        request_fail_result(request, &result);
+    request_end_wait(request);
+    result->code = code_of(request, result);
+    tell_applied_index(request, result);
+    if (result->code != 0)
+        return false;
+    request->finish(request, result);
+    return true;
 }
 
 void request_give_up(struct request *request)
@@ -423,8 +306,7 @@ void request_give_up(struct request *request)
     struct problem problem = {0};
     /* Who is parked waits for nobody's answer: it was not done. */
     bool undone = only_reads(request) || request->finish == NULL;
-    ticket_void(&request->server->tickets, request->ticket);
-    request->ticket = 0;
+    request_end_wait(request);
     problem_from_code(&problem, undone ? ERR_UNAVAILABLE : ERR_UNKNOWN_OUTCOME,
                       NULL, "This node stopped before it could answer.");
     request_fail(request, &problem);

@@ -5,8 +5,8 @@
  * is called with the result when it comes, unless the request has gone by
  * then. Each request is answered exactly once.
  *
- * Everything in the struct lives as long as the request: to the end of its
- * answer's sending, or until its client is found to have vanished. The arena
+ * A request comes from a client (client.h) or from another node (forwarded.c), and its
+ * source takes the answer. Everything in the struct lives until then. The arena
  * is for the handler's own use: a request that waits for a leader is handled
  * again and again, each time from an empty one.
  * Thread: the loop. */
@@ -15,6 +15,7 @@
 
 #include "base/codec.h"
 #include "base/json_write.h"
+#include "base/list.h"
 #include "base/memory.h"
 #include "http/backend.h"
 #include "http/problem.h"
@@ -24,15 +25,14 @@
 #include "http/server.h"
 
 struct request;
-struct connection;
-struct forwarded;
 struct head_field;
 
-/* An answer that goes on after its beginning. */
-struct long_answer {
-    bool sending; /* A part is on its way to the client. */
-    void (*proceed)(struct request *request); /* The client has taken it. */
-    void (*forget)(struct request *request);  /* The request is gone. */
+/* Where a request came from. */
+struct request_source {
+    /* Sends request->answer with its headers, and may free the request. */
+    void (*send)(struct request *request, int status, const char *type);
+    /* Whether nobody waits for the answer any more; NULL: that is never known. */
+    bool (*is_gone)(const struct request *request);
 };
 
 struct request_header {
@@ -48,51 +48,52 @@ typedef void (*request_finish)(struct request *request,
 
 struct request {
     struct http_server *server;
-    struct connection *connection;
-    struct forwarded *forwarded; /* Another node sent it on; then there is no
-                                  * connection. */
+    const struct request_source *source;
+    LIST_ENTRY(request) link; /* In a list of the server. */
+    uint64_t started_us;
+
+    /* What was asked. */
+    struct slice method;
+    struct slice path;               /* Without the query, as sent. */
+    struct slice query_text;         /* Behind the question mark. */
     const struct head_field *fields; /* Of the header; each name once. */
     uint32_t field_count;
-    bool old; /* HTTP/1.0 */
-    struct slice method;
-    struct slice path;         /* Without the query, as sent. */
-    struct slice query_text;   /* Behind the question mark. */
     struct slice content_type; /* Empty: not given. */
     struct slice body;
-    struct slice id;              /* x-request-id */
-    const struct route *route;    /* Once it was found. */
-    struct backend_caller caller; /* Once it was admitted; its texts live in
-                                   * the arena. */
+    struct slice id; /* x-request-id */
+    bool head;
+    bool old;       /* HTTP/1.0 */
+    bool forwarded; /* Another node sent it on. */
+    bool spare;     /* There is room for it only if it is a probe. */
+
+    /* What was found out before its handler. */
+    const struct route *route;
     struct slice parameter;       /* The path's; empty: none. */
     struct query_string query;    /* Checked against the route. */
-    struct author author;         /* As told to the backend. */
-    bool head;
-    bool answered;
-    bool sent;          /* Its whole answer. */
-    bool last;          /* The last part is on its way. */
-    bool in_chunks;     /* The parts of its answer. */
-    struct slice begun; /* The header in front of the first part. */
-    bool bulk;          /* Publishes many: the original's statuses. */
-    bool keyed;         /* Has an idempotency key. */
+    struct backend_caller caller; /* Its texts live in the arena. */
     bool by_cookie; /* Its caller is known by the cookie of the web admin. */
     enum backend_consistency consistency;
-    struct long_answer *stream; /* NULL: its answer is sent as a whole. */
-    uint64_t ticket;            /* 0: none. */
-    uint64_t started_us;
+
+    /* Its handling. */
+    uint64_t ticket; /* 0: none. */
     request_finish finish;
-    void (*confined)(struct request *request); /* Goes on once its topic is
-                                                * known. */
-    struct request_header headers[REQUEST_HEADERS_MAX]; /* Of the answer. */
+    request_finish
+        fail; /* For a result with an error; NULL: the usual answer. */
+    struct author author; /* As told to the backend. */
+    bool keyed;           /* Has an idempotency key. */
+    uint32_t page_limit;  /* Of a list that waits for its result. */
+    void *held;           /* What the handler's callbacks need besides. */
+    struct arena arena;   /* Begun anew when it is tried again ... */
+    struct arena kept;    /* ... unlike what was found out before that. */
+
+    /* Its answer. */
+    struct encoder answer; /* The body being made. */
+    struct request_header headers[REQUEST_HEADERS_MAX];
     uint32_t header_count;
-    const struct problem_warnings *warnings; /* For the answer; NULL: none. */
+    const struct problem_warnings *warnings; /* NULL: none. */
     const char *refusal;                     /* The problem's code, and its */
     struct slice refused_fields;             /* fields; both for the log. */
-    uint32_t page_limit;   /* Of a list that waits for its result. */
-    void *held;            /* What `finish` needs besides; in the arena. */
-    struct arena arena;    /* Begun anew when it is tried again ... */
-    struct arena kept;     /* ... unlike what was found out before that. */
-    struct encoder answer; /* The body being made. */
-    char id_text[20];
+    bool closes; /* The connection is to end behind it. */
 };
 
 const struct backend *request_backend(const struct request *request);
@@ -132,6 +133,8 @@ void request_fail(struct request *request, const struct problem *problem);
 /* The same when there is a problem at all, which it tells. Without one keeps the
  * warnings for the answer. */
 bool request_failed(struct request *request, const struct problem *problem);
+/* The media type of its body, without parameters. */
+struct slice request_bare_type(const struct request *request);
 /* Whether its body is of this media type, whatever the parameters. */
 bool request_type_is(const struct request *request, const char *type);
 /* What is wrong, of a result with an error code; then the answer to it. */

@@ -1,138 +1,102 @@
-/* The server's life: listeners, the certificate, and an end that lets what is under way
- * finish.
+/* The server's life: clients are let in, the certificate is exchanged, and an end lets what
+ * is under way finish.
  *
- *     OPEN --close--> CLOSING --last handle closed--> FINISHING --> freed
- *
- * While CLOSING the sweep (sweep.c) cuts idle connections at once and
- * all others when the grace is over. */
+ *     OPEN --close--> CLOSING --threads and jobs have ended--> FINISHING --> freed */
 #include "http/server_inside.h"
 
-#include "http/forward.h"
+#include "http/client.h"
 #include "http/gzip.h"
 #include "http/resources.h"
+#include "http/tls.h"
 
-#include "base/endpoint.h"
+#include "base/bounds.h"
+#include "base/clock.h"
 #include "base/logger.h"
 
-#include <netdb.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 enum {
-    LISTEN_BACKLOG = 1024,
-    ADDRESSES_MAX = 8, /* Of one name to listen on. */
+    TICK_MS = 100,
     /* Proxies take a connection for dead after a minute, some sooner. */
     HEARTBEAT_MS = 15000,
+    REFUSED_LOG_MS = 10000, /* Between two lines about clients without room. */
+    /* What answers may occupy until their clients have taken them. */
+    ANSWERS_BYTES_MAX = 512 * 1024 * 1024,
+    DEFAULT_THREADS_MAX = 4, /* So many bring more than the loop can take. */
 };
 
-/* Resolves once, at the start. A name may have several addresses: localhost
- * mostly has one of IPv4 and one of IPv6. The caller frees *ret_found. */
-static int resolve(const char *address, struct addrinfo **ret_found,
-                   struct error *error)
+void http_server_done(void *context, const struct backend_result *given)
 {
-    struct endpoint endpoint;
-    char port[ENDPOINT_PORT];
-    int rc = endpoint_parse(address, &endpoint, error);
-    if (rc != 0)
-        return error_wrap(error, rc, "listen on %s", address);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    int status = getaddrinfo(endpoint.host, endpoint_port(&endpoint, port),
-                             &hints, ret_found);
-    if (status != 0)
-        return error_set(error, ERR_INVALID, "listen on %s: %s", address,
-                         gai_strerror(status));
-    return 0;
+    struct http_server *server = context;
+    struct request *request = ticket_holder(&server->tickets, given->ticket);
+    struct backend_result result = *given;
+    if (request == NULL || request_finish_with(request, &result))
+        return;
+    if (result.code == ERR_UNAVAILABLE && park_request(request))
+        return;
+    (request->fail != NULL ? request->fail : request_fail_result)(request,
+                                                                  &result);
 }
 
-static void on_connection(uv_stream_t *stream, int status)
+/* ---- Clients ---- */
+
+static void log_refused(struct http_server *server, uint64_t now_ms)
 {
-    if (status == 0)
-        connection_accept((struct listener *)stream);
+    if (server->refused_count == server->refused_logged ||
+        (server->refused_logged > 0 &&
+         now_ms - server->refused_logged_ms < REFUSED_LOG_MS))
+        return;
+    LOG_WARN(
+        "http", "clients were refused: all connections are taken",
+        FIELD_U64("refused", server->refused_count - server->refused_logged),
+        FIELD_U64("connections_max", server->options.connections_max));
+    server->refused_logged = server->refused_count;
+    server->refused_logged_ms = now_ms;
 }
 
-static uint16_t bound_port(const uv_tcp_t *tcp)
+static void finish(struct http_server *server);
+
+/* The timer rests while there is no client. */
+static void on_tick(uv_timer_t *timer)
 {
-    struct sockaddr_storage name = {0};
-    int length = sizeof name;
-    uv_tcp_getsockname(tcp, (struct sockaddr *)&name, &length);
-    if (name.ss_family == AF_INET6)
-        return ntohs(((struct sockaddr_in6 *)&name)->sin6_port);
-    return ntohs(((struct sockaddr_in *)&name)->sin_port);
+    struct http_server *server = timer->data;
+    uint64_t now_ms = uv_now(server->loop);
+    bool open = server->state == SERVER_OPEN;
+    listeners_resume(&server->listeners);
+    client_sweep(server, !open && clock_ms() >= server->close_deadline_ms);
+    events_sweep(server, now_ms);
+    log_refused(server, now_ms);
+    if (open && threads_connection_count(server->threads) == 0)
+        uv_timer_stop(timer);
+    else if (server->threads == NULL && server->jobs == 0)
+        finish(server);
 }
 
-static void set_port(struct sockaddr *name, uint16_t port)
+static void on_accepted(void *context, int fd)
 {
-    if (name->sa_family == AF_INET6)
-        ((struct sockaddr_in6 *)name)->sin6_port = htons(port);
-    else
-        ((struct sockaddr_in *)name)->sin_port = htons(port);
-}
-
-static int listener_open(struct http_server *server, const char *address,
-                         struct sockaddr *name, struct error *error)
-{
-    struct listener *listener = &server->listeners[server->listener_count++];
-    listener->server = server;
-    uv_tcp_init(server->loop, &listener->tcp);
-    server->handles++;
-    int status = uv_tcp_bind(&listener->tcp, name, 0);
-    if (status == 0)
-        status = uv_listen((uv_stream_t *)&listener->tcp, LISTEN_BACKLOG,
-                           on_connection);
-    if (status == UV_EADDRNOTAVAIL || status == UV_EAFNOSUPPORT)
-        return error_set(error, ERR_UNAVAILABLE, "listen on %s: %s", address,
-                         uv_strerror(status));
-    if (status != 0)
-        return error_set(error, ERR_IO, "listen on %s: %s", address,
-                         uv_strerror(status));
-    listener->port = bound_port(&listener->tcp);
-    return 0;
-}
-
-static bool is_repeated(const struct addrinfo *first,
-                        const struct addrinfo *name)
-{
-    while (first != name &&
-           (first->ai_addrlen != name->ai_addrlen ||
-            memcmp(first->ai_addr, name->ai_addr, name->ai_addrlen) != 0))
-        first = first->ai_next;
-    return first != name;
-}
-
-/* Listens on each address of a name, on one port. Those that this machine does
- * not have (::1 where IPv6 is off) are left out while there is another. */
-static int listen_on(struct http_server *server, const char *address,
-                     uint16_t *ret_port, struct error *error)
-{
-    struct addrinfo *found = NULL;
-    uint32_t count = 0;
-    *ret_port = 0;
-    int rc = resolve(address, &found, error);
-    for (struct addrinfo *name = found;
-         name != NULL && (rc == 0 || rc == ERR_UNAVAILABLE) &&
-         count < ADDRESSES_MAX;
-         name = name->ai_next) {
-        if (is_repeated(found, name))
-            continue;
-        if (*ret_port != 0)
-            set_port(name->ai_addr, *ret_port);
-        count++;
-        rc = listener_open(server, address, name->ai_addr, error);
-        if (rc == 0 && *ret_port == 0)
-            *ret_port = server->listeners[server->listener_count - 1].port;
+    struct http_server *server = context;
+    uint32_t count = threads_connection_count(server->threads);
+    uint32_t most = server->options.connections_max;
+    if (!uv_is_active((uv_handle_t *)&server->tick))
+        uv_timer_start(&server->tick, on_tick, TICK_MS, TICK_MS);
+    if (fd < 0)
+        return;
+    if (count < most + SPARE_CONNECTIONS) {
+        threads_serve(server->threads, fd, server->tls, count >= most);
+        return;
     }
-    if (found != NULL)
-        freeaddrinfo(found);
-    return rc == ERR_UNAVAILABLE && *ret_port != 0 ? 0 : rc;
+    server->refused_count++;
+    close(fd);
 }
 
 /* ---- The certificate ---- */
 
 static void take_tls(struct http_server *server, struct ssl_ctx_st *tls)
 {
+    threads_prepare_tls(tls, server->options.http2);
     tls_free(server->tls);
     server->tls = tls;
 }
@@ -148,14 +112,14 @@ static void on_reloaded(void *context, struct ssl_ctx_st *loaded,
         LOG_INFO("http", "certificate reloaded");
         take_tls(server, loaded);
     }
-    server_handle_closed(server);
+    server->jobs--;
 }
 
 void http_server_reload(struct http_server *server)
 {
     if (server->tls == NULL || server->state != SERVER_OPEN)
         return;
-    server->handles++;
+    server->jobs++;
     tls_load_later(server->loop, server->options.tls_certificate_file,
                    server->options.tls_key_file, on_reloaded, server);
 }
@@ -174,6 +138,43 @@ static int begin_tls(struct http_server *server, struct error *error)
 
 /* ---- Life ---- */
 
+static void on_threads_closed(void *context)
+{
+    struct http_server *server = context;
+    server->threads = NULL;
+    uv_timer_start(&server->tick, on_tick, 0, TICK_MS);
+}
+
+static uint32_t default_threads(void)
+{
+    uint32_t half = uv_available_parallelism() / 2;
+    return half < 1                     ? 1
+           : half > DEFAULT_THREADS_MAX ? DEFAULT_THREADS_MAX
+                                        : half;
+}
+
+static void start_threads(struct http_server *server)
+{
+    const struct http_options *given = &server->options;
+    struct threads_options options = {
+        .count = given->threads == 0 ? default_threads() : given->threads,
+        .connections_max = given->connections_max,
+        .body_bytes_max = given->body_bytes_max,
+        .answers_bytes_max = given->answers_bytes_max == 0
+                                 ? ANSWERS_BYTES_MAX
+                                 : given->answers_bytes_max,
+        .patience = PATIENCE_DEFAULT};
+    const struct threads_events events = {.arrived = client_arrived,
+                                          .leaving = client_leaving,
+                                          .closed = on_threads_closed,
+                                          .context = server};
+    if (given->idle_ms != 0)
+        options.patience.idle_ms = given->idle_ms;
+    if (given->slow_ms != 0)
+        options.patience.grace_ms = given->slow_ms;
+    server->threads = threads_open(server->loop, &options, &events);
+}
+
 static struct http_server *server_new(uv_loop_t *loop,
                                       const struct http_options *options,
                                       const struct backend *backend)
@@ -185,31 +186,24 @@ static struct http_server *server_new(uv_loop_t *loop,
     server->limits =
         (struct body_limits){.message_bytes_max = options->message_bytes_max,
                              .bulk_messages_max = options->bulk_messages_max};
-    server->patience = PATIENCE_DEFAULT;
-    if (options->idle_ms != 0)
-        server->patience.idle_ms = options->idle_ms;
-    if (options->slow_ms != 0)
-        server->patience.grace_ms = options->slow_ms;
     server->backend = *backend;
-    server->input_bytes_max = INPUT_BYTES_MAX;
-    if (options->body_bytes_max > INPUT_BYTES_MAX / 4)
-        server->input_bytes_max = 4 * options->body_bytes_max;
-    server->answers_bytes_max = options->answers_bytes_max == 0
-                                    ? ANSWERS_BYTES_MAX
-                                    : options->answers_bytes_max;
+    server->routes = http_routes;
+    server->listeners = (struct listeners){
+        .loop = loop, .accepted = on_accepted, .context = server};
+    server->requests_max = options->connections_max + BOUND_HTTP2_REQUESTS;
     events_init(&server->events, options->heartbeat_ms == 0
                                      ? HEARTBEAT_MS
                                      : options->heartbeat_ms);
-    park_init(&server->park, loop, options->leader_wait_ms);
+    park_init(&server->park, loop, options->leader_wait_ms, dispatch,
+              dispatch_again);
     traffic_init(&server->traffic, http_routes);
     ticket_table_init(&server->tickets,
-                      options->connections_max + FORWARDED_MAX);
+                      server->requests_max + SPARE_REQUESTS + FORWARDED_MAX);
     if (getrandom(&server->id_seed, sizeof server->id_seed, 0) < 0)
         server->id_seed = uv_hrtime();
-    uv_timer_init(loop, &server->sweep);
-    uv_timer_init(loop, &server->last);
-    server->sweep.data = server;
-    server->last.data = server;
+    uv_timer_init(loop, &server->tick);
+    server->tick.data = server;
+    start_threads(server);
     return server;
 }
 
@@ -220,14 +214,12 @@ int http_server_open(uv_loop_t *loop, const struct http_options *options,
     /* A write to a client that has gone is an error, not the process's end. */
     signal(SIGPIPE, SIG_IGN);
     struct http_server *server = server_new(loop, options, backend);
-    server->listeners =
-        memory_new_zeroed((size_t)options->listen_count * ADDRESSES_MAX,
-                          sizeof *server->listeners);
     server->ports =
         memory_new_zeroed(options->listen_count, sizeof *server->ports);
     int rc = begin_tls(server, error);
     for (uint32_t i = 0; i < options->listen_count && rc == 0; i++)
-        rc = listen_on(server, options->listen[i], &server->ports[i], error);
+        rc = listeners_add(&server->listeners, options->listen[i],
+                           &server->ports[i], error);
     if (rc != 0) {
         http_server_close(server, 0, NULL, NULL);
         return rc;
@@ -241,18 +233,16 @@ uint16_t http_server_port(const struct http_server *server, uint32_t index)
     return server->ports[index];
 }
 
-static void on_last_closed(uv_handle_t *handle)
+static void on_tick_closed(uv_handle_t *handle)
 {
     struct http_server *server = handle->data;
     void (*done)(void *context) = server->done;
     void *context = server->done_context;
-    free(server->listeners);
     free(server->ports);
     ticket_table_close(&server->tickets);
     events_close(&server->events);
     traffic_close(&server->traffic);
     encoder_close(&server->scratch);
-    encoder_close(&server->lead);
     gzip_free(server->gzip);
     tls_free(server->tls);
     free(server);
@@ -260,37 +250,20 @@ static void on_last_closed(uv_handle_t *handle)
         done(context);
 }
 
-/* The park's timer was closed in the same turn of the loop as the sweep; a handle closed
- * now is finished after it. */
-static void on_sweep_closed(uv_handle_t *handle)
-{
-    struct http_server *server = handle->data;
-    uv_close((uv_handle_t *)&server->last, on_last_closed);
-}
-
 static void finish(struct http_server *server)
 {
-    forward_give_up(server);
-    park_close(&server->park);
     server->state = SERVER_FINISHING;
-    uv_close((uv_handle_t *)&server->sweep, on_sweep_closed);
-}
-
-void server_handle_closed(struct http_server *server)
-{
-    server->handles--;
-    if (server->state == SERVER_CLOSING && server->handles == 0)
-        finish(server);
-}
-
-static void on_listener_closed(uv_handle_t *handle)
-{
-    server_handle_closed(((struct listener *)handle)->server);
+    while (!LIST_EMPTY(&server->forwarded))
+        request_give_up(LIST_FIRST(&server->forwarded));
+    /* libuv finishes the handles of one turn in reverse order. */
+    uv_close((uv_handle_t *)&server->tick, on_tick_closed);
+    park_close(&server->park);
 }
 
 void http_server_begin_shutdown(struct http_server *server)
 {
-    server->ending = true;
+    if (server->threads != NULL)
+        threads_begin_shutdown(server->threads);
 }
 
 void http_server_close(struct http_server *server, uint32_t grace_ms,
@@ -299,13 +272,9 @@ void http_server_close(struct http_server *server, uint32_t grace_ms,
     server->state = SERVER_CLOSING;
     server->done = done;
     server->done_context = context;
-    server->close_deadline_ms = uv_now(server->loop) + grace_ms;
+    server->close_deadline_ms = clock_ms() + grace_ms;
+    listeners_close(&server->listeners);
+    threads_close(server->threads, server->close_deadline_ms);
     events_end(server);
-    http_server_begin_shutdown(server);
-    for (uint32_t i = 0; i < server->listener_count; i++)
-        uv_close((uv_handle_t *)&server->listeners[i].tcp, on_listener_closed);
-    if (server->handles == 0)
-        finish(server);
-    else
-        connection_sweep(server);
+    uv_timer_start(&server->tick, on_tick, 0, TICK_MS);
 }

@@ -1,7 +1,7 @@
-/* server.h - the HTTP API on the node's loop: HTTP/1.1.
+/* server.h - the HTTP API. h2o serves the connections on threads of its own (threads.h);
+ * requests are handled on the node's loop.
  *
- * A request waits under a ticket, never under a pointer: its client may vanish
- * at any time.
+ * A request waits under a ticket, never under a pointer: it may be given up first.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_SERVER_H
 #define POSTOFFICE_HTTP_SERVER_H
@@ -29,6 +29,8 @@ struct http_options {
     size_t message_bytes_max; /* Payload, attributes and key of one: 413. */
     uint32_t bulk_messages_max;
     uint32_t connections_max;
+    uint32_t threads;        /* 0: half of the cores, 1 to 4. */
+    bool http2;              /* It is offered with TLS. */
     uint32_t leader_wait_ms; /* How long a request may wait for a leader before
                               * it is answered 503; 0: not at all. */
     /* PEM files; NULL: no TLS. They must live as long as the server. */

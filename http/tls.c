@@ -8,24 +8,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A client that offers protocols without HTTP/1.1 among them is served it all
- * the same, as one that offers none. */
+/* A client that offers none of ours is served HTTP/1.1, as one that offers nothing. */
 static int choose_protocol(SSL *ssl, const unsigned char **out,
                            unsigned char *out_length, const unsigned char *in,
-                           unsigned in_length, void *context)
+                           unsigned in_length, void *offered)
 {
-    static const char wanted[] = "http/1.1";
     (void)ssl;
-    (void)context;
-    for (unsigned at = 0; at < in_length; at += 1u + in[at]) {
-        if (in[at] != sizeof wanted - 1 || at + in[at] >= in_length ||
-            memcmp(&in[at + 1], wanted, sizeof wanted - 1) != 0)
-            continue;
-        *out = &in[at + 1];
-        *out_length = in[at];
-        return SSL_TLSEXT_ERR_OK;
-    }
-    return SSL_TLSEXT_ERR_NOACK;
+    bool found = SSL_select_next_proto((unsigned char **)out, out_length,
+                                       offered, (unsigned)strlen(offered), in,
+                                       in_length) == OPENSSL_NPN_NEGOTIATED;
+    return found ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+void tls_offer_protocols(struct ssl_ctx_st *context, bool http2)
+{
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol,
+                               http2 ? "\2h2\10http/1.1" : "\10http/1.1");
 }
 
 int tls_load(const char *certificate_file, const char *key_file,
@@ -42,7 +40,6 @@ int tls_load(const char *certificate_file, const char *key_file,
                                  SSL_OP_CIPHER_SERVER_PREFERENCE);
     /* Idle connections need no buffers. */
     SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_alpn_select_cb(tls, choose_protocol, NULL);
     int rc = certificate_use(tls, certificate_file, key_file, error);
     if (rc == 0)
         *ret_context = tls;

@@ -1,7 +1,6 @@
 /* tls.h - the certificate that the API is served with.
  *
- * TLS 1.2 and 1.3; of application protocols (ALPN, RFC 7301) HTTP/1.1 alone.
- * A new pair of files takes the place of the old one for connections that begin
+ * TLS 1.2 and 1.3. A new pair of files takes the place of the old one for connections that begin
  * afterwards; those that stand keep theirs.
  * Thread: any for _load and _free; the loop for the rest. */
 #ifndef POSTOFFICE_HTTP_TLS_H
@@ -9,6 +8,7 @@
 
 #include "base/error.h"
 
+#include <stdbool.h>
 #include <uv.h>
 
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
@@ -18,6 +18,8 @@ struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
  * with it. */
 int tls_load(const char *certificate_file, const char *key_file,
              struct ssl_ctx_st **ret_context, struct error *error);
+/* Offers HTTP/1.1 by ALPN (RFC 7301), and HTTP/2 before it if that is wanted. */
+void tls_offer_protocols(struct ssl_ctx_st *context, bool http2);
 /* Takes a share of a context, which lives until each share is given back by
  * tls_free(). NULL is fine for both. */
 struct ssl_ctx_st *tls_share(struct ssl_ctx_st *context);

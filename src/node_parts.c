@@ -177,6 +177,8 @@ int node_open_http(struct node *node, struct error *error)
         .message_bytes_max = settings->max_message_bytes,
         .bulk_messages_max = settings->max_bulk_messages,
         .connections_max = node->connections_max,
+        .threads = settings->http_threads,
+        .http2 = !settings->no_http2,
         .tls_certificate_file = settings->tls_certificate,
         .tls_key_file = settings->tls_key,
         .idle_ms = settings->idle_timeout_seconds * 1000,

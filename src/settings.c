@@ -130,6 +130,13 @@ static const struct setting table[] = {
      NULL},
     {"tls-key", "FILE", NULL, KIND_PATH, AT(tls_key), 0, 0,
      "the private key of --tls-cert, PEM, without a passphrase", NULL},
+    {"no-http2", NULL, "false", KIND_SWITCH, AT(no_http2), 0, 0,
+     "with --tls-cert, serve HTTP/1.1 only", NULL},
+    {"http-threads", "N", "0", KIND_U32, AT(http_threads), 0,
+     BOUND_HTTP_THREADS,
+     "threads that serve the connections of clients; 0: half of the cores, 1 "
+     "to 4",
+     NULL},
     {"insecure-no-auth", NULL, "false", KIND_SWITCH, AT(insecure_no_auth), 0, 0,
      "allow an API that is reachable from other hosts without tokens", NULL},
     {"cors-allow-origin", "http[s]://HOST[:PORT]", NULL, KIND_ORIGINS,

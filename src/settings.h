@@ -62,6 +62,8 @@ struct settings {
     const char *api_tokens_file; /* NULL: none. */
     const char *tls_certificate; /* NULL: the API is served without TLS. */
     const char *tls_key;
+    bool no_http2;
+    uint32_t http_threads;
     bool insecure_no_auth;
     bool target_strict; /* --target-policy strict */
     struct setting_list cors_origins;

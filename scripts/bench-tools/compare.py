@@ -15,6 +15,7 @@ import publish
 from nodes import Cluster
 
 SLICE_SECONDS = 2
+PUBLISHED = "postoffice_messages_published_total"
 # Requests' connections and messages in each; 0: single ones.
 ROWS = ((1, 0), (64, 0), (256, 0), (4, publish.CLUSTER_BULK))
 
@@ -22,8 +23,12 @@ ROWS = ((1, 0), (64, 0), (256, 0), (4, publish.CLUSTER_BULK))
 def measure(cluster, connections, bulk):
     cluster.leader = cluster.find_leader()
     cluster.port = cluster.leader.port
+    loop = cluster.leader.loop_seconds()
+    messages = cluster.metric(PUBLISHED)
     with contextlib.redirect_stdout(io.StringIO()):
-        return publish.measure_publish(cluster, connections, SLICE_SECONDS, bulk)
+        rate, cpu, p50, p99 = publish.measure_publish(cluster, connections, SLICE_SECONDS, bulk)
+    loop = (cluster.leader.loop_seconds() - loop) / (cluster.metric(PUBLISHED) - messages)
+    return rate, cpu, loop * 1e6, p50 * 1000, p99 / p50
 
 
 def measure_turns(clusters, connections, bulk, slices):
@@ -40,13 +45,13 @@ def print_comparison(connections, bulk, rows):
     """Medians of both, and of the ratios of slices side by side."""
     ours, theirs = ([row[i] for row in rows] for i in (0, 1))
     cells = []
-    for column, form in ((0, ",.0f"), (1, ".1f")):
+    for column, form in ((0, ",.0f"), (1, ".1f"), (2, ".1f"), (3, ",.0f")):
         ratio = statistics.median(a[column] / b[column] for a, b in rows)
         for side in (theirs, ours):
             cells.append(format(statistics.median(row[column] for row in side), form))
         cells.append(f"{ratio:.2f}")
     for side in (theirs, ours):
-        cells.append(f"{statistics.median(p99 / p50 for _, _, p50, p99 in side):.2f}")
+        cells.append(f"{statistics.median(row[4] for row in side):.2f}")
     what = f"bulk of {bulk}" if bulk else "single"
     print(f"| {what} | {connections} | {' | '.join(cells)} |", flush=True)
 
@@ -57,7 +62,9 @@ def measure_round(arguments, sides, first, slices):
     try:
         for i in (first, 1 - first):
             binary, flags = sides[i]
-            clusters[i] = Cluster(binary, arguments.data_dir, [*flags, *arguments.flags])
+            clusters[i] = Cluster(
+                binary, arguments.data_dir, [*flags, *arguments.flags], arguments.nodes
+            )
             publish.run_wrk(clusters[i], 16, 1)
         return [measure_turns(clusters, *row, slices) for row in ROWS]
     finally:
@@ -71,9 +78,10 @@ def compare(arguments, sides):
     rounds = [measure_round(arguments, sides, first, slices) for first in (0, 1)]
     print(
         "| requests | connections | msg/s: against | this | ratio "
-        "| CPU µs/msg: against | this | ratio | p99/p50: against | this |"
+        "| CPU µs/msg: against | this | ratio | the loop's: against | this | ratio "
+        "| p50 µs: against | this | ratio | p99/p50: against | this |"
     )
-    print("|---|---|---|---|---|---|---|---|---|---|")
+    print("|---" * 16 + "|")
     for (connections, bulk), *turns in zip(ROWS, *rounds):
         print_comparison(connections, bulk, turns[0] + turns[1])
 
@@ -81,21 +89,27 @@ def compare(arguments, sides):
 def bench(arguments):
     if arguments.against is None:
         sys.exit("bench: compare needs --against FILE, the other program")
-    print(f"\n{arguments.binary} against {arguments.against}, three nodes each\n")
+    print(f"\n{arguments.binary} against {arguments.against}, nodes each: {arguments.nodes}\n")
     compare(arguments, ((arguments.binary, []), (arguments.against, [])))
+
+
+def make_certificate(place: str) -> tuple[str, str]:
+    """Returns the files of a certificate for 127.0.0.1 and of its key."""
+    certificate, key = f"{place}/cert.pem", f"{place}/key.pem"
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+         "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=bench",
+         "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2"],
+        check=True, capture_output=True,
+    )  # fmt: skip
+    return certificate, key
 
 
 def bench_tls(arguments):
     """The nodes share one certificate, since they share an address."""
     print("\nTLS between three nodes against none\n")
     with tempfile.TemporaryDirectory(prefix="postoffice-bench-") as place:
-        certificate, key = f"{place}/cert.pem", f"{place}/key.pem"
-        subprocess.run(
-            ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-             "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=bench",
-             "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2"],
-            check=True, capture_output=True,
-        )  # fmt: skip
+        certificate, key = make_certificate(place)
         flags = [
             f"--cluster-tls-cert={certificate}",
             f"--cluster-tls-key={key}",

@@ -34,7 +34,10 @@ class Node:
         self.flags = flags
         self.more = ()
         self.ending = False
-        self.connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        self.connect = lambda timeout: http.client.HTTPConnection(
+            "127.0.0.1", self.port, timeout=timeout
+        )
+        self.connection = self.connect(60)
 
     def start(self, *more):
         self.more = more
@@ -61,7 +64,7 @@ class Node:
         """Whether this probe says yes now."""
         if self.process.poll() is not None:
             sys.exit(f"bench: the node does not start:\n{self.log_path.read_text()}")
-        probe = http.client.HTTPConnection("127.0.0.1", self.port, timeout=5)
+        probe = self.connect(5)
         try:
             probe.request("GET", path)
             return probe.getresponse().status == 200
@@ -111,6 +114,11 @@ class Node:
         fields = stat.rsplit(")", 1)[1].split()
         return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
 
+    def loop_seconds(self) -> float:
+        """The CPU time of the event loop's thread so far."""
+        pid = self.process.pid
+        return int(Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
+
     def _memory_mib(self, kind):
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         return int(status.split(kind)[1].split()[0]) / 1024
@@ -146,8 +154,8 @@ class Cluster:
     """Three nodes on this machine. What is asked is asked of the leader; what
     is used is the sum over all of them."""
 
-    def __init__(self, binary, parent, flags):
-        self.nodes = [Node(binary, parent, flags) for _ in range(MEMBERS)]
+    def __init__(self, binary, parent, flags, count=MEMBERS):
+        self.nodes = [Node(binary, parent, flags) for _ in range(count)]
         members = ",".join(
             f"{number}=127.0.0.1:{node.raft_port}"
             for number, node in enumerate(self.nodes, 1)

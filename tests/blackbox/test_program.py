@@ -87,7 +87,7 @@ def settings(text):
     """{name: (value, source)} of --print-config."""
     found = {}
     for line in text.splitlines():
-        match = re.fullmatch(r"(?:--)?([a-z-]+)\s+(.*?)\s*(default|flag|env \S+)", line)
+        match = re.fullmatch(r"(?:--)?([a-z0-9-]+)\s+(.*?)\s*(default|flag|env \S+)", line)
         assert match, f"not a line of name, value, source: {line!r}"
         found[match[1]] = (match[2], match[3])
     return found

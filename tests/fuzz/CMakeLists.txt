@@ -25,12 +25,3 @@ target_link_libraries(fuzz_texts PRIVATE state)
 target_sources(fuzz_request PRIVATE
     ${CMAKE_SOURCE_DIR}/tests/unit/http/fake_backend.c)
 target_link_libraries(fuzz_access PRIVATE access PkgConfig::OPENSSL)
-
-# picohttpparser comes along with libh2o. Where it is, other people's parser must agree.
-pkg_check_modules(H2O QUIET IMPORTED_TARGET libh2o)
-if(H2O_FOUND)
-    foreach(name fuzz_answer fuzz_intake)
-        target_link_libraries(${name} PRIVATE PkgConfig::H2O)
-        target_compile_definitions(${name} PRIVATE POSTOFFICE_PICOHTTPPARSER)
-    endforeach()
-endif()

@@ -56,7 +56,6 @@ static void compare_pieces(struct slice input, size_t most)
     encoder_close(&pieces.heard);
 }
 
-#ifdef POSTOFFICE_PICOHTTPPARSER
 static void compare_status(struct slice input)
 {
     struct phr_header headers[64];
@@ -75,12 +74,6 @@ static void compare_status(struct slice input)
     FUZZ_CHECK(ours.status == status);
     encoder_close(&ours.heard);
 }
-#else
-static void compare_status(struct slice input)
-{
-    (void)input;
-}
-#endif
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

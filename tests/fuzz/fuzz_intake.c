@@ -1,89 +1,121 @@
-/* What a client sends: the same requests in one piece and in many, and each head as another
- * parser reads it. */
+/* What a client sends to an HTTP thread: the same requests in one piece and in many, and
+ * the first head as another parser reads it. */
 #include "fuzz.h"
 #include "picohttpparser.h"
 
-#include "http/intake.h"
+#include "base/logger.h"
+#include "http/threads.h"
+
+#include <dlfcn.h>
+#include <linux/sockios.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum { BODY_MAX = 64 };
 
-#ifdef POSTOFFICE_PICOHTTPPARSER
-static void compare_head(struct slice bytes, const struct head *head)
+static uv_loop_t loop;
+static struct http_threads *threads;
+static struct slice sent;   /* By the client of the moment. */
+static struct encoder seen; /* Its requests. */
+
+/* The program has a function of that name, too. */
+static void compare_head(struct slice bytes, const struct exchange *exchange)
 {
     static struct phr_header headers[HEAD_FIELDS_MAX];
+    __typeof__(phr_parse_request) *parse =
+        dlsym(RTLD_NEXT, "phr_parse_request");
     const char *method, *path;
     size_t method_length, path_length, count = HEAD_FIELDS_MAX;
+    size_t skipped = head_skip(bytes);
     int minor;
-    int length = phr_parse_request((const char *)bytes.data, bytes.length,
-                                   &method, &method_length, &path, &path_length,
-                                   &minor, headers, &count, 0);
-    FUZZ_CHECK(length > 0 && (size_t)length == bytes.length);
-    FUZZ_CHECK(slice_equal(head->method, slice_of(method, method_length)));
-    FUZZ_CHECK(slice_equal(head->target, slice_of(path, path_length)));
-    FUZZ_CHECK(head->old == (minor == 0));
-    FUZZ_CHECK(head->field_count == count);
+    FUZZ_CHECK(parse((const char *)bytes.data + skipped, bytes.length - skipped,
+                     &method, &method_length, &path, &path_length, &minor,
+                     headers, &count, 0) > 0);
+    FUZZ_CHECK(slice_equal(exchange->method, slice_of(method, method_length)));
+    FUZZ_CHECK(slice_equal(exchange->target, slice_of(path, path_length)));
+    FUZZ_CHECK(exchange->old == (minor == 0));
+    FUZZ_CHECK(exchange->field_count == count);
     for (size_t i = 0; i < count; i++)
         FUZZ_CHECK(
-            slice_equal(head->fields[i].name,
+            slice_equal(exchange->fields[i].name,
                         slice_of(headers[i].name, headers[i].name_length)));
 }
-#else
-static void compare_head(struct slice bytes, const struct head *head)
-{
-    (void)bytes;
-    (void)head;
-}
-#endif
 
-static void note(struct encoder *seen, const struct head *head, int status,
-                 struct slice body)
+static void on_arrived(void *context, struct exchange *exchange)
 {
+    struct encoder nothing = {0};
+    (void)context;
+    FUZZ_CHECK(exchange->refusal == 0 || exchange->fault != NULL);
+    FUZZ_CHECK(exchange->body.length <= BODY_MAX);
+    if (seen.length == 0 && exchange->refusal == 0)
+        compare_head(sent, exchange);
     /* A large body may be found broken, or too large, whichever comes first. */
-    encoder_u8(seen, status == INTAKE_FOUND);
-    encoder_string(seen, head->method);
-    encoder_string(seen, head->target);
-    encoder_u32(seen, head->field_count);
-    for (uint32_t i = 0; i < head->field_count; i++)
-        encoder_string(seen, head->fields[i].value);
-    encoder_string(seen, body);
+    encoder_u8(&seen, exchange->refusal == 0);
+    encoder_string(&seen, exchange->method);
+    encoder_string(&seen, exchange->target);
+    encoder_u32(&seen, exchange->field_count);
+    for (uint32_t i = 0; i < exchange->field_count; i++)
+        encoder_string(&seen, exchange->fields[i].value);
+    encoder_string(&seen, exchange->body);
+    exchange->status = 204;
+    exchange_send(exchange, EXCHANGE_ANSWER, &nothing);
 }
 
-/* Takes what is whole; false: something was refused. */
-static bool take_all(struct intake *intake, struct encoder *seen)
+static void ignore(void *context)
 {
-    static struct head head;
-    struct slice body;
-    const char *fault = NULL;
-    int status;
-    while ((status = intake_next(intake, BODY_MAX, &head, &body, &fault)) !=
-           INTAKE_MORE) {
-        FUZZ_CHECK(status == INTAKE_FOUND || fault != NULL);
-        FUZZ_CHECK(body.length <= BODY_MAX);
-        note(seen, &head, status, body);
-        if (status != INTAKE_FOUND)
-            return false;
-        compare_head(slice_of(intake->bytes + intake->at, intake->head_bytes),
-                     &head);
-        intake_drop(intake);
-    }
-    return true;
+    (void)context;
 }
 
-/* Reads it in pieces of at most `most` bytes. */
+static void open_threads(void)
+{
+    const struct threads_options options = {.count = 1,
+                                            .connections_max = 64,
+                                            .body_bytes_max = BODY_MAX,
+                                            .answers_bytes_max = SIZE_MAX,
+                                            .patience = PATIENCE_DEFAULT};
+    const struct threads_events events = {
+        .arrived = on_arrived, .leaving = ignore, .closed = ignore};
+    logger_setup(LOGGER_ERROR, LOGGER_TEXT);
+    signal(SIGPIPE, SIG_IGN);
+    uv_loop_init(&loop);
+    threads = threads_open(&loop, &options, &events);
+}
+
+/* Answers what has arrived. Returns false once the connection has ended. */
+static bool turn(int fd)
+{
+    char answers[4096];
+    sched_yield();
+    uv_run(&loop, UV_RUN_NOWAIT);
+    recv(fd, answers, sizeof answers, 0);
+    return threads_connection_count(threads) > 0;
+}
+
+/* Sends it in pieces of at most `most` bytes, each when the last one was read. */
 static struct encoder read_all(struct slice input, size_t most)
 {
-    struct encoder seen = {0};
-    struct intake intake = {0};
-    bool sound = true;
-    while (sound && input.length > 0) {
-        size_t length = input.length < most ? input.length : most;
-        uint8_t *copy = fuzz_copy(slice_of(input.data, length));
-        FUZZ_CHECK(intake_add(&intake, slice_of(copy, length)));
-        free(copy);
-        input = slice_of(input.data + length, input.length - length);
-        sound = take_all(&intake, &seen);
+    int pair[2];
+    int unread = 0;
+    FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
+    sent = input;
+    seen = (struct encoder){0};
+    threads_serve(threads, pair[1], NULL, false);
+    while (input.length > 0 && turn(pair[0])) {
+        if (ioctl(pair[0], SIOCOUTQ, &unread) != 0 || unread > 0)
+            continue;
+        ssize_t length = write(pair[0], input.data,
+                               input.length < most ? input.length : most);
+        if (length > 0)
+            input =
+                slice_of(input.data + length, input.length - (size_t)length);
     }
-    intake_close(&intake);
+    shutdown(pair[0], SHUT_WR);
+    while (turn(pair[0]))
+        continue;
+    close(pair[0]);
     return seen;
 }
 
@@ -93,6 +125,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t most = 1 + fuzz_choose(&input, 16);
     if (input.length == 0)
         return 0;
+    if (threads == NULL)
+        open_threads();
     struct encoder whole = read_all(input, input.length);
     struct encoder pieces = read_all(input, most);
     FUZZ_CHECK(slice_equal(encoder_slice(&whole), encoder_slice(&pieces)));

@@ -26,6 +26,7 @@ void house_open(struct house *house, const struct http_options *options)
         filled = *options;
     filled.listen = listen;
     filled.listen_count = 1;
+    filled.threads = 2;
     *house = (struct house){0};
     uv_loop_init(&house->loop);
     fake_init(&house->fake);

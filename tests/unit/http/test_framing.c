@@ -2,7 +2,6 @@
 #include "each_house.h"
 
 #include "base/logger.h"
-#include "http/server_inside.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,36 +81,6 @@ static void test_largest_body(void **state)
     free(text);
 }
 
-/* Of the server's only connection. */
-static size_t buffer_capacity(void)
-{
-    return LIST_FIRST(&house.server->connections)->intake.capacity;
-}
-
-static void test_buffers_shrink(void **state)
-{
-    (void)state;
-    enum { SIZE = 8 * INPUT_KEPT };
-    char *text = malloc(SIZE + 256);
-    int length = snprintf(text, 256, POST "Content-Length: %d\r\n\r\n", SIZE);
-    memset(text + length, ' ', SIZE);
-    memcpy(text + length, MESSAGE, sizeof MESSAGE - 1);
-    int client = client_connect(&house);
-    house.fake.hold = true;
-    client_send(&house, client, text, (size_t)length + SIZE);
-    while (house.fake.pending_count == 0)
-        house_turn(&house, 10);
-    assert_true(buffer_capacity() > INPUT_KEPT);
-    house.fake.hold = false;
-    char *answer = client_answer(&house, client, false);
-    assert_int_equal(answer_status(answer), 201);
-    while (buffer_capacity() > INPUT_KEPT) /* Until the next sweep. */
-        house_turn(&house, 10);
-    free(answer);
-    free(text);
-    close(client);
-}
-
 static void test_blanks(void **state)
 {
     (void)state;
@@ -138,8 +107,8 @@ int main(void)
 {
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
     const struct CMUnitTest tests[] = {
-        TEST(test_chunk_sizes),    TEST(test_doubts), TEST(test_largest_body),
-        TEST(test_buffers_shrink), TEST(test_blanks), TEST(test_host),
+        TEST(test_chunk_sizes), TEST(test_doubts), TEST(test_largest_body),
+        TEST(test_blanks),      TEST(test_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

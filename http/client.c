@@ -1,0 +1,255 @@
+#include "http/client.h"
+
+#include "http/compression.h"
+#include "http/cors.h"
+#include "http/server_inside.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+static_assert(EXCHANGE_HEADERS_MAX >= REQUEST_HEADERS_MAX + 6,
+              "those of write_header() fit beside the handler's");
+
+struct client_request {
+    struct request request;
+    struct exchange *exchange;
+    struct long_answer *parts; /* NULL: its answer is sent as a whole. */
+    char id[16];
+    struct head_field fields[];
+};
+
+static struct client_request *client_of(const struct request *request)
+{
+    return container_of(request, struct client_request, request);
+}
+
+static bool is_gone(const struct request *request)
+{
+    return atomic_load_explicit(&client_of(request)->exchange->gone,
+                                memory_order_relaxed);
+}
+
+/* ---- Answers ---- */
+
+/* The request stays until the end of the turn, so that whoever has answered it may still
+ * look at it. */
+static void give_back(struct request *request, enum exchange_step step)
+{
+    exchange_send(client_of(request)->exchange, step, &request->answer);
+    if (step == EXCHANGE_PART)
+        return;
+    LIST_REMOVE(request, link);
+    LIST_INSERT_HEAD(&request->server->answered, request, link);
+}
+
+void client_leaving(void *context)
+{
+    struct http_server *server = context;
+    while (!LIST_EMPTY(&server->answered)) {
+        struct request *request = LIST_FIRST(&server->answered);
+        struct client_request *client = client_of(request);
+        LIST_REMOVE(request, link);
+        if (client->parts != NULL)
+            client->parts->forget(request);
+        request_close(request);
+        free(client);
+        server->request_count--;
+    }
+}
+
+static void write_header(struct request *request, int status, const char *type)
+{
+    struct client_request *client = client_of(request);
+    struct exchange *exchange = client->exchange;
+    exchange->status = status;
+    exchange->closes = request->closes;
+    if (!status_is_bodiless(status))
+        exchange_header(exchange, "content-type", slice_text(type));
+    exchange_header(exchange, "x-request-id", request->id);
+    /* Caches know that Authorization makes an answer private, but not that our
+     * cookie does. A long answer says it itself. */
+    if (request->by_cookie && client->parts == NULL)
+        exchange_header(exchange, "cache-control", slice_text("no-store"));
+    cors_add_headers(request, exchange);
+    for (uint32_t i = 0; i < request->header_count; i++)
+        exchange_header(exchange, request->headers[i].name,
+                        request->headers[i].value);
+    request_answered(request, is_gone(request) ? 0 : status);
+}
+
+static void send_now(struct request *request, int status, const char *type)
+{
+    write_header(request, status, type);
+    give_back(request, EXCHANGE_ANSWER);
+}
+
+static void send_answer(struct request *request, int status, const char *type)
+{
+    if (is_gone(request) || !compression_begin(request, status, type, send_now))
+        send_now(request, status, type);
+}
+
+static const struct request_source from_client = {.send = send_answer,
+                                                  .is_gone = is_gone};
+
+/* ---- Long answers ---- */
+
+void client_begin_parts(struct request *request, struct long_answer *parts,
+                        int status, const char *type)
+{
+    client_of(request)->parts = parts;
+    request->body = slice_of(NULL, 0);
+    write_header(request, status, type);
+}
+
+void client_send_part(struct request *request, bool last)
+{
+    client_of(request)->parts->sending = true;
+    give_back(request, last ? EXCHANGE_LAST_PART : EXCHANGE_PART);
+}
+
+void client_cut(struct request *request)
+{
+    struct client_request *client = client_of(request);
+    if (client->parts->sending) {
+        client->exchange->abandoned = true;
+        return;
+    }
+    client->parts->sending = true;
+    request->answer.length = 0;
+    give_back(request, EXCHANGE_CUT);
+}
+
+static void on_taken(struct client_request *client)
+{
+    client->parts->sending = false;
+    if (is_gone(&client->request) || client->exchange->abandoned)
+        client_cut(&client->request);
+    else
+        client->parts->proceed(&client->request);
+}
+
+void client_sweep(struct http_server *server, bool all)
+{
+    struct request *request, *next;
+    LIST_FOREACH_SAFE(request, &server->requests, link, next)
+    {
+        if (!all && !is_gone(request))
+            continue;
+        if (client_of(request)->parts != NULL)
+            client_cut(request);
+        else if (server->state != SERVER_OPEN)
+            request_give_up(request);
+    }
+}
+
+/* ---- Requests ---- */
+
+/* Unique within the process's life and unlikely to meet another's
+ * (splitmix64 over a random seed). */
+static struct slice new_id(struct http_server *server, char text[16])
+{
+    uint64_t value = server->id_seed + ++server->id_count * 0x9e3779b97f4a7c15u;
+    value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9u;
+    value = (value ^ value >> 27) * 0x94d049bb133111ebu;
+    value ^= value >> 31;
+    for (int i = 0; i < 16; i++)
+        text[i] = "0123456789abcdef"[value >> (60 - 4 * i) & 15];
+    return slice_of(text, 16);
+}
+
+static bool id_is_sane(struct slice id)
+{
+    if (id.length < 1 || id.length > REQUEST_ID_MAX)
+        return false;
+    for (size_t i = 0; i < id.length; i++) {
+        uint8_t byte = id.data[i];
+        bool letter = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
+        bool digit = byte >= '0' && byte <= '9';
+        if (!letter && !digit && byte != '.' && byte != '_' && byte != '-')
+            return false;
+    }
+    return true;
+}
+
+/* One that is given more than once counts as a list (RFC 9110, section 5.3): "a, b". It is
+ * made at once with the first of them: made longer one by one, it would take many times the
+ * memory of the header. */
+static void add_field(struct client_request *client, uint32_t at)
+{
+    const struct exchange *exchange = client->exchange;
+    struct request *request = &client->request;
+    struct head_field field = exchange->fields[at];
+    struct encoder list = {0};
+    for (uint32_t i = 0; i < request->field_count; i++)
+        if (head_same_name(client->fields[i].name, field.name))
+            return;
+    for (uint32_t i = at + 1; i < exchange->field_count; i++) {
+        if (!head_same_name(exchange->fields[i].name, field.name))
+            continue;
+        if (list.length == 0)
+            encoder_bytes(&list, field.value);
+        encoder_bytes(&list, slice_text(", "));
+        encoder_bytes(&list, exchange->fields[i].value);
+    }
+    if (list.length > 0)
+        field.value = arena_copy(&request->arena, encoder_slice(&list));
+    encoder_close(&list);
+    client->fields[request->field_count++] = field;
+}
+
+static struct request *request_new(struct http_server *server,
+                                   struct exchange *exchange)
+{
+    struct client_request *client = memory_new(
+        sizeof *client + exchange->field_count * sizeof *client->fields);
+    struct request *request = &client->request;
+    memset(client, 0, sizeof *client);
+    client->exchange = exchange;
+    exchange->holder = client;
+    request->server = server;
+    request->source = &from_client;
+    request->old = exchange->old;
+    request->body = exchange->body;
+    request->fields = client->fields;
+    for (uint32_t i = 0; i < exchange->field_count; i++)
+        add_field(client, i);
+    request_begin(request, exchange->method, exchange->target);
+    if (!request_find_header(request, "x-request-id", &request->id) ||
+        !id_is_sane(request->id))
+        request->id = new_id(server, client->id);
+    LIST_INSERT_HEAD(&server->requests, request, link);
+    server->request_count++;
+    return request;
+}
+
+static void refuse(struct request *request, int status, const char *fault)
+{
+    struct problem problem = {.close = true, .retry_after = status == 503};
+    problem_set(&problem, status,
+                status == 408   ? "timeout"
+                : status == 413 ? "too_large"
+                : status == 503 ? "busy"
+                                : "bad_request",
+                fault);
+    request_fail(request, &problem);
+}
+
+void client_arrived(void *context, struct exchange *exchange)
+{
+    struct http_server *server = context;
+    if (exchange->holder != NULL) {
+        on_taken(exchange->holder);
+        return;
+    }
+    struct request *request = request_new(server, exchange);
+    request->spare =
+        exchange->spare || server->request_count > server->requests_max;
+    if (exchange->refusal != 0)
+        refuse(request, exchange->refusal, exchange->fault);
+    else if (server->request_count > server->requests_max + SPARE_REQUESTS)
+        refuse(request, 503,
+               "As many requests are under way as this node takes.");
+    else
+        park_begin(request);
+}

@@ -1,0 +1,89 @@
+/* exchange.h - a request and its answer, on their way between an HTTP thread and the loop.
+ *
+ *     HTTP thread ---- request ----> loop
+ *                 <--- answer -----          the exchange ends
+ *                 <--- part -------
+ *                 ---- taken ----->          the loop sends the next part, or cuts it
+ *
+ * One side has an exchange at a time, so it needs no lock; only its two atomic flags cross
+ * that line. The loop must give back each exchange that it gets, also when the client has
+ * gone. What it gives back leaves at the end of its turn (threads.h). The head of the
+ * request never changes, and the loop may read it until the exchange leaves for good. The
+ * body is valid until the exchange leaves for the first time.
+ * Thread: the functions belong to the loop. */
+#ifndef POSTOFFICE_HTTP_EXCHANGE_H
+#define POSTOFFICE_HTTP_EXCHANGE_H
+
+#include "base/codec.h"
+#include "base/memory.h"
+#include "base/queue.h"
+#include "http/head.h"
+
+#include <stdatomic.h>
+
+enum {
+    EXCHANGE_HEADERS_MAX = 20,
+    EXCHANGE_ROOM = 320, /* Holds the usual answer to publishing. */
+};
+
+enum exchange_step {
+    EXCHANGE_ANSWER, /* The content is the whole body. */
+    EXCHANGE_PART,   /* The exchange returns when the client has taken it. */
+    EXCHANGE_LAST_PART,
+    EXCHANGE_CUT, /* The client must see that the answer broke off. */
+};
+
+/* The exchanges that the loop gives back to one thread in this turn. */
+struct outbox {
+    struct queue_items items;
+    void (*filled)(void *context); /* It was empty. */
+    void *context;
+};
+
+struct exchange {
+    struct queue_item item;
+    struct outbox *outbox;
+    atomic_bool gone;      /* The thread says that the client has gone. */
+    atomic_bool abandoned; /* The loop wants it back, to cut it. */
+
+    /* The request. */
+    struct slice method;
+    struct slice target;
+    const struct head_field *fields;
+    uint32_t field_count;
+    struct slice body;
+    bool old;          /* HTTP/1.0 */
+    bool spare;        /* Its connection is beyond the bound of clients. */
+    int refusal;       /* The status that it must get; 0: it is sound. */
+    const char *fault; /* The reason for the refusal. */
+
+    /* The answer. */
+    void *holder; /* The loop may use it; NULL at first. */
+    enum exchange_step step;
+    int status;
+    bool closes; /* The connection ends behind it, with input unread. */
+    uint32_t header_count;
+    struct slice content;
+    struct encoder owned; /* Holds a content that is too large for the room. */
+    struct arena arena;   /* The same for headers. */
+    size_t room_used;
+    /* From here on nothing is cleared. */
+    struct head_field headers[EXCHANGE_HEADERS_MAX];
+    uint8_t room[EXCHANGE_ROOM];
+};
+
+/* RFC 9112, section 6.3: these end with their header. */
+static inline bool status_is_bodiless(int status)
+{
+    return status == 204 || status == 304;
+}
+
+/* Adds a header to the answer, and copies both texts. The name is in lower case. */
+void exchange_header(struct exchange *exchange, const char *name,
+                     struct slice value);
+/* Gives the exchange back with `status` and the headers so far. May take the memory of
+ * *content, which is empty afterwards. */
+void exchange_send(struct exchange *exchange, enum exchange_step step,
+                   struct encoder *content);
+
+#endif

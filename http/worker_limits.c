@@ -1,0 +1,192 @@
+/* The sweep looks at a thread's connections ten times a second. It ends those that take
+ * too long (patience.h) or too much memory, and all when the server closes. It never
+ * frees one: h2o does that when it next looks at the socket. */
+#include "http/worker.h"
+
+#include "base/clock.h"
+#include "base/logger.h"
+
+#include <malloc.h>
+#include <sys/socket.h>
+
+enum {
+    /* The patience with clients while most connections are taken. */
+    SCARCE_IDLE_MS = 1000,
+    SCARCE_GRACE_MS = 3000,
+    /* What the requests of all clients may occupy, or four of the largest body. Beyond it
+     * large ones are refused. */
+    INPUT_BYTES_MAX = 512 * 1024 * 1024,
+    /* While answers take too much memory, large ones may wait so long. */
+    ANSWER_MS = 1000,
+    /* After so much was in use, free memory goes back to the system when all has been
+     * calm for a while. */
+    CROWD_BYTES = 64 * 1024 * 1024,
+    CALM_MS = 1000,
+    /* The loop answers what it has at the deadline of the close; that may still leave. */
+    LAST_WORDS_MS = 2 * SWEEP_MS,
+};
+
+struct sweep {
+    uint64_t now_ms;
+    struct patience patience;
+    bool closes;
+    bool over;
+    /* Connections that hold so much are given up; SIZE_MAX: there is enough memory. */
+    size_t input_share;
+    size_t answer_share;
+    size_t input_bytes; /* Found so far. */
+    size_t answer_bytes;
+};
+
+void connection_cut(struct connection *connection)
+{
+    connection->is_cut = true;
+    shutdown(connection->fd, SHUT_RDWR);
+}
+
+/* Returns whether an answer waits that its client has had enough time for. */
+static bool judge_answers(struct connection *connection, struct sweep *sweep)
+{
+    struct transfer *transfer;
+    size_t bytes = 0;
+    bool late = false, waited = false;
+    LIST_FOREACH(transfer, &connection->transfers, link)
+    {
+        sweep->input_bytes += transfer->bytes;
+        if (transfer->away)
+            continue;
+        size_t length = transfer->exchange.content.length;
+        if (transfer->since_ms == 0)
+            transfer->since_ms = sweep->now_ms;
+        bytes += length;
+        waited |= sweep->now_ms - transfer->since_ms >= ANSWER_MS;
+        late |= transfer->exchange.abandoned ||
+                patience_ends(&sweep->patience, SENDING, transfer->since_ms,
+                              sweep->now_ms, length);
+    }
+    sweep->answer_bytes += bytes;
+    if (late || !waited || bytes < sweep->answer_share)
+        return late;
+    LOG_INFO("http", "connection cut", FIELD_U64("bytes", bytes),
+             FIELD_TEXT("reason", "Too many large answers are not taken."));
+    return true;
+}
+
+/* Notes since when the connection does what it does. After another request it has begun
+ * anew, however alike it looks. */
+static void observe(struct connection *connection, enum activity activity,
+                    uint64_t now_ms)
+{
+    if (activity == connection->activity &&
+        connection->steps == connection->steps_seen)
+        return;
+    connection->activity = activity;
+    connection->steps_seen = connection->steps;
+    connection->since_ms = now_ms;
+}
+
+/* Returns whether the connection must be cut. */
+static bool judge(struct connection *connection, struct sweep *sweep)
+{
+    const struct protocol *protocol = connection->protocol;
+    if (connection->drain_until_ms != 0)
+        return sweep->now_ms >= connection->drain_until_ms;
+    if (connection->closing)
+        return true;
+    if (protocol == NULL) /* The handshake goes on. */
+        return patience_ends(&sweep->patience, RECEIVING, connection->since_ms,
+                             sweep->now_ms, 0);
+    if (judge_answers(connection, sweep))
+        return true;
+    struct input input = protocol->measure(connection);
+    bool busy = !LIST_EMPTY(&connection->transfers);
+    enum activity activity = input.arriving ? RECEIVING : busy ? WAITING : IDLE;
+    sweep->input_bytes += input.capacity;
+    observe(connection, activity, sweep->now_ms);
+    bool late = patience_ends(&sweep->patience, activity, connection->since_ms,
+                              sweep->now_ms, input.bytes);
+    if (connection->ended && input.reads)
+        return true;
+    if (activity == RECEIVING && late)
+        return !protocol->refuse(connection, 408,
+                                 "The request did not arrive fast enough.");
+    if (activity == RECEIVING && input.capacity >= sweep->input_share)
+        return !protocol->refuse(connection, 503,
+                                 "Too many large requests at once.");
+    if (activity == IDLE && (late || sweep->closes || connection->leaving))
+        protocol->end(connection);
+    return false;
+}
+
+static size_t share_of(size_t total, size_t most, uint32_t connection_count)
+{
+    return total > most && connection_count > 0 ? total / connection_count
+                                                : SIZE_MAX;
+}
+
+static struct sweep sweep_begin(const struct worker_common *common)
+{
+    const struct threads_options *options = &common->options;
+    uint32_t count = common->connection_count;
+    uint64_t deadline_ms = common->deadline_ms;
+    size_t input_max = options->body_bytes_max > INPUT_BYTES_MAX / 4
+                           ? 4 * options->body_bytes_max
+                           : INPUT_BYTES_MAX;
+    struct sweep sweep = {
+        .now_ms = clock_ms(),
+        .patience = options->patience,
+        .closes = deadline_ms != 0,
+        .input_share = share_of(common->input_bytes, input_max, count),
+        .answer_share =
+            share_of(common->answer_bytes, options->answers_bytes_max, count)};
+    sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + LAST_WORDS_MS;
+    /* Where few places are left, those that are held for nothing are wanted back. */
+    if (count <= options->connections_max - options->connections_max / 8)
+        return sweep;
+    if (sweep.patience.idle_ms > SCARCE_IDLE_MS)
+        sweep.patience.idle_ms = SCARCE_IDLE_MS;
+    if (sweep.patience.grace_ms > SCARCE_GRACE_MS)
+        sweep.patience.grace_ms = SCARCE_GRACE_MS;
+    return sweep;
+}
+
+/* The heap keeps what is freed (src/main.c). Giving it back takes a hundredth of a second,
+ * so that waits until the crowd has gone. */
+static void trim(struct worker *worker, uint64_t now_ms)
+{
+    size_t bytes = worker->common->input_bytes + worker->common->answer_bytes;
+    if (bytes + worker->sent_bytes >= CROWD_BYTES)
+        worker->crowded_ms = now_ms;
+    worker->sent_bytes = 0;
+    if (worker->crowded_ms == 0 || now_ms - worker->crowded_ms < CALM_MS)
+        return;
+    worker->crowded_ms = 0;
+    malloc_trim(0);
+}
+
+/* Returns whether it has found that the input of all threads is beyond its limit now. */
+static bool look(struct worker *worker)
+{
+    struct worker_common *common = worker->common;
+    struct sweep sweep = sweep_begin(common);
+    struct connection *connection;
+    LIST_FOREACH(connection, &worker->connections, link)
+    if (connection->socket != NULL && !connection->is_cut &&
+        (sweep.over || judge(connection, &sweep)))
+        connection_cut(connection);
+    common->input_bytes += sweep.input_bytes - worker->input_bytes;
+    common->answer_bytes += sweep.answer_bytes - worker->answer_bytes;
+    worker->input_bytes = sweep.input_bytes;
+    worker->answer_bytes = sweep.answer_bytes;
+    trim(worker, sweep.now_ms);
+    return sweep.input_share == SIZE_MAX &&
+           sweep_begin(common).input_share != SIZE_MAX;
+}
+
+bool worker_sweep(struct worker *worker)
+{
+    /* Input grows fast: what takes too much is refused at once. */
+    if (look(worker))
+        look(worker);
+    return !LIST_EMPTY(&worker->connections) || worker->crowded_ms != 0;
+}

@@ -1,0 +1,354 @@
+"""The API over HTTP/2: the same answers and refusals as over HTTP/1.1, and the bounds that
+h2o lacks."""
+
+import json
+import random
+import signal
+import socket
+import ssl
+import struct
+import subprocess
+
+import h2.config
+import h2.connection
+import h2.errors
+import h2.events
+import hpack
+import pytest
+
+from certificates import Authority, client_context
+from node import wait_until
+
+BODY_MAX = 300_000
+UNANSWERED_MAX = 200
+JSON = [("content-type", "application/json")]
+DATA, HEADERS, RST_STREAM, WINDOW_UPDATE = 0, 1, 3, 8
+END_STREAM, END_HEADERS = 1, 4
+CALM = h2.errors.ErrorCodes.ENHANCE_YOUR_CALM
+
+
+class Answer:
+    def __init__(self):
+        self.headers, self.body, self.ended, self.reset = {}, b"", False, None
+
+    @property
+    def status(self):
+        return int(self.headers[":status"])
+
+    def json(self):
+        return json.loads(self.body)
+
+
+class Client:
+    def __init__(self, node, authority):
+        context = client_context(authority)
+        context.set_alpn_protocols(["h2"])
+        plain = socket.create_connection(("127.0.0.1", node.port), timeout=60)
+        self.socket = context.wrap_socket(plain, server_hostname="127.0.0.1")
+        self.host = f"127.0.0.1:{node.port}"
+        self.h2 = h2.connection.H2Connection(
+            h2.config.H2Configuration(header_encoding="utf-8", validate_outbound_headers=False)
+        )
+        self.answers, self.goaways, self.closed = {}, [], False
+        self.unread = b""
+        self.h2.initiate_connection()
+        self.flush()
+
+    def flush(self):
+        self.socket.sendall(self.h2.data_to_send())
+
+    def head(self, method, path):
+        pseudo = {":method": method, ":scheme": "https", ":authority": self.host, ":path": path}
+        return list(pseudo.items())
+
+    def begin(self, method, path, headers=(), ends=True):
+        stream = self.h2.get_next_available_stream_id()
+        self.answers[stream] = Answer()
+        self.h2.send_headers(stream, [*self.head(method, path), *headers], end_stream=ends)
+        return stream
+
+    def upload(self, stream, body, ends=True):
+        while body:
+            size = min(self.h2.local_flow_control_window(stream), 16384, len(body))
+            if size == 0:
+                self.read()
+                continue
+            self.h2.send_data(stream, body[:size])
+            self.flush()
+            body = body[size:]
+        if ends:
+            self.h2.end_stream(stream)
+
+    def read(self):
+        """GOAWAY is kept from the library, which would take nothing after it."""
+        assert not self.closed
+        self.flush()
+        got = self.socket.recv(65536)
+        self.closed = not got
+        self.unread += got
+        while len(self.unread) >= 9 + (size := int.from_bytes(self.unread[:3], "big")):
+            frame, self.unread = self.unread[: 9 + size], self.unread[9 + size :]
+            if frame[3] == 7:
+                self.goaways.append(struct.unpack("!II", frame[9:17]))
+            else:
+                self.note(self.h2.receive_data(frame))
+
+    def note(self, events):
+        for event in events:
+            answer = self.answers.get(getattr(event, "stream_id", 0))
+            if isinstance(event, h2.events.ResponseReceived):
+                answer.headers = dict(event.headers)
+            elif isinstance(event, h2.events.DataReceived):
+                answer.body += event.data
+                self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+            elif isinstance(event, h2.events.StreamEnded):
+                answer.ended = True
+            elif isinstance(event, h2.events.StreamReset):
+                answer.reset = event.error_code
+
+    def answer(self, stream):
+        answer = self.answers[stream]
+        while not answer.ended and answer.reset is None:
+            self.read()
+        return answer
+
+    def ask(self, method, path, headers=(), body=None):
+        stream = self.begin(method, path, headers, ends=body is None)
+        if body is not None:
+            self.upload(stream, body)
+        return self.answer(stream)
+
+    def last_error(self):
+        """Reads past the library to the end; returns the error code of the last GOAWAY."""
+        self.note = lambda events: None
+        self.h2.receive_data = lambda frame: []
+        self.flush = lambda: None
+        while not self.closed:
+            self.read()
+        return self.goaways[-1][1]
+
+
+def frame(kind, flags, stream, payload=b""):
+    return len(payload).to_bytes(3, "big") + struct.pack("!BBI", kind, flags, stream) + payload
+
+
+def message(payload):
+    return json.dumps({"topic": "t", "attributes": {}, "payload": payload}).encode()
+
+
+@pytest.fixture(scope="module")
+def authority(tmp_path_factory):
+    return Authority(tmp_path_factory.mktemp("authority"))
+
+
+@pytest.fixture
+def start(new_node, authority):
+    def started(*more):
+        certificate, key = authority.issue("127.0.0.1")
+        node = new_node(
+            f"--tls-cert={certificate}",
+            f"--tls-key={key}",
+            f"--max-body-bytes={BODY_MAX}",
+            f"--max-message-bytes={BODY_MAX}",
+            "--http-threads=3",
+            *more,
+            tls=client_context(authority),
+        )
+        node.topic("t")
+        return node
+
+    return started
+
+
+def metric(node, start):
+    lines = node.get("/metrics").body.decode().splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith(start))
+
+
+def follows(client):
+    """Returns a new stream of events, or None if it is refused."""
+    stream = client.begin("GET", "/api/events")
+    while not client.answers[stream].body:
+        client.read()
+    return stream if client.answers[stream].status == 200 else None
+
+
+def test_answers_are_those_of_http_1(start, authority):
+    node = start()
+    client = Client(node, authority)
+    streams = []
+    for number in range(100):
+        streams.append(client.begin("POST", "/api/messages", JSON, ends=False))
+        client.upload(streams[-1], message(number))
+    for number, stream in enumerate(streams):
+        answer = client.answer(stream)
+        assert answer.status == 201
+        assert node.message(answer.json()["id"])["payload"] == number
+    large = client.ask("POST", "/api/messages", JSON, message("x" * 290_000)).json()
+    for path in (f"/api/messages/{large['id']}", "/app.js", "/api/topics?limit=1"):
+        assert client.ask("GET", path).body == node.get(path).body
+    head = client.ask("HEAD", "/app.js")
+    assert (head.body, int(head.headers["content-length"])) == (b"", len(node.get("/app.js").body))
+    assert client.ask("GET", "/app.js", [("if-none-match", head.headers["etag"])]).status == 304
+    assert client.ask("GET", "/nothing").json()["code"] == "not_found"
+    foreign = [*JSON, ("origin", "https://elsewhere.example")]
+    assert client.ask("POST", "/api/messages", foreign, message(1)).status == 403
+    own = [*JSON, ("origin", f"https://{client.host}")]
+    assert client.ask("POST", "/api/messages", own, message(1)).status == 201
+    assert len(client.ask("GET", "/api/backup").body) > 290_000
+
+    # A stream of events holds up nothing, and its reset gives its place back.
+    others = [Client(node, authority) for _ in range(2)]
+    for other in others:
+        assert all(follows(other) for _ in range(100))
+    while stream := follows(client):
+        last = stream
+    assert client.ask("GET", "/livez").status == 200
+    client.h2.reset_stream(last, h2.errors.ErrorCodes.CANCEL)
+    wait_until(lambda: follows(client), "its place is free")
+
+    done = subprocess.run(
+        ["curl", "-s", "--cacert", authority.file, "-w", "%{http_version}", node.url + "/livez"],
+        capture_output=True,
+        check=True,
+    )
+    assert done.stdout.endswith(b"2")
+
+
+def test_refusals_have_their_reason(start, authority):
+    node = start()
+    client = Client(node, authority)
+    fitting = message(1).ljust(BODY_MAX)
+    for body in (fitting + b" ", 5 * fitting):
+        for headers in (JSON, [*JSON, ("content-length", str(len(body)))]):
+            answer = client.ask("POST", "/api/messages", headers, body)
+            assert (answer.status, answer.json()["code"]) == (413, "too_large")
+    assert client.ask("POST", "/api/messages", JSON, fitting).status == 201
+    many = [(f"x-{number}", "y") for number in range(101)]
+    assert "more than 100" in client.ask("GET", "/livez", many).json()["detail"]
+    assert "not allowed" in client.ask("GET", "/livez", [("x", "a\x01b")]).json()["detail"]
+    cookies = [("cookie", f"c{number}=1") for number in range(150)]
+    assert client.ask("GET", "/livez", cookies).status == 200
+
+    client.socket.sendall(frame(0x10, 0, 0, b"u=1") + frame(0xEE, 0, 1))
+    assert client.ask("GET", "/livez").status == 200
+    assert "skipping frame" not in node.log()
+
+
+@pytest.mark.parametrize(
+    "reset",
+    [
+        lambda stream: frame(RST_STREAM, 0, stream, struct.pack("!I", 8)),
+        lambda stream: frame(WINDOW_UPDATE, 0, stream, struct.pack("!I", 0)),
+    ],
+    ids=["by the client (CVE-2023-44487)", "by the server (CVE-2025-8671)"],
+)
+def test_requests_that_are_reset_count(start, authority, reset):
+    node = start()
+    series = 'postoffice_http_requests_total{method="GET",route="/api/topics",'
+
+    def begin_and_reset(client, count):
+        encoder = hpack.Encoder()
+        client.socket.sendall(
+            b"".join(
+                frame(
+                    HEADERS,
+                    END_STREAM | END_HEADERS,
+                    stream,
+                    encoder.encode(client.head("GET", "/api/topics")),
+                )
+                + reset(stream)
+                for stream in range(1, 2 * count, 2)
+            )
+        )
+
+    modest = Client(node, authority)
+    begin_and_reset(modest, UNANSWERED_MAX)
+    wait_until(lambda: metric(node, series) == UNANSWERED_MAX, "all have ended")
+    assert metric(node, "postoffice_http_connections ") >= 2
+    client = Client(node, authority)
+    begin_and_reset(client, 500)  # They fit one record of TLS, and so arrive together.
+    assert client.last_error() == CALM
+    wait_until(lambda: metric(node, series) > 2 * UNANSWERED_MAX, "all have ended")
+    assert metric(node, series) == 2 * UNANSWERED_MAX + 1
+
+
+def test_odd_frames_leave_the_node_alone(start, authority):
+    node = start()
+    client = Client(node, authority)
+    block = hpack.Encoder().encode([*client.head("POST", "/api/messages"), ("x", "y" * 1000)])
+    # Each byte names the last field again.
+    client.socket.sendall(frame(HEADERS, END_HEADERS, 1, block + b"\xbe" * 10_000))
+    assert client.last_error() == CALM
+
+    chance = random.Random(1)
+    for _ in range(100):
+        client = Client(node, authority)
+        frames, stream = [], -1
+        for _ in range(30):
+            method, path = chance.choice(
+                [("GET", "/api/events"), ("GET", "/app.js"), ("POST", "/api/messages")]
+            )
+            some = chance.randrange(1, stream + 4, 2)
+            if chance.random() < 0.4:
+                stream += 2
+                block = hpack.Encoder().encode(client.head(method, path))
+                frames.append(frame(HEADERS, chance.choice([4, 5, 5]), stream, block))
+            elif some <= stream:
+                kind, size = chance.choice([(DATA, 9), (2, 5), (RST_STREAM, 4), (8, 4), (11, 1)])
+                frames.append(frame(kind, chance.randrange(2), some, chance.randbytes(size)))
+        try:
+            for one in frames:
+                client.socket.sendall(one)
+            client.socket.recv(chance.choice([1, 10_000]))
+        except OSError:
+            pass
+        client.socket.close()
+    wait_until(lambda: metric(node, "postoffice_http_connections ") <= 2, "all are let go")
+
+
+def test_idle_clients_are_told_to_go(start, authority):
+    client = Client(start("--idle-timeout-seconds=1"), authority)
+    assert client.ask("GET", "/livez").status == 200
+    assert client.last_error() == 0
+    assert client.goaways == [(1, 0)]
+
+
+def test_a_stop_lets_an_upload_end(start, authority):
+    node = start("--shutdown-delay-seconds=0")
+    client = Client(node, authority)
+    body = message("x" * 1000)
+    upload = client.begin("POST", "/api/messages", JSON, ends=False)
+    client.upload(upload, body[:500], ends=False)
+    events = client.begin("GET", "/api/events")
+    while not client.answers[events].body:
+        client.read()
+    node.process.send_signal(signal.SIGTERM)
+    assert client.answer(events).ended
+    client.upload(upload, body[500:])
+    assert client.answer(upload).status in (201, 503)
+    assert client.last_error() == 0
+    assert node.process.wait(60) == 0
+
+
+def test_what_comes_after_the_end_of_tls_is_not_kept(start, authority):
+    node = start()
+    plain = socket.create_connection(("127.0.0.1", node.port), timeout=60)
+    second = plain.dup()
+    sealed = client_context(authority).wrap_socket(plain, server_hostname="127.0.0.1")
+    sealed.sendall(b"HEAD /livez HTTP/1.1\r\nhost: a\r\n\r\n")
+    assert sealed.recv(1000)
+    sealed.setblocking(False)
+    with pytest.raises(ssl.SSLWantReadError):
+        sealed.unwrap()
+    second.settimeout(30)
+    assert second.recv(1000) == b""
+
+
+@pytest.mark.parametrize("flags, chosen", [([], "h2"), (["--no-http2"], "http/1.1")])
+def test_it_can_be_switched_off(start, authority, flags, chosen):
+    context = client_context(authority)
+    context.set_alpn_protocols(["http/1.1", "h2"])
+    with socket.create_connection(("127.0.0.1", start(*flags).port), timeout=60) as plain:
+        with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
+            assert connection.selected_alpn_protocol() == chosen
