@@ -375,6 +375,14 @@ void journal_trim(struct node *node, uint64_t index)
         log_work(journal->log, true);
 }
 
+bool journal_has_room(struct node *node, size_t bytes, size_t reserve)
+{
+    struct log *log = take(node)->log;
+    if (!log_has_room(log, bytes, reserve))
+        log_work(log, false);
+    return log_has_room(log, bytes, reserve);
+}
+
 bool journal_no_space(const struct node *node)
 {
     return node->disk.journal.log != NULL &&

@@ -49,6 +49,8 @@ size_t journal_crash(struct node *node, const struct write *write);
 uint64_t journal_begins_at(struct node *node, uint64_t index);
 /* Entries up to this index are no longer needed. */
 void journal_trim(struct node *node, uint64_t index);
+/* As log_has_room(), after the preparer has had its turn. */
+bool journal_has_room(struct node *node, size_t bytes, size_t reserve);
 bool journal_no_space(const struct node *node);
 
 /* As the log's reader: several entries from there on. */

@@ -45,7 +45,7 @@ int cluster_submit(struct cluster *cluster, struct buffer *entry,
         return ERR_NOT_LEADER;
     if (!cluster_can_submit(cluster))
         return ERR_BUSY;
-    if (!log_has_room(node->disk.journal.log, entry->length, SMALL_ROOM))
+    if (!journal_has_room(node, entry->length, SMALL_ROOM))
         return journal_no_space(node) ? ERR_NO_SPACE : ERR_BUSY;
     int rc = replica_submit(node->replica, node_clock_ms(node), entry, &index);
     if (rc != 0)

@@ -123,7 +123,8 @@ static bool make_copy(struct node *node, struct encoder *bytes)
     struct log_base base;
     struct encoder origin = {0};
     struct view *view = NULL;
-    if (node->damage == DAMAGE_RARE || node->world->network.no_copies ||
+    bool is_unreadable = node->damage == DAMAGE_RARE && !node->differs;
+    if (is_unreadable || node->world->network.no_copies ||
         !replica_base_at(node->replica, store_committed_index(node->store),
                          &base))
         return false;
