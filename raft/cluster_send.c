@@ -105,8 +105,8 @@ void members_send(struct cluster *cluster, struct replica_effect *effect)
 static void pass_unreadable(struct cluster *cluster, uint64_t index,
                             const struct error *error)
 {
-    if (!replica_forget(cluster->replica, clock_ms(), cluster->durable_index,
-                        index))
+    if (!replica_pass(cluster->replica, clock_ms(), cluster->durable_index,
+                      index))
         return;
     LOG_ERROR(
         "raft",

@@ -208,24 +208,29 @@ void replica_persisted(struct replica *replica, uint64_t now_ms,
     tail_evict(&replica->tail, replica->raft.last_stored);
 }
 
-bool replica_forget(struct replica *replica, uint64_t now_ms,
-                    uint64_t durable_index, uint64_t base_index)
+/* Returns up to where both the store and the log have everything. */
+static uint64_t stored_index(const struct replica *replica,
+                             uint64_t durable_index)
 {
-    struct raft_event event = {.type = RAFT_SNAPSHOT};
-    struct raft_snapshot_metadata *metadata = &event.snapshot.metadata;
     uint64_t index = durable_index < replica->raft.last_stored
                          ? durable_index
                          : replica->raft.last_stored;
-    if (index > replica->handed_index)
-        index = replica->handed_index;
-    /* The core wants to hear of another point than before, not of a later one.
-     */
-    if (index == replica->raft.trail.snapshot.index && index > 0)
-        index--;
+    return index < replica->handed_index ? index : replica->handed_index;
+}
+
+/* Tells the core of a snapshot at `index`, and of a log behind base_index. */
+static bool take_snapshot(struct replica *replica, uint64_t now_ms,
+                          uint64_t index, uint64_t base_index)
+{
+    struct raft_event event = {.type = RAFT_SNAPSHOT};
+    struct raft_snapshot_metadata *metadata = &event.snapshot.metadata;
     const struct replica_change *change = replica_change_at(replica, index);
-    if (base_index >= index || change == NULL ||
+    if (index <= replica->tail.base_index || change == NULL ||
         replica->raft.snapshot.installing)
         return false;
+    /* The core asserts that its last snapshot was at another index, and replaces it. */
+    if (replica->raft.trail.snapshot.index == index)
+        replica->raft.trail.snapshot.index--;
     metadata->index = index;
     metadata->term = tail_term(&replica->tail, index);
     metadata->configuration_index = change->index;
@@ -240,6 +245,22 @@ bool replica_forget(struct replica *replica, uint64_t now_ms,
     tail_forget(&replica->tail, base_index);
     replica_forget_changes(replica, index);
     return true;
+}
+
+bool replica_forget(struct replica *replica, uint64_t now_ms,
+                    uint64_t durable_index, uint64_t base_index)
+{
+    uint64_t index = stored_index(replica, durable_index);
+    return base_index < index &&
+           take_snapshot(replica, now_ms, index, base_index);
+}
+
+bool replica_pass(struct replica *replica, uint64_t now_ms,
+                  uint64_t durable_index, uint64_t unreadable_index)
+{
+    uint64_t index = stored_index(replica, durable_index);
+    return unreadable_index <= index &&
+           take_snapshot(replica, now_ms, index, unreadable_index);
 }
 
 /* --- Committed entries -------------------------------------------------- */

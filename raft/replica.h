@@ -177,6 +177,10 @@ bool replica_base_at(const struct replica *replica, uint64_t index,
  * is at or below base_index. False: not now; then the log must keep it. */
 bool replica_forget(struct replica *replica, uint64_t now_ms,
                     uint64_t durable_index, uint64_t base_index);
+/* The same for an entry that cannot be read. It may be the store's last one: a leader that
+ * needs the member which lacks it commits no further one. */
+bool replica_pass(struct replica *replica, uint64_t now_ms,
+                  uint64_t durable_index, uint64_t unreadable_index);
 /* The entry behind which the log begins, as it may be sent. */
 uint64_t replica_base_index(const struct replica *replica);
 /* Up to where no member needs the log any more, as this leader knows: nobody

@@ -68,7 +68,7 @@ void sender_send(struct sender *sender, const struct sender_scene *scene,
 void sender_lost(struct sender *sender);
 
 /* Entries were read for it, from wanted_index on. Takes them. False: the first one cannot
- * be read. The replica then has to forget the log up to there (replica_forget()), so that a
+ * be read. The replica then has to forget the log up to there (replica_pass()), so that a
  * copy of the state makes up for it. */
 bool sender_take_read(struct sender *sender, const struct sender_scene *scene,
                       struct log_read *read);

@@ -15,8 +15,8 @@
 
 /* ---- Doing it ---- */
 
-/* Between these two. A single wrong byte would be put right. */
-static bool flip_in_log(struct node *node, uint64_t first, uint64_t last)
+/* A single wrong byte would be put right. */
+bool damage_log_between(struct node *node, uint64_t first, uint64_t last)
 {
     struct disk *disk = &node->disk;
     struct dice *dice = &node->world->dice;
@@ -70,8 +70,8 @@ void damage_node(struct node *node)
     struct dice *dice = &node->world->dice;
     uint64_t kind = dice_below(dice, 3);
     uint64_t first = node->disk.durable.base + 1;
-    if (kind == 0 &&
-        flip_in_log(node, node->stored_index + 1, node->disk.durable.last))
+    if (kind == 0 && damage_log_between(node, node->stored_index + 1,
+                                        node->disk.durable.last))
         node->damage = DAMAGE_LOG;
     if (kind == 1 && flip_in_store(node))
         node->damage = DAMAGE_STORE;
@@ -94,7 +94,7 @@ void damage_old_entry(struct node *node)
 {
     uint64_t stored = node->store == NULL ? node->stored_index
                                           : store_durable_index(node->store);
-    if (!flip_in_log(node, node->disk.durable.base + 1, stored))
+    if (!damage_log_between(node, node->disk.durable.base + 1, stored))
         return;
     node->world->result->totals.damaged++;
     trace(node->world, TRACE_DAMAGE, node->id, DAMAGE_LOG, 0, 0);

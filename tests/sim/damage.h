@@ -24,6 +24,8 @@ enum damage {
 void damage_node(struct node *node);
 /* In an entry that the store has, so that it costs nothing; whoever is there. */
 void damage_old_entry(struct node *node);
+/* In an entry from `first` to `last`. Returns false if it has hit none. */
+bool damage_log_between(struct node *node, uint64_t first, uint64_t last);
 bool damage_is_in(const struct entry *entry);
 /* Now and then: a running node that finds damage asks to be removed. */
 void damage_scrub(struct node *node);

@@ -244,9 +244,10 @@ static void on_read(struct event *event)
         return;
     }
     if (!sender_take_read(&from->senders[reading->to], &scene, reading->read))
-        from->has_gap |=
-            replica_forget(from->replica, node_clock_ms(from),
-                           store_durable_index(from->store), first);
+        from->has_gap |= (mutant_now == MUTANT_LAST_UNREADABLE ? replica_forget
+                                                               : replica_pass)(
+            from->replica, node_clock_ms(from),
+            store_durable_index(from->store), first);
     free(event);
 }
 

@@ -519,6 +519,25 @@ static void act_lagging_voter(struct world *world)
     world->leaving = 0;
 }
 
+/* One member lags, and another one is lost. The third cannot read the last entry that its
+ * store has, or the one before. */
+static void act_last_unreadable(struct world *world)
+{
+    await_level(world);
+    struct node *left = leader_of(world);
+    struct node *behind = follower_of(world, 0);
+    struct node *lost = follower_of(world, 1);
+    world->short_logs = false;
+    node_crash(behind);
+    run_for(world, 1000);
+    node_crash(lost);
+    lost->gone = true;
+    run_for(world, 1000);
+    node_crash(left);
+    uint64_t index = left->stored_index - world->options.seed % 2;
+    (void)damage_log_between(left, index, index);
+}
+
 /* The log is kept for a member that is away for long. Then the others restart. */
 static void act_long_log(struct world *world)
 {
@@ -569,6 +588,7 @@ static void act_old_copy(struct world *world)
     X(lagging_voter, true)                                                     \
     X(absent_visitor, true)                                                    \
     X(long_log, true)                                                          \
+    X(last_unreadable, true)                                                   \
     X(old_copy, true)
 
 #define X(name, roams)                                                         \
