@@ -199,6 +199,20 @@ static bool has_sound_voter(const struct node *leader,
     return false;
 }
 
+/* Returns whether a machine has lost its disk, or is about to. The leader may still take
+ * it to be there, and let another member go. */
+static bool is_one_lost(const struct world *world)
+{
+    for (unsigned i = 0; i < world->count; i++) {
+        const struct node *node = &world->nodes[i];
+        if (!node->away &&
+            (node->gone || node->disk.failing || node->disk.log_id == 0 ||
+             (node->damage != DAMAGE_NONE && node->damage != DAMAGE_RARE)))
+            return true;
+    }
+    return false;
+}
+
 /* In what only a scrub finds, as long as a voter is left that can give the others a copy:
  * then they leave one after the other. */
 static void damage_rarely_read(struct world *world)
@@ -207,7 +221,8 @@ static void damage_rarely_read(struct world *world)
     const struct node *leader = leader_of(world);
     if (leader == NULL || node->replica == NULL || world->leaving != 0 ||
         node->damage != DAMAGE_NONE || is_imitated(node) ||
-        !has_sound_voter(leader, node))
+        !has_sound_voter(leader, node) ||
+        (is_one_lost(world) && !can_miss(world, node, true)))
         return;
     /* Only a majority can find another state, so one member has it at a time. */
     bool differs = dice_chance(&world->dice, 400);
