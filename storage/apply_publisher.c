@@ -90,9 +90,8 @@ static int create(struct store *store, const struct command *command,
         .paused_by = create->paused ? who : slice_of(NULL, 0),
         .options = create->options,
     };
-    struct publisher_state *publisher =
-        machine_add_publisher(store, store->global.next_publisher_id++);
-    publisher->topic_id = topic->id;
+    struct publisher_state *publisher = machine_add_publisher(
+        store, store->global.next_publisher_id++, topic->id);
     publisher->paused = create->paused;
     machine_know_options(publisher, &create->options);
     hot_begin(&publisher->hot, &topic->row, create->from_now);

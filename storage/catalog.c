@@ -1,6 +1,7 @@
 #include "catalog.h"
 
 #include "base/bounds.h"
+#include "base/list.h"
 #include "base/memory.h"
 #include "base/table.h"
 #include "storage/model/target_place.h"
@@ -11,11 +12,13 @@
 
 struct topic_entry {
     struct topic topic; /* First: compare_names() reads it. */
+    TAILQ_HEAD(, publisher_entry) publishers;
     struct arena texts;
 };
 
 struct publisher_entry {
-    struct catalog_publisher visible; /* First: callers get a pointer to it. */
+    struct catalog_publisher visible;  /* First: callers get a pointer to it. */
+    TAILQ_ENTRY(publisher_entry) link; /* In its topic's list. */
     struct arena texts;
     struct arena pause; /* Author and reason of the pause; they change more
                          * often. */
@@ -155,6 +158,7 @@ static void keep_topic_options(struct topic_entry *entry,
 static void add_topic(struct catalog *catalog, const struct topic *topic)
 {
     struct topic_entry *entry = memory_new_zeroed(1, sizeof *entry);
+    TAILQ_INIT(&entry->publishers);
     entry->topic = *topic;
     entry->topic.publishers = 0; /* add_publisher() counts them. */
     keep_topic_options(entry, &topic->options);
@@ -204,6 +208,7 @@ static void add_publisher(struct catalog *catalog,
               publisher->paused_by, publisher->paused_ms);
     table_set(&catalog->publishers, publisher->id, entry);
     enter_place(catalog, entry);
+    TAILQ_INSERT_TAIL(&topic->publishers, entry, link);
     topic->topic.publishers++;
 }
 
@@ -295,6 +300,7 @@ static void drop_publisher(struct catalog *catalog, uint32_t id)
         return;
     struct topic_entry *topic =
         table_get(&catalog->topics, entry->visible.publisher.topic_id);
+    TAILQ_REMOVE(&topic->publishers, entry, link);
     topic->topic.publishers--;
     leave_place(catalog, entry);
     table_set(&catalog->publishers, id, NULL);
@@ -330,11 +336,8 @@ static void apply_topic_update(struct catalog *catalog,
     keep_topic_options(entry, &update->options);
     tsearch(entry, &catalog->names, compare_names);
     struct publisher_entry *publisher;
-    for (uint32_t id = 0;
-         (publisher = table_next(&catalog->publishers, &id)) != NULL;) {
-        if (publisher->visible.publisher.topic_id == update->topic_id)
-            publisher->visible.publisher.topic = entry->topic.options.name;
-    }
+    TAILQ_FOREACH(publisher, &entry->publishers, link)
+    publisher->visible.publisher.topic = entry->topic.options.name;
 }
 
 static void apply_topic_delete(struct catalog *catalog, uint32_t topic_id)
@@ -342,12 +345,9 @@ static void apply_topic_delete(struct catalog *catalog, uint32_t topic_id)
     struct topic_entry *entry = table_get(&catalog->topics, topic_id);
     if (entry == NULL)
         return;
-    struct publisher_entry *publisher;
-    for (uint32_t id = 0;
-         (publisher = table_next(&catalog->publishers, &id)) != NULL;) {
-        if (publisher->visible.publisher.topic_id == topic_id)
-            drop_publisher(catalog, id);
-    }
+    const struct catalog_publisher *first;
+    while ((first = catalog_next_of_topic(catalog, topic_id, NULL)) != NULL)
+        drop_publisher(catalog, first->publisher.id);
     tdelete(entry, &catalog->names, compare_names);
     table_set(&catalog->topics, topic_id, NULL);
     topic_entry_free(entry);
@@ -518,6 +518,19 @@ const struct catalog_publisher *
 catalog_next_publisher(const struct catalog *catalog, uint32_t *id)
 {
     return table_next(&catalog->publishers, id);
+}
+
+const struct catalog_publisher *
+catalog_next_of_topic(const struct catalog *catalog, uint32_t topic_id,
+                      const struct catalog_publisher *after)
+{
+    const struct topic_entry *topic = table_get(&catalog->topics, topic_id);
+    if (topic == NULL)
+        return NULL;
+    const struct publisher_entry *next =
+        after == NULL ? TAILQ_FIRST(&topic->publishers)
+                      : TAILQ_NEXT((const struct publisher_entry *)after, link);
+    return next == NULL ? NULL : &next->visible;
 }
 
 uint32_t catalog_topics(const struct catalog *catalog)

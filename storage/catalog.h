@@ -56,6 +56,11 @@ const struct topic *catalog_next_topic(const struct catalog *catalog,
                                        uint32_t *id);
 const struct catalog_publisher *
 catalog_next_publisher(const struct catalog *catalog, uint32_t *id);
+/* Returns the topic's publisher that follows `after` (NULL: the first); NULL at the
+ * end. */
+const struct catalog_publisher *
+catalog_next_of_topic(const struct catalog *catalog, uint32_t topic_id,
+                      const struct catalog_publisher *after);
 
 uint32_t catalog_topics(const struct catalog *catalog);
 uint32_t catalog_publishers(const struct catalog *catalog);

@@ -21,6 +21,17 @@ static uint64_t publisher_arrived(const struct publisher_state *publisher,
            publisher->hot.filtered;
 }
 
+void flows_note(struct store *store, struct topic_state *topic)
+{
+    struct flowing *flowing = &store->flowing;
+    if (topic->flows)
+        return;
+    topic->flows = true;
+    flowing->ids = memory_grow(flowing->ids, &flowing->capacity, flowing->count,
+                               sizeof *flowing->ids);
+    flowing->ids[flowing->count++] = topic->id;
+}
+
 void flows_begin(struct store *store)
 {
     struct publisher_state *publisher;
@@ -29,8 +40,10 @@ void flows_begin(struct store *store)
          (publisher = machine_next_publisher(store, 0, &id)) != NULL;)
         publisher->flow.arrived = publisher_arrived(
             publisher, machine_topic(store, publisher->topic_id));
-    for (uint32_t id = 0; (topic = table_next(&store->topics, &id)) != NULL;)
+    for (uint32_t id = 0; (topic = table_next(&store->topics, &id)) != NULL;) {
         topic->flow.arrived = topic_arrived(topic);
+        flows_note(store, topic);
+    }
 }
 
 static void list_add(struct flow_list *list, const struct flow *flow)
@@ -65,26 +78,32 @@ static void add(struct flow *to, const struct flow *flow)
     to->duration_ms += flow->duration_ms;
 }
 
-struct flow *flows_take(struct store *store, uint32_t *ret_count)
+static void take_topic(struct topic_state *topic, struct flow_list *list)
 {
-    struct flow_list list = {0};
     struct publisher_state *publisher;
-    struct topic_state *topic;
-    for (uint32_t id = 0;
-         (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
-        topic = machine_topic(store, publisher->topic_id);
+    TAILQ_FOREACH(publisher, &topic->publishers, link)
+    {
         uint64_t backlog = hot_backlog(&publisher->hot, topic->row.messages);
-        publisher->flow.since.publisher_id = id;
+        publisher->flow.since.publisher_id = publisher->id;
         add(&topic->flow.since, &publisher->flow.since);
         topic->flow.since.backlog += backlog;
         take(&publisher->flow, publisher_arrived(publisher, topic), backlog,
-             &list);
+             list);
     }
-    for (uint32_t id = 0; (topic = table_next(&store->topics, &id)) != NULL;) {
-        topic->flow.since.topic_id = id;
-        take(&topic->flow, topic_arrived(topic), topic->flow.since.backlog,
-             &list);
+    topic->flows = false;
+    topic->flow.since.topic_id = topic->id;
+    take(&topic->flow, topic_arrived(topic), topic->flow.since.backlog, list);
+}
+
+struct flow *flows_take(struct store *store, uint32_t *ret_count)
+{
+    struct flow_list list = {0};
+    for (size_t i = 0; i < store->flowing.count; i++) {
+        struct topic_state *topic = machine_topic(store, store->flowing.ids[i]);
+        if (topic != NULL)
+            take_topic(topic, &list);
     }
+    store->flowing.count = 0;
     *ret_count = list.count;
     return list.flows;
 }

@@ -6,9 +6,11 @@
 #ifndef POSTOFFICE_STORAGE_FLOW_H
 #define POSTOFFICE_STORAGE_FLOW_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct store;
+struct topic_state;
 
 struct flow {
     uint32_t topic_id;     /* 0: the flow is a publisher's. */
@@ -29,6 +31,16 @@ struct flow_state {
     uint64_t backlog;  /* At the last look. */
 };
 
+/* The topics that have changed since the last look, or whose publishers have. Idle ones
+ * are not looked at. */
+struct flowing {
+    uint32_t *ids;
+    size_t count;
+    size_t capacity;
+};
+
+/* Notes that the topic or one of its publishers has changed. */
+void flows_note(struct store *store, struct topic_state *topic);
 /* Begins to count, with a store that was just opened. */
 void flows_begin(struct store *store);
 /* Returns the flows that are not the same as if nothing had happened, and their

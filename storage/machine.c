@@ -26,6 +26,7 @@ struct topic_state *machine_add_topic(struct store *store, uint32_t id,
 {
     struct topic_state *topic = memory_new_zeroed(1, sizeof *topic);
     topic->id = id;
+    TAILQ_INIT(&topic->publishers);
     topic->row = *row;
     topic->row.options = slice_of(NULL, 0);
     machine_set_options(topic, row->options);
@@ -40,10 +41,14 @@ static void topic_free(struct topic_state *topic)
     free(topic);
 }
 
-struct publisher_state *machine_add_publisher(struct store *store, uint32_t id)
+struct publisher_state *machine_add_publisher(struct store *store, uint32_t id,
+                                              uint32_t topic_id)
 {
     struct publisher_state *publisher = memory_new_zeroed(1, sizeof *publisher);
+    struct topic_state *topic = machine_topic(store, topic_id);
     publisher->id = id;
+    publisher->topic_id = topic_id;
+    TAILQ_INSERT_TAIL(&topic->publishers, publisher, link);
     table_set(&store->publishers, id, publisher);
     return publisher;
 }
@@ -57,11 +62,16 @@ static void publisher_free(struct publisher_state *publisher)
 struct publisher_state *machine_next_publisher(const struct store *store,
                                                uint32_t topic_id, uint32_t *id)
 {
-    struct publisher_state *publisher;
-    do {
-        publisher = table_next(&store->publishers, id);
-    } while (publisher != NULL && topic_id != 0 &&
-             publisher->topic_id != topic_id);
+    if (topic_id == 0)
+        return table_next(&store->publishers, id);
+    const struct topic_state *topic = machine_topic(store, topic_id);
+    struct publisher_state *publisher = machine_publisher(store, *id);
+    if (publisher == NULL || publisher->topic_id != topic_id)
+        publisher = topic == NULL ? NULL : TAILQ_FIRST(&topic->publishers);
+    while (publisher != NULL && publisher->id <= *id)
+        publisher = TAILQ_NEXT(publisher, link);
+    if (publisher != NULL)
+        *id = publisher->id;
     return publisher;
 }
 
@@ -85,6 +95,9 @@ static void dirty_remove(struct dirty_list *list, const void *object)
 void machine_drop_publisher(struct store *store,
                             struct publisher_state *publisher)
 {
+    struct topic_state *topic = machine_topic(store, publisher->topic_id);
+    TAILQ_REMOVE(&topic->publishers, publisher, link);
+    tally_remove(store, publisher);
     if (publisher->dirty)
         dirty_remove(&store->dirty_publishers, publisher);
     table_set(&store->publishers, publisher->id, NULL);
@@ -112,6 +125,7 @@ void machine_close(struct store *store)
     table_close(&store->publishers);
     free(store->dirty_topics.objects);
     free(store->dirty_publishers.objects);
+    free(store->flowing.ids);
     free(store->gathered.pieces);
     free(store->gathered.notes);
     free(store->recent_keys.hashes);
@@ -180,8 +194,8 @@ static int load_publisher(struct store *store, const struct cursor *at)
         rc = ERR_CORRUPT;
     if (rc != 0)
         return rc;
-    struct publisher_state *publisher = machine_add_publisher(store, id);
-    publisher->topic_id = row.topic_id;
+    struct publisher_state *publisher =
+        machine_add_publisher(store, id, row.topic_id);
     publisher->paused = row.paused;
     machine_know_options(publisher, &row.options);
     return 0;
@@ -219,14 +233,15 @@ static int load_each(struct store *store, enum database database,
 
 /* Every publisher has a start above 0, so that 0 means that its `hot` row is
  * missing. */
-static int check_hot(const struct store *store, struct error *error)
+static int check_and_count(struct store *store, struct error *error)
 {
-    const struct publisher_state *publisher;
+    struct publisher_state *publisher;
     for (uint32_t id = 0;
          (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
         if (publisher->hot.start == 0)
             return error_set(error, ERR_CORRUPT,
                              "database hot lacks publisher %u", id);
+        tally_publisher(store, publisher);
     }
     return 0;
 }
@@ -244,5 +259,5 @@ int machine_load(struct store *store, struct error *error)
         rc = load_each(store, DATABASE_PUBLISHER, load_publisher, error);
     if (rc == 0)
         rc = load_each(store, DATABASE_HOT, load_hot, error);
-    return rc == 0 ? check_hot(store, error) : rc;
+    return rc == 0 ? check_and_count(store, error) : rc;
 }

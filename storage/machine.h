@@ -13,6 +13,7 @@
 #ifndef POSTOFFICE_STORAGE_MACHINE_H
 #define POSTOFFICE_STORAGE_MACHINE_H
 
+#include "base/list.h"
 #include "base/table.h"
 #include "storage/body.h"
 #include "storage/committer.h"
@@ -21,6 +22,7 @@
 #include "storage/hot.h"
 #include "storage/settlement.h"
 #include "storage/state_marks.h"
+#include "storage/tally.h"
 #include "storage/term_feed.h"
 
 #include <stdatomic.h>
@@ -31,7 +33,11 @@ struct topic_state {
     struct topic_row row; /* Owns its options. */
     struct record_memory stored;
     uint64_t bytes_max; /* max_backlog_bytes of the options. */
+    TAILQ_HEAD(, publisher_state) publishers; /* Ascending by id. */
     struct flow_state flow;
+    bool flows;     /* It is in the store's `flowing`. */
+    bool uncounted; /* It is in the tally's `topics`. */
+    uint64_t counted_messages;
     /* Positions allotted by the current entry. */
     struct log_pair *fresh;
     uint32_t fresh_count;
@@ -46,7 +52,9 @@ struct publisher_state {
     enum guarantee guarantee;
     enum ordering ordering;
     enum poison on_poison;
+    TAILQ_ENTRY(publisher_state) link; /* In its topic's list. */
     struct flow_state flow;
+    struct publisher_totals counted; /* Its part of the tally. */
     struct record_memory hot_stored;
     struct hot hot;
 };
@@ -112,6 +120,8 @@ struct store {
     struct table publishers;
     struct dirty_list dirty_topics;
     struct dirty_list dirty_publishers;
+    struct flowing flowing;
+    struct publisher_tally tally;
     struct gathered gathered;
     struct settlements settlements; /* Since the last commit. */
     struct term_feed term_feed;
@@ -152,10 +162,12 @@ machine_publisher(const struct store *store, uint32_t id)
 struct publisher_state *machine_next_publisher(const struct store *store,
                                                uint32_t topic_id, uint32_t *id);
 
-/* Adds a topic, with a copy of the row's options, or a publisher. */
+/* Adds a topic, with a copy of the row's options, or a publisher, whose id is the
+ * highest so far. */
 struct topic_state *machine_add_topic(struct store *store, uint32_t id,
                                       const struct topic_row *row);
-struct publisher_state *machine_add_publisher(struct store *store, uint32_t id);
+struct publisher_state *machine_add_publisher(struct store *store, uint32_t id,
+                                              uint32_t topic_id);
 /* Keeps the options that apply needs. */
 void machine_know_options(struct publisher_state *publisher,
                           const struct publisher_options *options);

@@ -163,6 +163,8 @@ static int put_scratch(struct store *store, enum database database,
 int machine_put_hot(struct store *store, struct publisher_state *publisher,
                     struct error *error)
 {
+    flows_note(store, machine_topic(store, publisher->topic_id));
+    tally_publisher(store, publisher);
     hot_encode(machine_scratch(store), &publisher->hot);
     return put_scratch(store, DATABASE_HOT, key_of_u32(publisher->id),
                        &publisher->hot_stored, error);
@@ -171,6 +173,8 @@ int machine_put_hot(struct store *store, struct publisher_state *publisher,
 int machine_put_topic(struct store *store, struct topic_state *topic,
                       struct error *error)
 {
+    flows_note(store, topic);
+    tally_topic(store, topic);
     topic_row_encode(machine_scratch(store), &topic->row);
     return put_scratch(store, DATABASE_TOPIC, key_of_u32(topic->id),
                        &topic->stored, error);

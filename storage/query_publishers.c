@@ -1,11 +1,14 @@
 /* Lists of publishers by filter and order, with totals.
  *
- * Walks the rows of all publishers and keeps no more of each than its place in
- * the list; only those on the page are read in full. */
+ * A list of all publishers has its totals from the tally, and reads only the publishers on
+ * its page, and the busy ones if it is sorted by a count or by age. A list of some topics
+ * reads their publishers. Any other one walks all rows. Of each publisher only its place in
+ * the list is kept; those on the page are read in full. */
 #include "storage/query.h"
 
 #include "storage/model/command.h"
 #include "storage/schema.h"
+#include "storage/tally.h"
 #include "storage/view.h"
 
 #include <ctype.h>
@@ -13,18 +16,18 @@
 
 struct known_topic {
     uint32_t id;
-    bool selected;
     bool named; /* Its name has the text that is searched for. */
     uint64_t messages;
 };
 struct listing {
     struct view *view;
     const struct publisher_query *query;
-    struct known_topic *topics; /* Ascending by id. */
-    uint32_t topic_count;
-    struct publisher_cursor *found; /* Those behind the cursor. */
+    struct known_topic topic;       /* Of the last publisher; id 0: none. */
+    struct publisher_cursor *found; /* Those behind the cursor. Owned. */
     uint32_t found_count;
+    size_t found_capacity;
     struct publisher_totals totals;
+    struct tally_summary summary;
 };
 
 /* ---- Filters ---- */
@@ -49,30 +52,24 @@ static int compare_ids(const void *a, const void *b)
     return (*left > *right) - (*left < *right);
 }
 
-/* Decides about the topic once, for all of its publishers. */
-static int add_topic(struct listing *listing, const struct cursor *cursor,
-                     struct error *error)
+/* Reads the topic, unless the last publisher had the same. */
+static int know_topic(struct listing *listing, uint32_t id, struct error *error)
 {
-    const struct publisher_query *query = listing->query;
-    struct known_topic *topic = &listing->topics[listing->topic_count++];
-    struct topic_row row;
-    struct topic_options options;
-    int rc = topic_row_decode(cursor->content, &row);
+    struct arena scratch = {0};
+    struct topic topic;
+    if (listing->topic.id == id)
+        return 0;
+    int rc = view_topic(listing->view, id, &scratch, &topic, error);
     if (rc == 0)
-        rc = topic_options_decode(row.options, &options);
-    if (rc != 0 || cursor->key.length != 4)
-        return record_error(error, rc != 0 ? rc : ERR_CORRUPT, DATABASE_TOPIC,
-                            cursor->key);
-    *topic = (struct known_topic){
-        .id = get_key_u32(cursor->key.data),
-        .selected = (query->reach.length == 0 ||
-                     text_list_has(query->reach, options.name)) &&
-                    (query->topic.length == 0 ||
-                     slice_equal(query->topic, options.name)),
-        .named = text_has(options.name, query->text),
-        .messages = row.messages,
-    };
-    return 0;
+        listing->topic = (struct known_topic){
+            .id = id,
+            .named = text_has(topic.options.name, listing->query->text),
+            .messages = topic.messages,
+        };
+    arena_close(&scratch);
+    return rc == ERR_NOT_FOUND
+               ? error_set(error, ERR_CORRUPT, "topic %u is missing", id)
+               : rc;
 }
 
 static bool is_selected(const struct publisher_query *query,
@@ -125,73 +122,183 @@ static int find_rank(struct listing *listing, const struct publisher *publisher,
     return rc;
 }
 
-static int add_found(struct listing *listing, const struct publisher *publisher,
-                     const struct hot *hot, uint64_t backlog,
-                     struct error *error)
+static void add_place(struct listing *listing, struct publisher_cursor place)
 {
-    struct publisher_cursor place = {.id = publisher->id};
-    listing->totals.publishers++;
-    listing->totals.backlog += backlog;
-    listing->totals.dead += hot->dead;
-    listing->totals.ambiguous += hot->ambiguous;
-    int rc = find_rank(listing, publisher, hot, backlog, &place.rank, error);
-    if (rc == 0 && compare_places(&place, &listing->query->after) > 0)
-        listing->found[listing->found_count++] = place;
-    return rc;
+    if (compare_places(&place, &listing->query->after) <= 0)
+        return;
+    listing->found = memory_grow(listing->found, &listing->found_capacity,
+                                 listing->found_count, sizeof place);
+    listing->found[listing->found_count++] = place;
 }
 
-static int add_publisher(struct listing *listing, const struct cursor *cursor,
-                         struct error *error)
+static int read_row(struct listing *listing, uint32_t id,
+                    struct publisher_row *ret_row, struct error *error)
 {
-    const struct publisher_query *query = listing->query;
-    struct publisher_row row;
-    struct hot hot;
-    int rc = publisher_row_decode(cursor->content, &row);
-    if (rc != 0 || cursor->key.length != 4)
-        return record_error(error, rc != 0 ? rc : ERR_CORRUPT,
-                            DATABASE_PUBLISHER, cursor->key);
-    const struct known_topic *topic =
-        bsearch(&row.topic_id, listing->topics, listing->topic_count,
-                sizeof *listing->topics, compare_ids);
-    struct publisher_view view = {
-        .publisher = {.id = get_key_u32(cursor->key.data),
-                      .topic_id = row.topic_id,
-                      .paused = row.paused}};
-    if (topic == NULL)
-        return error_set(error, ERR_CORRUPT, "topic %u is missing",
-                         row.topic_id);
-    if (!topic->selected ||
-        !(topic->named || text_has(row.options.target, query->text) ||
-          text_has(row.options.description, query->text)))
-        return 0;
-    rc = view_hot(listing->view, view.publisher.id, &hot, error);
+    struct key key = key_of_u32(id);
+    struct slice content;
+    int rc = record_get(&listing->view->transaction, DATABASE_PUBLISHER,
+                        key_slice(&key), &content, error);
+    if (rc == ERR_NOT_FOUND)
+        return error_set(error, ERR_CORRUPT, "publisher %u is missing", id);
     if (rc != 0)
         return rc;
-    view.circuit = hot.circuit;
-    view.throttled_until_ms = hot.throttled_until_ms;
-    if (is_selected(query, &view))
-        rc = add_found(listing, &view.publisher, &hot,
-                       hot_backlog(&hot, topic->messages), error);
+    rc = publisher_row_decode(content, ret_row);
+    return rc == 0
+               ? know_topic(listing, ret_row->topic_id, error)
+               : record_error(error, rc, DATABASE_PUBLISHER, key_slice(&key));
+}
+
+/* Finds a publisher's place in the list, and adds it to the totals. The place has the id
+ * 0 if the query does not select it. */
+static int find_place(struct listing *listing, uint32_t id,
+                      struct publisher_cursor *ret_place, struct error *error)
+{
+    const struct publisher_query *query = listing->query;
+    struct publisher_row row = {0};
+    struct hot hot;
+    *ret_place = (struct publisher_cursor){0};
+    int rc = read_row(listing, id, &row, error);
+    if (rc != 0 ||
+        !(listing->topic.named || text_has(row.options.target, query->text) ||
+          text_has(row.options.description, query->text)))
+        return rc;
+    rc = view_hot(listing->view, id, &hot, error);
+    if (rc != 0)
+        return rc;
+    const struct publisher_view view = {
+        .publisher = {.id = id, .topic_id = row.topic_id, .paused = row.paused},
+        .circuit = hot.circuit,
+        .throttled_until_ms = hot.throttled_until_ms};
+    if (is_selected(query, &view)) {
+        uint64_t backlog = hot_backlog(&hot, listing->topic.messages);
+        listing->totals.publishers++;
+        listing->totals.backlog += backlog;
+        listing->totals.dead += hot.dead;
+        listing->totals.ambiguous += hot.ambiguous;
+        ret_place->id = id;
+        rc = find_rank(listing, &view.publisher, &hot, backlog,
+                       &ret_place->rank, error);
+    }
     hot_close(&hot);
     return rc;
 }
 
-static int walk(struct listing *listing, enum database database,
-                int (*add)(struct listing *listing, const struct cursor *cursor,
-                           struct error *error),
-                struct error *error)
+/* Adds the publishers of a topic; 0: of all. */
+static int walk(struct listing *listing, uint32_t topic_id, struct error *error)
 {
-    struct cursor cursor = {0};
-    int rc = cursor_open(&listing->view->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of("", 0), error);
-    while (rc == 0) {
-        rc = add(listing, &cursor, error);
-        if (rc == 0)
-            rc = cursor_next(&cursor, error);
+    uint32_t after = 0;
+    uint32_t count = BOUND_LIST_LIMIT;
+    int rc = 0;
+    while (rc == 0 && count == BOUND_LIST_LIMIT) {
+        struct arena scratch = {0};
+        uint32_t *ids;
+        rc = topic_id == 0
+                 ? view_ids(listing->view, DATABASE_PUBLISHER, after,
+                            BOUND_LIST_LIMIT, &scratch, &ids, &count, error)
+                 : view_topic_publishers(listing->view, topic_id, after,
+                                         BOUND_LIST_LIMIT, &scratch, &ids,
+                                         &count, error);
+        for (uint32_t i = 0; rc == 0 && i < count; i++) {
+            struct publisher_cursor place;
+            after = ids[i];
+            rc = find_place(listing, after, &place, error);
+            if (rc == 0 && place.id != 0)
+                add_place(listing, place);
+        }
+        arena_close(&scratch);
     }
-    cursor_close(&cursor);
-    return rc == ERR_END ? 0 : rc;
+    return rc;
+}
+
+/* Adds the publishers of a topic, if there is one with this name. */
+static int walk_named(struct listing *listing, struct slice name,
+                      struct error *error)
+{
+    struct slice content;
+    int rc = record_get(&listing->view->transaction, DATABASE_TOPIC_NAME, name,
+                        &content, error);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    struct decoder in = decoder_of(content);
+    uint32_t id = decoder_u32(&in);
+    return decoder_done(&in) && id != 0
+               ? walk(listing, id, error)
+               : record_error(error, ERR_CORRUPT, DATABASE_TOPIC_NAME, name);
+}
+
+static int walk_reach(struct listing *listing, struct error *error)
+{
+    const struct publisher_query *query = listing->query;
+    struct slice rest = query->reach;
+    struct slice name;
+    int rc = 0;
+    while (rc == 0 && text_list_next(&rest, &name) == 0)
+        if (!text_list_has(rest, name) &&
+            (query->topic.length == 0 || slice_equal(query->topic, name)))
+            rc = walk_named(listing, name, error);
+    return rc;
+}
+
+/* ---- All publishers ---- */
+
+/* Adds idle publishers, which all have the same rank, until there is one more than a
+ * page takes. */
+static int add_idle(struct listing *listing, uint64_t idle_rank,
+                    struct arena *arena, struct error *error)
+{
+    const struct publisher_query *query = listing->query;
+    uint32_t after = query->after.rank == idle_rank ? query->after.id : 0;
+    uint32_t count = query->after.rank <= idle_rank;
+    int rc = 0;
+    while (rc == 0 && count > 0 && listing->found_count <= query->limit) {
+        uint32_t *ids;
+        rc = view_ids(listing->view, DATABASE_PUBLISHER, after,
+                      query->limit + 1, arena, &ids, &count, error);
+        for (uint32_t i = 0; rc == 0 && i < count; i++) {
+            struct publisher_cursor place = {.rank = idle_rank, .id = ids[i]};
+            after = ids[i];
+            if (query->order != PUBLISHER_BY_ID &&
+                tally_is_busy(&listing->summary, after))
+                rc = find_place(listing, after, &place, error);
+            if (rc == 0 && place.rank == idle_rank)
+                add_place(listing, place);
+        }
+    }
+    return rc;
+}
+
+static int add_by_summary(struct listing *listing, struct arena *arena,
+                          struct error *error)
+{
+    bool by_id = listing->query->order == PUBLISHER_BY_ID;
+    uint64_t idle_rank = by_id ? 0 : UINT64_MAX;
+    int rc = 0;
+    for (uint32_t id = 0; rc == 0 && !by_id &&
+                          (id = tally_next_busy(&listing->summary, id)) != 0;) {
+        struct publisher_cursor place;
+        rc = find_place(listing, id, &place, error);
+        if (rc == 0 && place.rank != idle_rank)
+            add_place(listing, place);
+    }
+    if (rc == 0)
+        rc = add_idle(listing, idle_rank, arena, error);
+    listing->totals = listing->summary.totals;
+    return rc;
+}
+
+static int find_all(struct listing *listing, struct arena *arena,
+                    struct error *error)
+{
+    const struct publisher_query *query = listing->query;
+    struct view *view = listing->view;
+    if (query->reach.length > 0)
+        return walk_reach(listing, error);
+    if (query->topic.length > 0)
+        return walk_named(listing, query->topic, error);
+    if (query->text.length == 0 && query->conditions == 0 &&
+        tally_find(view->tally, view->applied.index, arena, &listing->summary))
+        return add_by_summary(listing, arena, error);
+    return walk(listing, 0, error);
 }
 
 /* ---- The page ---- */
@@ -203,7 +310,7 @@ static int fill_page(struct listing *listing, struct arena *arena,
     size_t begun = arena->total;
     uint32_t count = 0;
     int rc = 0;
-    if (listing->query->order != PUBLISHER_BY_ID)
+    if (listing->found_count > 1)
         qsort(listing->found, listing->found_count, sizeof *listing->found,
               compare_places);
     if (limit > listing->found_count)
@@ -226,17 +333,11 @@ int query_publisher_page(struct view *view, const struct publisher_query *query,
                          struct error *error)
 {
     struct listing listing = {.view = view, .query = query};
-    uint64_t topics = 0;
-    uint64_t publishers = 0;
-    int rc = record_count(&view->transaction, DATABASE_TOPIC, &topics, error);
+    struct arena scratch = {0};
+    int rc = find_all(&listing, &scratch, error);
     if (rc == 0)
-        rc = record_count(&view->transaction, DATABASE_PUBLISHER, &publishers,
-                          error);
-    listing.topics = arena_take(arena, topics * sizeof *listing.topics);
-    listing.found = arena_take(arena, publishers * sizeof *listing.found);
-    if (rc == 0)
-        rc = walk(&listing, DATABASE_TOPIC, add_topic, error);
-    if (rc == 0)
-        rc = walk(&listing, DATABASE_PUBLISHER, add_publisher, error);
-    return rc == 0 ? fill_page(&listing, arena, ret_page, error) : rc;
+        rc = fill_page(&listing, arena, ret_page, error);
+    arena_close(&scratch);
+    free(listing.found);
+    return rc;
 }

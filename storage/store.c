@@ -75,6 +75,7 @@ int store_open(const char *directory, const struct store_options *options,
 {
     struct store *store = memory_new_zeroed(1, sizeof *store);
     term_feed_open(&store->term_feed);
+    tally_open(&store->tally);
     store->idempotency_keys_max = options->idempotency_keys_max != 0
                                       ? options->idempotency_keys_max
                                       : BOUND_IDEMPOTENCY_KEYS;
@@ -91,15 +92,15 @@ int store_open(const char *directory, const struct store_options *options,
          * yet. */
         if (rc == 0)
             rc = store_sync(store, error);
-        if (rc == 0)
-            flows_begin(store);
-        else
+        if (rc != 0)
             rc = error_wrap(error, rc, "store in %s", directory);
     }
     if (rc != 0) {
         store_close(store);
         return rc;
     }
+    flows_begin(store);
+    tally_commit(store);
     *ret_store = store;
     return 0;
 }
@@ -114,6 +115,7 @@ void store_close(struct store *store)
     settlements_close(&store->settlements);
     machine_close(store);
     term_feed_close(&store->term_feed);
+    tally_close(&store->tally);
     environment_close(store->environment);
     free(store);
 }
@@ -290,6 +292,7 @@ int store_commit_begin(struct store *store, struct error *error)
         return rc;
     }
     term_feed_seal(&store->term_feed);
+    tally_commit(store);
     store->committing_index = store->applied_index;
     store->recent_keys.committing = store->recent_keys.count;
     store->changed = false;
@@ -386,17 +389,9 @@ struct state_marks store_marks(const struct store *store)
     return marks;
 }
 
-uint64_t store_backlog(const struct store *store)
+uint64_t store_backlog(struct store *store)
 {
-    uint64_t backlog = 0;
-    const struct publisher_state *publisher;
-    for (uint32_t id = 0;
-         (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
-        const struct topic_state *topic =
-            machine_topic(store, publisher->topic_id);
-        backlog += hot_backlog(&publisher->hot, topic->row.messages);
-    }
-    return backlog;
+    return tally_totals(store).backlog;
 }
 
 int store_space(struct store *store, struct store_space *ret_space,

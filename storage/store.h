@@ -105,7 +105,7 @@ struct state_marks store_marks(const struct store *store);
 
 /* Messages that wait, over all publishers: adds up what each has in memory.
  * Writer's thread. */
-uint64_t store_backlog(const struct store *store);
+uint64_t store_backlog(struct store *store);
 
 struct store_space {
     uint64_t file_bytes;     /* Of LMDB's data file. */

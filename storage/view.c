@@ -1,5 +1,5 @@
-/* A view reads LMDB only, never the writer's memory, so that it needs no lock
- * and may live on any thread. */
+/* A view reads LMDB, and of the writer's memory only copies of the tally, so
+ * that it may live on any thread. */
 #include "storage/view.h"
 
 #include "storage/machine.h"
@@ -25,6 +25,7 @@ static int read_applied(struct view *view, struct error *error)
 int view_begin(struct store *store, struct view **ret_view, struct error *error)
 {
     struct view *view = memory_new_zeroed(1, sizeof *view);
+    view->tally = &store->tally;
     int rc =
         transaction_begin(store->environment, false, &view->transaction, error);
     if (rc == 0)

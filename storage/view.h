@@ -11,7 +11,8 @@
 struct view {
     struct transaction transaction;
     struct applied_row applied;
-    struct body_reader bodies; /* Opened at first use. */
+    struct publisher_tally *tally; /* The store's. */
+    struct body_reader bodies;     /* Opened at first use. */
     bool bodies_open;
 };
 

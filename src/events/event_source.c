@@ -236,13 +236,12 @@ void event_source_flows(struct event_source *source, const struct flow *flows,
 
 static void drop_topic(struct event_source *source, uint32_t topic_id)
 {
-    const struct catalog_publisher *found;
+    const struct catalog_publisher *found = NULL;
     flow_series_drop(&source->flows, (struct flow_id){.topic_id = topic_id});
-    for (uint32_t id = 0;
-         (found = catalog_next_publisher(source->catalog, &id)) != NULL;)
-        if (found->publisher.topic_id == topic_id)
-            flow_series_drop(&source->flows,
-                             (struct flow_id){.publisher_id = id});
+    while ((found = catalog_next_of_topic(source->catalog, topic_id, found)) !=
+           NULL)
+        flow_series_drop(&source->flows,
+                         (struct flow_id){.publisher_id = found->publisher.id});
 }
 
 void event_source_read(struct event_source *source, struct flow_id id,

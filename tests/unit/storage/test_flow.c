@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* Checks the next flows: publishers first, then topics. */
+/* Checks the next flows: each topic follows its publishers. */
 static void expect_flows(struct story *story, const struct flow *expected,
                          uint32_t count)
 {

@@ -1,0 +1,62 @@
+/* tally.h - the totals of all publishers, and which publishers have a backlog or dead
+ * letters. They are kept as the state changes, so that neither a commit nor a list walks
+ * all publishers. They are in memory only, and are counted when the store opens.
+ * Thread: the store's writer; tally_find() any. */
+#ifndef POSTOFFICE_STORAGE_TALLY_H
+#define POSTOFFICE_STORAGE_TALLY_H
+
+#include "base/memory.h"
+#include "storage/model/results.h"
+
+#include <pthread.h>
+
+struct store;
+struct topic_state;
+struct publisher_state;
+
+/* A view that is older than so many commits finds no summary. */
+enum { TALLY_COMMITS = 4 };
+
+struct tally_summary {
+    uint64_t index; /* The last applied entry. */
+    struct publisher_totals totals;
+    /* A bit for each id: the publisher has a backlog, or dead or ambiguous deliveries. */
+    uint64_t *busy;
+    size_t words;
+};
+
+struct publisher_tally {
+    struct tally_summary now;
+    uint32_t *
+        topics; /* They have got messages since their publishers were counted. */
+    size_t topics_count;
+    size_t topics_capacity;
+    pthread_mutex_t mutex; /* Guards the members below. */
+    struct tally_summary commits[TALLY_COMMITS];
+    uint64_t commits_count;
+};
+
+void tally_open(struct publisher_tally *tally);
+void tally_close(struct publisher_tally *tally);
+
+/* Counts a publisher that is new or has changed. */
+void tally_publisher(struct store *store, struct publisher_state *publisher);
+/* Subtracts a publisher that is deleted. */
+void tally_remove(struct store *store, struct publisher_state *publisher);
+/* Notes that a topic has changed. Its publishers are counted by tally_totals(). */
+void tally_topic(struct store *store, struct topic_state *topic);
+
+/* Returns the totals as of the last applied entry. */
+struct publisher_totals tally_totals(struct store *store);
+/* Keeps the summary for the views of the commit that begins. */
+void tally_commit(struct store *store);
+
+/* Copies the summary of the commit that ends with this entry. Returns false if it is not
+ * kept any more. */
+bool tally_find(struct publisher_tally *tally, uint64_t index,
+                struct arena *arena, struct tally_summary *ret_summary);
+bool tally_is_busy(const struct tally_summary *summary, uint32_t id);
+/* Returns the first busy publisher above this id; 0: there is none. */
+uint32_t tally_next_busy(const struct tally_summary *summary, uint32_t id);
+
+#endif
