@@ -5,8 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Many arenas hold a few texts for long: the first block is small. */
-enum { ARENA_FIRST_SIZE = 256, ARENA_BLOCK_SIZE = 8192, CAPACITY_MIN = 16 };
+/* Many arenas hold a few texts for long: the first blocks are small. */
+enum {
+    ARENA_SMALL_SIZE = 256,
+    ARENA_SMALL_TOTAL = 1024,
+    ARENA_BLOCK_SIZE = 8192,
+    CAPACITY_MIN = 16
+};
 
 struct arena_block {
     struct arena_block *next;
@@ -60,7 +65,8 @@ void *arena_try(struct arena *arena, size_t size)
     size_t rounded = (size + 15) & ~(size_t)15;
     struct arena_block *block = arena->block;
     if (block == NULL || block->size - block->used < rounded) {
-        size_t room = block == NULL ? ARENA_FIRST_SIZE : ARENA_BLOCK_SIZE;
+        size_t room = arena->total < ARENA_SMALL_TOTAL ? ARENA_SMALL_SIZE
+                                                       : ARENA_BLOCK_SIZE;
         if (room < rounded)
             room = rounded;
         struct arena_block *fresh = malloc(sizeof *fresh + room);
@@ -93,9 +99,10 @@ void *arena_take(struct arena *arena, size_t size)
 
 struct slice arena_copy(struct arena *arena, struct slice bytes)
 {
+    if (bytes.length == 0)
+        return slice_of("", 0);
     uint8_t *copy = arena_take(arena, bytes.length + 1);
-    if (bytes.length > 0)
-        memcpy(copy, bytes.data, bytes.length);
+    memcpy(copy, bytes.data, bytes.length);
     copy[bytes.length] = '\0';
     return slice_of(copy, bytes.length);
 }

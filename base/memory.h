@@ -35,7 +35,8 @@ void *arena_take(struct arena *arena, size_t size)
     __attribute__((returns_nonnull));
 /* The same, NULL on failure. */
 void *arena_try(struct arena *arena, size_t size);
-/* A copy of the bytes with a terminating NUL behind them (not counted). */
+/* A copy of the bytes with a terminating NUL behind them (not counted). An empty one
+ * takes no room, and must not be written to. */
 struct slice arena_copy(struct arena *arena, struct slice bytes);
 void arena_close(struct arena *arena); /* Empty again, reusable. */
 
