@@ -41,8 +41,7 @@ static const char *dots_of(const struct name_addresses *addresses)
     return dots + sizeof dots - 1 - addresses->moves % sizeof dots;
 }
 
-/* Hands the addresses to libcurl, which keeps them in a cache of its own; newer
- * ones replace them. */
+/* Hands the addresses to libcurl, so that it looks nothing up. */
 static void set_addresses(struct http_call *call,
                           const struct endpoint *endpoint,
                           const struct name_addresses *addresses)

@@ -343,11 +343,25 @@ static void set_method(struct http_exchange *exchange)
                      exchange->method == HTTP_DELETE ? "DELETE" : NULL);
 }
 
+/* Gives the handle an empty cache of names. libcurl walks its whole cache after each
+ * transfer, and would keep the names of all targets in one. */
+static void forget_names(struct http_exchange *exchange)
+{
+    CURL *easy = exchange->transfer.easy;
+    curl_easy_setopt(easy, CURLOPT_SHARE, NULL);
+    curl_share_cleanup(exchange->names);
+    exchange->names = curl_share_init();
+    assert(exchange->names != NULL);
+    curl_share_setopt(exchange->names, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS);
+    curl_easy_setopt(easy, CURLOPT_SHARE, exchange->names);
+}
+
 static void begin_by_curl(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
     if (exchange->method != exchange->method_set)
         set_method(exchange);
+    forget_names(exchange);
     set_url(exchange);
     set_version(exchange);
     set_proxy(exchange);
@@ -479,5 +493,6 @@ void http_exchange_close(struct http_exchange *exchange)
     carried_free(&exchange->carried);
     encoder_close(&exchange->head);
     curl_easy_cleanup(exchange->transfer.easy);
+    curl_share_cleanup(exchange->names);
     curl_url_cleanup(exchange->parsed);
 }

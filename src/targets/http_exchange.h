@@ -92,6 +92,7 @@ struct http_exchange {
     struct carried carried;
     struct encoder head; /* Of the carried request. */
     CURLU *parsed;       /* The URL for libcurl; NULL: not set yet. */
+    CURLSH *names;       /* The cache that libcurl keeps `resolve` in. */
     char url[BOUND_TARGET + 1];
     bool is_plain;               /* The URL can be carried. */
     struct slice path;           /* In url, if it is plain. */
