@@ -12,10 +12,10 @@
 
 /* Zero at the beginning of each round. */
 struct job_interval {
-    uint64_t idle_scan_ms; /* Time of this round's scans that found nothing. */
+    uint64_t idle_scan_us; /* Time of this round's scans that found nothing. */
 };
 
-void job_interval_add_scan(struct job_interval *interval, uint64_t took_ms,
+void job_interval_add_scan(struct job_interval *interval, uint64_t took_us,
                            bool found);
 /* Returns the time until the next round, at least `ms_min`. */
 uint64_t job_interval_ms(const struct job_interval *interval, uint64_t ms_min);

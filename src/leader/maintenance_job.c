@@ -13,7 +13,7 @@ enum { PAUSE_FAILED_MS = 500 }; /* After a failed scan or step. */
 struct scan {
     struct read_job read;
     struct maintenance_job *job;
-    uint64_t took_ms; /* Without the time in the queue. */
+    uint64_t took_us; /* Without the time in the queue. */
     struct maintenance_step step;
 };
 
@@ -85,9 +85,9 @@ static void propose(struct maintenance_job *job, struct slice commands)
 static int run(struct read_job *read, struct view *view, struct error *error)
 {
     struct scan *scan = (struct scan *)read;
-    uint64_t began_ms = clock_ms();
+    uint64_t began_us = clock_us();
     int rc = scan->job->kind->find(&scan->step, view, &read->arena, error);
-    scan->took_ms = clock_ms() - began_ms;
+    scan->took_us = clock_us() - began_us;
     return rc;
 }
 
@@ -103,7 +103,7 @@ static void done(struct read_job *read)
         scan_after(job, PAUSE_FAILED_MS);
     } else {
         job->cursor = scan->step.cursor;
-        job_interval_add_scan(&job->interval, scan->took_ms,
+        job_interval_add_scan(&job->interval, scan->took_us,
                               scan->step.commands.length > 0);
         if (scan->step.commands.length > 0)
             propose(job, encoder_slice(&scan->step.commands));

@@ -112,7 +112,8 @@ static int find_expired_in(struct maintenance_step *step, struct view *view,
                                   .cutoff_ms = cutoff_of(step, topic),
                                   .bytes_max =
                                       BOUND_MAINTENANCE_BYTES - size->bytes};
-    int rc = query_expirable(view, &expirable, arena, error);
+    bool is_empty = topic->messages == topic->gone;
+    int rc = is_empty ? 0 : query_expirable(view, &expirable, arena, error);
     if (rc != 0)
         return rc;
     if (expirable.count > 0) {

@@ -20,7 +20,7 @@ static uint64_t round_of(uint64_t due, uint64_t per_second)
     uint64_t done = 0;
     for (;;) {
         bool found = done < due + now_ms * per_second / 1000;
-        job_interval_add_scan(&interval, SCAN_MS, found);
+        job_interval_add_scan(&interval, SCAN_MS * 1000, found);
         now_ms += SCAN_MS;
         if (!found)
             return now_ms + job_interval_ms(&interval, IDLE_MS);
@@ -47,8 +47,18 @@ static void test_idle_scans_take_one_percent(void **state)
     struct job_interval interval = {0};
     (void)state;
     for (int i = 0; i < 1000; i++)
-        job_interval_add_scan(&interval, SCAN_MS, i == 500);
+        job_interval_add_scan(&interval, SCAN_MS * 1000, i == 500);
     assert_int_equal(job_interval_ms(&interval, IDLE_MS), 999 * SCAN_MS * 100);
+}
+
+/* 100,000 topics are scanned 64 at a time, each time in less than a millisecond. */
+static void test_many_short_scans_count(void **state)
+{
+    struct job_interval interval = {0};
+    (void)state;
+    for (int i = 0; i < 100000 / 64; i++)
+        job_interval_add_scan(&interval, 200, false);
+    assert_in_range(job_interval_ms(&interval, IDLE_MS), 60000, 180000);
 }
 
 int main(void)
@@ -56,6 +66,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_work_does_not_lengthen_the_rest),
         cmocka_unit_test(test_idle_scans_take_one_percent),
+        cmocka_unit_test(test_many_short_scans_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
