@@ -190,7 +190,7 @@ enum {
     BOUND_PACKING_BYTES = 64 * 1024 * 1024,
     BOUND_LIST_LIMIT = 1000,
     BOUND_LIST_DEFAULT = 50,
-    /* Tokens: each request is compared with all of them, in constant time. */
+    /* Tokens: each change of one enters all into their table again. */
     BOUND_TOKENS = 1024,        /* Of the cluster. */
     BOUND_TOKENS_OF_FILE = 256, /* Of one node. */
     BOUND_TOKEN_NAME = 64,

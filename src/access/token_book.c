@@ -1,9 +1,15 @@
 #include "token_book.h"
 
 #include "base/bounds.h"
+#include "base/codec.h"
 #include "token_text.h"
 
+#include <assert.h>
 #include <stdlib.h>
+
+enum { PLACES = 4096 };
+static_assert(PLACES >= 2 * (BOUND_TOKENS + BOUND_TOKENS_OF_FILE),
+              "at least half of the table stays free");
 
 struct entry {
     struct token token; /* Its texts are the entry's. */
@@ -15,7 +21,39 @@ struct token_book {
     struct token_list file;
     struct entry *cluster[BOUND_TOKENS]; /* In no order. */
     uint32_t count;
+    const struct token *table[PLACES]; /* All of them by digest; NULL: free. */
 };
+
+/* ---- The table ---- */
+
+/* Returns the place of the token with this digest, or the free one where it belongs. */
+static uint32_t place_of(const struct token_book *book,
+                         const uint8_t digest[TOKEN_DIGEST_SIZE])
+{
+    uint32_t place = get_u32(digest) % PLACES;
+    while (book->table[place] != NULL &&
+           !token_digest_equal(book->table[place]->digest, digest))
+        place = (place + 1) % PLACES;
+    return place;
+}
+
+static void enter(struct token_book *book, const struct token *token)
+{
+    book->table[place_of(book, token->digest)] = token;
+}
+
+/* Fills the table anew. If the file and the cluster have the same token, the file's
+ * counts. */
+static void enter_all(struct token_book *book)
+{
+    memset(book->table, 0, sizeof book->table);
+    for (uint32_t i = 0; i < book->count; i++)
+        enter(book, &book->cluster[i]->token);
+    for (uint32_t i = 0; i < book->file.count; i++)
+        enter(book, &book->file.tokens[i]);
+}
+
+/* ---- Life ---- */
 
 struct token_book *token_book_new(bool closed)
 {
@@ -86,6 +124,7 @@ int token_book_load(struct token_book *book, struct view *view,
         forget_cluster(book);
         for (uint32_t i = 0; i < count; i++)
             add(book, &tokens[i]);
+        enter_all(book);
     }
     arena_close(&arena);
     return rc;
@@ -99,6 +138,9 @@ void token_book_apply(struct token_book *book, const struct applied *applied)
         drop(book, (uint32_t)applied->result->id);
     else if (applied->type == COMMAND_TOKEN_CREATE)
         add(book, &applied->token_create);
+    else
+        return;
+    enter_all(book);
 }
 
 /* ---- The file's ---- */
@@ -108,6 +150,7 @@ void token_book_set_file(struct token_book *book, struct token_list *list)
     token_list_close(&book->file);
     book->file = *list;
     *list = (struct token_list){0};
+    enter_all(book);
 }
 
 const struct token *token_book_of_file(const struct token_book *book,
@@ -130,17 +173,10 @@ const struct token *token_book_find(const struct token_book *book,
                                     struct slice text)
 {
     uint8_t digest[TOKEN_DIGEST_SIZE];
-    const struct token *found = NULL;
     if (text.length == 0 || text.length > BOUND_TOKEN_TEXT)
         return NULL;
     token_text_digest(text, digest);
-    for (uint32_t i = 0; i < book->count; i++)
-        if (token_digest_equal(book->cluster[i]->token.digest, digest))
-            found = &book->cluster[i]->token;
-    for (uint32_t i = 0; i < book->file.count; i++)
-        if (token_digest_equal(book->file.tokens[i].digest, digest))
-            found = &book->file.tokens[i];
-    return found;
+    return book->table[place_of(book, digest)];
 }
 
 bool token_book_has(const struct token_book *book, uint32_t id)

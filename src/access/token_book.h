@@ -6,7 +6,8 @@
  * does). The cluster's tokens are loaded from a view at the start, then kept by
  * the commands that are applied; the file's are exchanged as a whole.
  *
- * A token is found by its digest: all are compared, each in constant time.
+ * A token is found by its digest in a hash table, and compared in constant time. The time
+ * of the lookup depends on digests alone, from which no token follows.
  * Thread: the loop. */
 #ifndef POSTOFFICE_ACCESS_TOKEN_BOOK_H
 #define POSTOFFICE_ACCESS_TOKEN_BOOK_H
