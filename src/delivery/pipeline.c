@@ -96,6 +96,7 @@ struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed)
     static const struct restrictions none;
     struct pipeline *pipeline = memory_new_zeroed(1, sizeof *pipeline);
     pipeline->restrictions = &none;
+    pipeline->requests_max = UINT32_MAX;
     pipeline->id = view->publisher.id;
     pipeline->run = view->publisher.paused ? PIPELINE_PAUSED : PIPELINE_RUNNING;
     set_options(pipeline, &view->publisher.options);
@@ -332,6 +333,11 @@ void pipeline_restrict(struct pipeline *pipeline,
     pipeline->restrictions = restrictions;
 }
 
+void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max)
+{
+    pipeline->requests_max = requests_max;
+}
+
 /* ---- Sending ---- */
 
 enum {
@@ -360,8 +366,7 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
     struct slots *slots = &pipeline->slots;
     if (is_held(pipeline, now_ms) || !pipeline_has_ready(pipeline))
         return false;
-    struct breaker_options options = pipeline_breaker_options(pipeline);
-    if (breaker_window(&pipeline->breaker, &options, now_ms) <=
+    if (pipeline_window_now(pipeline, now_ms) <=
             slots->by_state[SLOT_SENDING] ||
         !bucket_take(&pipeline->bucket, now_ms))
         return false;

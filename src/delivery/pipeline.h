@@ -119,6 +119,9 @@ void pipeline_free(struct pipeline *pipeline); /* NULL is fine. */
 /* Sets the restrictions, borrowed; a new pipeline has none. */
 void pipeline_restrict(struct pipeline *pipeline,
                        const struct restrictions *restrictions);
+/* Allows at most so many requests in flight, and opens no more messages than they take;
+ * UINT32_MAX: the whole window. */
+void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max);
 
 uint32_t pipeline_id(const struct pipeline *pipeline);
 const struct publisher_options *

@@ -116,6 +116,7 @@ struct pipeline {
         PIPELINE_GONE, /* The target answered 410: a pause is proposed. */
         PIPELINE_PAUSED,
     } run;
+    uint32_t requests_max;     /* pipeline_limit() */
     uint64_t backoff_until_ms; /* No reads or grants before, after an error. */
 
     struct feed feed;
@@ -202,6 +203,19 @@ pipeline_breaker_options(const struct pipeline *pipeline)
         .retry_seconds = pipeline->options.retry_seconds,
         .retry_seconds_max = pipeline->options.retry_seconds_max,
         .max_in_flight = pipeline_window(pipeline)};
+}
+
+/* Returns how many messages may be in flight now: what the circuit and
+ * pipeline_limit() allow of the window. */
+static inline uint32_t pipeline_window_now(const struct pipeline *pipeline,
+                                           uint64_t now_ms)
+{
+    struct breaker_options options = pipeline_breaker_options(pipeline);
+    uint32_t window = breaker_window(&pipeline->breaker, &options, now_ms);
+    uint64_t limit = pipeline->requests_max;
+    if (pipeline->options.type == PUBLISHER_PUBSUB)
+        limit *= pipeline->options.chunk_size;
+    return limit < window ? (uint32_t)limit : window;
 }
 
 /* Returns whether ORDERING_STRICT allows no message now. */

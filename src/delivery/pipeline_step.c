@@ -22,8 +22,7 @@ enum {
 /* Returns how many more messages may be opened. */
 static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
 {
-    struct breaker_options options = pipeline_breaker_options(pipeline);
-    uint32_t most = breaker_window(&pipeline->breaker, &options, now_ms);
+    uint32_t most = pipeline_window_now(pipeline, now_ms);
     uint32_t used = pipeline->slots.window;
     uint32_t left = used < most ? most - used : 0;
     uint32_t rate = pipeline->options.rate_limit_per_second;

@@ -28,6 +28,8 @@ struct delivery_port {
     void (*cancel)(void *context, uint32_t publisher_id);
     /* Requests a call of leadership_run() at this time; 0: none. */
     void (*wake)(void *context, uint64_t at_ms);
+    /* Returns a monotonic time, by which a turn is ended. */
+    uint64_t (*clock_us)(void *context);
     /* For ids and seeds. */
     void (*random)(void *context, uint8_t *bytes, size_t length);
 };

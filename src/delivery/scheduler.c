@@ -14,6 +14,13 @@ enum {
     /* Counts against a turn's bytes for each request, besides its message: to
      * make one takes a tenth of a millisecond. */
     REQUEST_BYTES = 16 * 1024,
+    /* The same for the first requests of a cautious publisher. Each needs a new connection, which is
+     * made after the turn, where the turn's clock does not see it. */
+    CONNECTION_BYTES = 256 * 1024,
+    /* The same for each publisher that is offered an early grant. */
+    EARLY_BYTES = 4 * 1024,
+    /* A turn ends after this time: each answer to a client needs several turns. */
+    TURN_US = 2000,
 };
 
 /* ---- Queues ---- */
@@ -145,6 +152,9 @@ enum failure_event scheduler_report(struct scheduler *scheduler,
     bool final = sent;
     if (publisher != NULL) {
         assert(publisher->sends > 0);
+        if (sent)
+            scheduler_note_result(scheduler, publisher,
+                                  !breaker_is_outage(attempt->class), now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - 1,
                                  sent ? !breaker_is_outage(attempt->class)
                                       : publisher->responsive);
@@ -247,7 +257,8 @@ static void propose_all(struct scheduler *scheduler,
 /* ---- Sending ---- */
 
 static void send_all(struct scheduler *scheduler,
-                     struct delivery_publisher *publisher, uint64_t now_ms)
+                     struct delivery_publisher *publisher, bool cautious,
+                     uint64_t now_ms)
 {
     struct delivery_send send;
     if (scheduler->turn_bytes >= BOUND_TURN_BYTES) {
@@ -261,6 +272,9 @@ static void send_all(struct scheduler *scheduler,
         send.epoch = scheduler->options.epoch;
         send.topic = publisher->topic->name;
         scheduler->statistics.doubtful += send.doubt;
+        scheduler_note_request(publisher, now_ms);
+        if (cautious && publisher->sends < SCHEDULER_FIRST_REQUESTS)
+            scheduler->turn_bytes += CONNECTION_BYTES;
         scheduler_count_requests(scheduler, publisher, publisher->sends + 1,
                                  publisher->responsive);
         scheduler->turn_bytes += REQUEST_BYTES + send.shared->size;
@@ -276,12 +290,20 @@ static void send_all(struct scheduler *scheduler,
 
 /* ---- Running ---- */
 
+/* 0 stands for never. */
+static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
 static void step(struct scheduler *scheduler,
                  struct delivery_publisher *publisher, uint64_t now_ms)
 {
     struct pipeline *pipeline = publisher->pipeline;
     struct pipeline_effects effects;
     bool again;
+    uint32_t most = scheduler_requests_max(scheduler, publisher, now_ms);
+    pipeline_limit(pipeline, most);
     pipeline_published(pipeline, publisher->topic->last_position);
     do {
         pipeline_step(pipeline, now_ms, &effects);
@@ -292,13 +314,12 @@ static void step(struct scheduler *scheduler,
     if (!publisher->paused && pipeline_waits_for_messages(pipeline))
         fifo_push(&publisher->topic->waits_for_messages,
                   &publisher->waits_for_messages);
-    send_all(scheduler, publisher, now_ms);
+    send_all(scheduler, publisher, most != UINT32_MAX, now_ms);
     /* What was sent has used up the rate limit until then. */
-    uint64_t limited_ms = pipeline_limited_until_ms(pipeline, now_ms);
-    bool sooner = limited_ms != 0 &&
-                  (effects.wake_ms == 0 || limited_ms < effects.wake_ms);
+    uint64_t wake_ms =
+        sooner(effects.wake_ms, pipeline_limited_until_ms(pipeline, now_ms));
     timer_heap_set(&scheduler->timers, &publisher->timer,
-                   sooner ? limited_ms : effects.wake_ms);
+                   sooner(wake_ms, scheduler_caution_ends_ms(publisher, most)));
 }
 
 /* The grants must follow the messages without another command in between: if
@@ -330,6 +351,7 @@ void scheduler_grant_early(struct scheduler *scheduler,
             fifo_push(&topic->waits_for_messages, entry);
             continue;
         }
+        scheduler->turn_bytes += EARLY_BYTES;
         scheduler_offer_early(scheduler, publisher);
         step(scheduler, publisher, now_ms);
     }
@@ -338,11 +360,9 @@ void scheduler_grant_early(struct scheduler *scheduler,
 /* Sets the port's timer after each run: it may have expired a moment early. */
 static void set_wake(struct scheduler *scheduler)
 {
-    uint64_t at_ms = timer_heap_first_ms(&scheduler->timers);
-    uint64_t release_ms = schedules_wake_ms(scheduler);
-    if (release_ms != 0 && (at_ms == 0 || release_ms < at_ms))
-        at_ms = release_ms;
-    scheduler->port.wake(scheduler->port.context, at_ms);
+    scheduler->port.wake(scheduler->port.context,
+                         sooner(timer_heap_first_ms(&scheduler->timers),
+                                schedules_wake_ms(scheduler)));
 }
 
 /* Steps all pipelines after the clock was set back: otherwise those that wait
@@ -355,8 +375,10 @@ static void check_clock(struct scheduler *scheduler, uint64_t now_ms)
     if (now_ms + CLOCK_BACK_MS >= last_ms)
         return;
     scheduler->schedules_ms = 0;
+    scheduler->failures_ms = 0;
     for (uint32_t id = 0;
          (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
+        publisher->turn_ms = publisher->asked_ms = 0;
         if (now_ms + CLOCK_FAR_BACK_MS < last_ms)
             pipeline_clock_went_back(publisher->pipeline, now_ms);
         scheduler_queue_step(scheduler, publisher);
@@ -374,8 +396,13 @@ void scheduler_run(struct scheduler *scheduler, uint64_t now_ms)
                 container_of(timer, struct delivery_publisher, timer));
     }
     schedules_run(scheduler, now_ms);
+    const struct delivery_port *port = &scheduler->port;
+    uint64_t until_us = port->clock_us(port->context) + TURN_US;
+    bool behind = false;
     while (!TAILQ_EMPTY(&scheduler->to_step)) {
-        if (scheduler->turn_bytes >= BOUND_TURN_BYTES) {
+        behind = scheduler->turn_bytes >= BOUND_TURN_BYTES ||
+                 port->clock_us(port->context) >= until_us;
+        if (behind) {
             timer_heap_set(&scheduler->timers, &scheduler->retry, now_ms + 1);
             break;
         }
@@ -389,6 +416,7 @@ void scheduler_run(struct scheduler *scheduler, uint64_t now_ms)
                           struct delivery_publisher, to_step),
              now_ms);
     }
+    scheduler->behind = behind;
     scheduler->turn_bytes = 0;
     set_wake(scheduler);
 }

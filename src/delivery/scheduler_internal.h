@@ -1,7 +1,8 @@
 /* scheduler_internal.h - shared by the files of the scheduler: scheduler.c
  * (results of the port, and which pipeline acts next), scheduler_publishers.c
- * (topics and publishers), scheduler_share.c (who may send), scheduler_reads.c (reads
- * for pipelines) and scheduler_release.c (scheduled messages). */
+ * (topics and publishers), scheduler_share.c (who may send), scheduler_caution.c (how
+ * many requests a publisher begins with), scheduler_reads.c (reads for pipelines)
+ * and scheduler_release.c (scheduled messages). */
 #ifndef POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 #define POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 
@@ -19,6 +20,9 @@
 
 /* Pause after the port was not ready. */
 enum { SCHEDULER_NOT_READY_MS = 20 };
+
+/* Requests with which a publisher begins while its target may be down. */
+enum { SCHEDULER_FIRST_REQUESTS = 2 };
 
 /* What a publisher waits for, in the order in which waiting publishers are served. */
 enum request_kind {
@@ -50,6 +54,9 @@ struct delivery_publisher {
     bool responsive; /* The target answered the last request. */
     bool woken;      /* A request is kept for it until its next turn. */
     uint32_t sends;  /* In flight. */
+    uint64_t answered_ms; /* When its target last answered. */
+    uint64_t asked_ms;    /* Since when it has waited for a result. */
+    uint64_t turn_ms;     /* It got no answer, and sends nothing until then. */
     /* Its places in queues. In `waits_to_send` it stands while it has a message
      * to send and all requests are in use. */
     struct fifo_entry to_step;
@@ -77,7 +84,9 @@ struct scheduler {
     uint64_t run_ms;          /* Time of the last scheduler_run(). */
     /* Size of requests made and payloads filtered in this turn of the loop. */
     size_t turn_bytes;
-    uint32_t sends;  /* In flight. */
+    bool behind; /* The last turn ended before all publishers had acted. */
+    uint64_t failures_ms; /* The last `turn_ms` that was given out. */
+    uint32_t sends;       /* In flight. */
     uint32_t trials; /* Those of them that belong to unresponsive publishers. */
     uint32_t kept;   /* Requests that are kept for publishers. */
     uint32_t active; /* Publishers that are not paused. */
@@ -121,6 +130,21 @@ void scheduler_stop_waiting(struct delivery_publisher *publisher);
 void scheduler_count_requests(struct scheduler *scheduler,
                               struct delivery_publisher *publisher,
                               uint32_t sends, bool responsive);
+
+/* scheduler_caution.c: notes a request before it is counted, and a result. */
+void scheduler_note_request(struct delivery_publisher *publisher,
+                            uint64_t now_ms);
+void scheduler_note_result(struct scheduler *scheduler,
+                           struct delivery_publisher *publisher, bool answered,
+                           uint64_t now_ms);
+/* Returns how many requests the publisher may have in flight now; UINT32_MAX: its
+ * whole window. */
+uint32_t scheduler_requests_max(const struct scheduler *scheduler,
+                                const struct delivery_publisher *publisher,
+                                uint64_t now_ms);
+/* Returns when that limit rises without a result; 0: it does not. */
+uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
+                                   uint32_t requests_max);
 
 /* scheduler_reads.c: offers a pipeline the messages that were just proposed for
  * its topic. */

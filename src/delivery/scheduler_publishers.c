@@ -125,6 +125,7 @@ void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id,
     if (publisher == NULL)
         return;
     if (!paused) {
+        publisher->turn_ms = 0;
         pipeline_probe(publisher->pipeline, now_ms);
         scheduler_queue_step(scheduler, publisher);
     }
@@ -154,6 +155,7 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
         table_get(&scheduler->publishers, publisher_id);
     if (publisher == NULL)
         return;
+    publisher->turn_ms = 0;
     pipeline_update(publisher->pipeline, options, now_ms);
     scheduler_queue_step(scheduler, publisher);
     recall(scheduler, publisher_id);

@@ -238,6 +238,12 @@ static void port_wake(void *context, uint64_t at_ms)
                        at_ms > now_ms ? at_ms - now_ms : 1, 0);
 }
 
+static uint64_t port_clock_us(void *context)
+{
+    (void)context;
+    return clock_us();
+}
+
 static void port_random(void *context, uint8_t *bytes, size_t length)
 {
     (void)context;
@@ -310,6 +316,7 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts)
         .recall = port_recall,
         .cancel = port_cancel,
         .wake = port_wake,
+        .clock_us = port_clock_us,
         .random = port_random,
     };
     const struct leadership_options options = {

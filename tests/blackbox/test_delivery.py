@@ -270,6 +270,7 @@ def test_a_hanging_target_never_delays_another(node, new_receiver):
     node.wait_backlog(publisher["id"])
     # All of that happened while every request of the others was pending.
     for one in hanging:
+        wait_until(lambda one=one: len(one.arrived()) >= 16, "its whole window is sent")
         assert one.in_flight == len(one.arrived()) == 16
 
 

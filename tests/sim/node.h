@@ -119,8 +119,9 @@ struct node {
     uint64_t leading_term; /* As was last told. */
     bool elected;          /* It leads when it has applied what came before. */
     uint64_t in_flight;
-    uint64_t armed_ms; /* The replica's timer; 0: none. */
-    uint64_t wake_ms;  /* The leadership's; 0: none. */
+    uint64_t armed_ms;  /* The replica's timer; 0: none. */
+    uint64_t wake_ms;   /* The leadership's; 0: none. */
+    uint64_t worked_us; /* The clock by which its turns end. */
     struct store *store;
     struct applying *applying; /* Committed, in order. */
     struct applying **applying_end;

@@ -178,6 +178,15 @@ static void port_wake(void *context, uint64_t at_ms)
     node_plan(node, event, delay);
 }
 
+/* Work takes no time here, but now and then a turn ends early. */
+static uint64_t port_clock_us(void *context)
+{
+    struct node *node = context;
+    if (dice_chance(&node->world->dice, 20))
+        node->worked_us += 5000;
+    return node->worked_us;
+}
+
 static void port_random(void *context, uint8_t *bytes, size_t length)
 {
     struct node *node = context;
@@ -197,6 +206,7 @@ struct leadership *node_leadership_new(struct node *node)
         .recall = port_recall,
         .cancel = port_cancel,
         .wake = port_wake,
+        .clock_us = port_clock_us,
         .random = port_random,
     };
     const struct leadership_options options = {.node_id = node->id,

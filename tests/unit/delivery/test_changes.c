@@ -163,6 +163,7 @@ static void test_at_most_once_applies_to_messages_in_doubt(void **state)
     for (int i = 0; i < 100 && world_sends(world, publisher) < 3; i++) {
         world_run(world);
         world_apply(world);
+        world_wait(world, 10);
     }
     assert_int_equal(world_sends(world, publisher), 3);
     world_crash(world);

@@ -152,6 +152,12 @@ static void port_read(void *context, const struct delivery_read *read)
     delivery_read_close(read);
 }
 
+static uint64_t port_clock_us(void *context)
+{
+    (void)context;
+    return 0;
+}
+
 static void port_wake(void *context, uint64_t at_ms)
 {
     (void)context;
@@ -169,6 +175,7 @@ static void test_grants_follow_their_messages_immediately(void **state)
                                        .holds_lease = port_is_ready,
                                        .propose = port_propose,
                                        .read = port_read,
+                                       .clock_us = port_clock_us,
                                        .wake = port_wake};
     const struct scheduler_options options = {.sends_max = 4,
                                               .restrictions = &none};

@@ -81,6 +81,12 @@ static void port_cancel(void *context, uint32_t publisher_id)
     fixture->cancels++;
 }
 
+static uint64_t port_clock_us(void *context)
+{
+    (void)context;
+    return 0;
+}
+
 static void port_wake(void *context, uint64_t at_ms)
 {
     (void)context;
@@ -138,6 +144,7 @@ static int setup(void **state)
         .send = port_send,
         .recall = port_recall,
         .cancel = port_cancel,
+        .clock_us = port_clock_us,
         .wake = port_wake,
         .random = port_random,
     };

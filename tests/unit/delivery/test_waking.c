@@ -12,6 +12,7 @@ enum { MESSAGES = 4, FILTERED = 40, FOREVER_MS = 3600 * 1000 };
 
 struct wait {
     const char *name;
+    bool is_new; /* Its target has never answered. */
     struct publisher_options options;
     uint64_t sent_ms
         [MESSAGES]; /* After they were published; FOREVER_MS: not while the
@@ -49,13 +50,18 @@ static void check(struct world *world, const struct wait *wait)
 {
     uint32_t topic = world_topic(world);
     uint32_t publisher = world_publisher_with(world, topic, &wait->options);
-    world->receivers[publisher] = RECEIVER_HANGS;
+    if (!wait->is_new)
+        world_publish(world, topic, FILTERED / MESSAGES);
     world_settle(world);
+    world->now_ms += 10000;
+    uint32_t before = world_sends(world, publisher);
+    world->receivers[publisher] = RECEIVER_HANGS;
     uint64_t since_ms = world->now_ms;
     world_publish(world, topic,
                   wait->options.filter.length > 0 ? FILTERED : MESSAGES);
     for (uint32_t i = 0; i < MESSAGES; i++) {
-        uint64_t after_ms = sent_after_ms(world, publisher, i + 1, since_ms);
+        uint64_t after_ms =
+            sent_after_ms(world, publisher, before + i + 1, since_ms);
         if (after_ms != wait->sent_ms[i])
             fail_msg("%s: message %u goes out after %llu ms, not %llu",
                      wait->name, i + 1, (unsigned long long)after_ms,
@@ -69,6 +75,7 @@ static void test_nothing_waits_for_the_request_that_hangs(void **state)
 {
     const struct wait waits[] = {
         {.name = "no options"},
+        {.name = "a new target", .is_new = true, .sent_ms = {0, 0, 250, 250}},
         {.name = "rate_limit_per_second 1",
          .options = {.rate_limit_per_second = 1},
          .sent_ms = {0, 1000, 2000, 3000}},

@@ -125,6 +125,13 @@ static void port_wake(void *context, uint64_t at_ms)
     world->wake_ms = at_ms;
 }
 
+static uint64_t port_clock_us(void *context)
+{
+    struct world *world = context;
+    world->clock_us += world->look_us;
+    return world->clock_us;
+}
+
 static struct view *look(struct world *world)
 {
     struct view *view = NULL;
@@ -237,7 +244,8 @@ static void new_scheduler(struct world *world)
                                        .send = port_send,
                                        .recall = port_recall,
                                        .cancel = port_cancel,
-                                       .wake = port_wake};
+                                       .wake = port_wake,
+                                       .clock_us = port_clock_us};
     const struct scheduler_options options = {.sends_max = world->sends_max,
                                               .seed = world->random,
                                               .restrictions =

@@ -52,8 +52,10 @@ struct world {
     uint64_t random;
     uint64_t now_ms;
     uint64_t wake_ms;
-    uint64_t index; /* Of the last entry. */
-    bool fail;      /* Good receivers fail at random. */
+    uint64_t clock_us; /* Ends turns. */
+    uint64_t look_us;  /* Passes between two looks at it. */
+    uint64_t index;    /* Of the last entry. */
+    bool fail;         /* Good receivers fail at random. */
     bool
         steady; /* The port is always ready, and no read fails: nothing wakes the
                      * scheduler but what it waits for. */

@@ -1,0 +1,66 @@
+/* How many requests a publisher may begin with, while its target may be down.
+ *
+ * A request that fails costs a new connection and a record in the store. When thousands
+ * of targets go down at once, their whole windows would keep the node busy for many
+ * seconds. So a publisher without a recent answer begins with two requests, and the
+ * publishers whose targets gave no answer take turns at a fixed rate. */
+#include "scheduler_internal.h"
+
+enum {
+    /* A target that refuses does so sooner. After this time the rest of the window
+     * follows, so that a slow answer holds up no other message. */
+    REFUSAL_MS = 250,
+    /* While the scheduler is behind, an older answer proves nothing. */
+    RECENT_MS = 1000,
+    /* Each request without an answer takes so long of the time of all publishers ... */
+    FAILURE_MS = 1,
+    /* ... once so much is used up. */
+    FAILURES_BURST_MS = 500,
+};
+
+void scheduler_note_request(struct delivery_publisher *publisher,
+                            uint64_t now_ms)
+{
+    if (publisher->sends == 0)
+        publisher->asked_ms = now_ms;
+}
+
+void scheduler_note_result(struct scheduler *scheduler,
+                           struct delivery_publisher *publisher, bool answered,
+                           uint64_t now_ms)
+{
+    publisher->asked_ms = now_ms;
+    publisher->turn_ms = 0;
+    if (answered) {
+        publisher->answered_ms = now_ms;
+        return;
+    }
+    if (scheduler->failures_ms + FAILURES_BURST_MS < now_ms)
+        scheduler->failures_ms = now_ms - FAILURES_BURST_MS;
+    scheduler->failures_ms += FAILURE_MS;
+    publisher->turn_ms = scheduler->failures_ms;
+}
+
+uint32_t scheduler_requests_max(const struct scheduler *scheduler,
+                                const struct delivery_publisher *publisher,
+                                uint64_t now_ms)
+{
+    if (now_ms < publisher->turn_ms)
+        return 0;
+    bool is_trusted =
+        publisher->responsive &&
+        (!scheduler->behind || now_ms < publisher->answered_ms + RECENT_MS);
+    bool is_slow =
+        publisher->sends > 0 && now_ms >= publisher->asked_ms + REFUSAL_MS;
+    return is_trusted || is_slow ? UINT32_MAX : SCHEDULER_FIRST_REQUESTS;
+}
+
+uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
+                                   uint32_t requests_max)
+{
+    if (requests_max == 0)
+        return publisher->turn_ms;
+    return requests_max == SCHEDULER_FIRST_REQUESTS && publisher->sends > 0
+               ? publisher->asked_ms + REFUSAL_MS
+               : 0;
+}
