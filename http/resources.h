@@ -126,6 +126,7 @@ enum message_depth {
 void message_write(struct json_writer *json,
                    const struct backend_result *result, uint32_t index,
                    enum message_depth depth);
+/* attempt_write.c */
 void attempt_write(struct json_writer *json, const struct attempt *attempt);
 /* The shape `last_error` of publishers and deliveries. */
 /* Why it failed, in one clause: class, status and what is kept of the answer,
