@@ -18,9 +18,9 @@ from nodes import Cluster, free_port
 
 TOPICS = 200
 RETENTION_SECONDS = 60
-BATCH_SECONDS = 0.2
+BATCH_SECONDS = 0.25
 SINGLE_SECONDS = 0.02
-PAYLOAD_BYTES = 1000
+PAYLOAD_BYTES = 1250
 PARTS = 10
 LARGE_MESSAGES = 300  # Of 1 MB each.
 MB = 1e6
@@ -148,7 +148,8 @@ def run(cluster, receiver, seconds):
     leader = cluster.leader
     add_topics(leader, receiver)
     add_topic(leader, "single")
-    add_topic(leader, "large")
+    kept = {"name": "large", "origin_host": "bench.invalid", "retention_seconds": 7 * 86400}
+    leader.post("/api/topics", kept)
     fill(leader, "large", LARGE_MESSAGES, 10**6, at_once=10)
     one = json.dumps({"topic": "single", "attributes": {}, "payload": "x" * PAYLOAD_BYTES})
     batches = Sender(
