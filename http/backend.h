@@ -129,6 +129,7 @@ struct backend_search {
     bool oldest_first; /* Not by processed time. */
     struct search_cursor cursor;
     uint32_t limit;
+    uint32_t deliveries_max; /* Of each message. */
 };
 
 struct backend_replay {

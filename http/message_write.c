@@ -126,6 +126,8 @@ void message_write(struct json_writer *json,
         write_replicas(json, result);
     json_member_time(json, "schedule_at", message->schedule_ms);
     json_member_string(json, "state", state_of(view));
+    if (view->partial)
+        json_member_boolean(json, "deliveries_partial", true);
     json_write_name(json, "deliveries");
     json_write_begin(json, '[');
     for (uint32_t i = 0; i < view->delivery_count; i++) {

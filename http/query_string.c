@@ -183,15 +183,20 @@ static bool limit_parse(struct slice text, uint32_t *ret_limit)
     return true;
 }
 
+void query_string_count(const struct query_string *query, const char *name,
+                        uint32_t *count, struct problem *problem)
+{
+    struct slice value;
+    if (query_string_get(query, name, &value) && !limit_parse(value, count))
+        problem_parameter(problem, name,
+                          "is invalid: an integer from 1 to 1000 is expected");
+}
+
 void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
                         struct problem *problem)
 {
-    struct slice value;
     *ret_limit = BOUND_LIST_DEFAULT;
-    if (query_string_get(query, "limit", &value) &&
-        !limit_parse(value, ret_limit))
-        problem_parameter(problem, "limit",
-                          "is invalid: an integer from 1 to 1000 is expected");
+    query_string_count(query, "limit", ret_limit, problem);
 }
 
 void query_string_page(const struct query_string *query, char kind,

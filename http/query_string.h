@@ -47,6 +47,9 @@ void query_string_time(const struct query_string *query, const char *name,
 
 void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
                         struct problem *problem);
+/* Reads a number from 1 to BOUND_LIST_LIMIT, if the parameter is there. */
+void query_string_count(const struct query_string *query, const char *name,
+                        uint32_t *count, struct problem *problem);
 /* Lists: `limit` (1 to BOUND_LIST_LIMIT) and `cursor`, an opaque text made by
  * cursor_format(), which knows the kind of list that it is for. */
 enum { CURSOR_SIZE = 20, CURSOR_DIGITS = 16 };

@@ -13,7 +13,8 @@ const struct route http_routes[] = {
      REACH_HANDLER},
     {"GET", "/api/messages", message_list,
      "topic,publisher,state+,class,status,key,order,limit,cursor,consistency,"
-     "received_from,received_to,processed_from,processed_to,q,attr.*,field.*",
+     "received_from,received_to,processed_from,processed_to,q,attr.*,field.*,"
+     "deliveries",
      false, true, RIGHT_READ, REACH_HANDLER},
     {"POST", "/api/bulk_messages", message_publish_bulk, "", true, true,
      RIGHT_PUBLISH, REACH_HANDLER},

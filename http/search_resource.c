@@ -125,7 +125,7 @@ enum { SEARCH_CURSOR_SIZE = 1 + 3 * CURSOR_DIGITS + 1 };
 static bool is_of_page(const char *name)
 {
     return strcmp(name, "limit") == 0 || strcmp(name, "cursor") == 0 ||
-           strcmp(name, "consistency") == 0;
+           strcmp(name, "consistency") == 0 || strcmp(name, "deliveries") == 0;
 }
 
 /* Of what is asked for, in any order. */
@@ -232,6 +232,7 @@ static void read_search(struct request *request, struct backend_search *search,
                       problem);
     query_string_time(query, "processed_to", &search->processed_to_ms, problem);
     query_string_limit(query, &search->limit, problem);
+    query_string_count(query, "deliveries", &search->deliveries_max, problem);
     read_order(query, search, problem);
     read_cursor(request, &search->cursor, problem);
 }

@@ -147,23 +147,18 @@ static int delivery_fill(struct view *view, uint32_t publisher_id,
     return rc;
 }
 
-int view_deliveries(struct view *view, uint64_t position, struct arena *arena,
-                    struct message_view *ret, struct error *error)
+int view_deliveries_of(struct view *view, const struct topic *topic,
+                       const uint32_t *ids, uint32_t count, uint64_t position,
+                       struct arena *arena, struct message_view *ret,
+                       struct error *error)
 {
-    uint32_t *ids;
-    uint32_t count;
-    struct topic topic;
     uint64_t key = key_hash(ret->message.key);
-    int rc = view_topic(view, ret->message.topic_id, arena, &topic, error);
-    if (rc == 0)
-        rc = view_topic_publishers(view, topic.id, 0, topic.publishers, arena,
-                                   &ids, &count, error);
-    if (rc != 0)
-        return rc;
-    ret->topic = topic.options.name;
+    int rc = 0;
+    ret->topic = topic->options.name;
     ret->position = position;
     ret->deliveries = arena_take(arena, count * sizeof *ret->deliveries);
     ret->delivery_count = 0;
+    ret->partial = count < topic->publishers;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         bool want;
         rc = delivery_fill(view, ids[i], position, key, arena,
@@ -172,6 +167,22 @@ int view_deliveries(struct view *view, uint64_t position, struct arena *arena,
             ret->delivery_count++;
     }
     return rc;
+}
+
+static int all_deliveries(struct view *view, uint64_t position,
+                          struct arena *arena, struct message_view *ret,
+                          struct error *error)
+{
+    uint32_t *ids;
+    uint32_t count;
+    struct topic topic;
+    int rc = view_topic(view, ret->message.topic_id, arena, &topic, error);
+    if (rc == 0)
+        rc = view_topic_publishers(view, topic.id, 0, topic.publishers, arena,
+                                   &ids, &count, error);
+    return rc == 0 ? view_deliveries_of(view, &topic, ids, count, position,
+                                        arena, ret, error)
+                   : rc;
 }
 
 /* A message whose topic was deleted is gone, though its bytes may be there. */
@@ -183,7 +194,7 @@ int query_message(struct view *view, uint64_t id, struct arena *arena,
     if (rc == 0)
         rc = position_of(&view->transaction, &ret->message, &position, error);
     if (rc == 0)
-        rc = view_deliveries(view, position, arena, ret, error);
+        rc = all_deliveries(view, position, arena, ret, error);
     return rc == ERR_NOT_FOUND
                ? error_set(error, rc, "message %llu: %s",
                            (unsigned long long)id, error_text(rc))

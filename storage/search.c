@@ -1,5 +1,5 @@
 /* Fills a page with candidates from the plan's streams. Only matches are
- * copied, with all their deliveries. */
+ * copied, with their deliveries. */
 #include "search_internal.h"
 
 #include "storage/position.h"
@@ -22,6 +22,33 @@ bool search_spend(struct search *search, uint32_t looks)
     return query->spent(query->spent_context);
 }
 
+static int take_deliveries(struct search *search, uint64_t position,
+                           struct arena *arena, struct message_view *message,
+                           struct error *error)
+{
+    struct view *view = search->view;
+    uint32_t most = search->query->deliveries_max;
+    struct topic topic;
+    uint32_t *ids;
+    uint32_t count;
+    int rc = view_topic(view, message->message.topic_id, arena, &topic, error);
+    if (rc != 0)
+        return rc;
+    if (most == 0 || most > topic.publishers)
+        most = topic.publishers;
+    if (most < topic.publishers && search_asks_deliveries(search->query)) {
+        ids = arena_take(arena, most * sizeof *ids);
+        rc = search_matching_publishers(search, &message->message, position,
+                                        most, ids, &count, error);
+    } else {
+        rc = view_topic_publishers(view, topic.id, 0, most, arena, &ids, &count,
+                                   error);
+    }
+    return rc == 0 ? view_deliveries_of(view, &topic, ids, count, position,
+                                        arena, message, error)
+                   : rc;
+}
+
 int search_take(struct search *search, uint64_t id, struct arena *arena,
                 struct message_page *page, struct error *error)
 {
@@ -32,7 +59,7 @@ int search_take(struct search *search, uint64_t id, struct arena *arena,
         rc = position_of(&search->view->transaction, &message->message,
                          &position, error);
     if (rc == 0)
-        rc = view_deliveries(search->view, position, arena, message, error);
+        rc = take_deliveries(search, position, arena, message, error);
     if (rc != 0)
         return rc;
     search->bytes +=

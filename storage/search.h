@@ -39,6 +39,9 @@ struct message_query {
     bool oldest_first;           /* Not in a search by processed time. */
     struct search_cursor cursor; /* `next` of the previous page. */
     uint32_t limit;
+    /* Of a topic with more publishers, a message gets only the first so many deliveries
+     * that match; 0: all. */
+    uint32_t deliveries_max;
     /* Budgets; 0 or NULL: unlimited. At least one message is examined. */
     uint32_t looks_max; /* Messages and rows examined. */
     /* Called every few messages; returns true to end the page. */

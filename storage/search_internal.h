@@ -62,6 +62,11 @@ int search_match_deliveries(struct search *search,
                             const struct message *message, uint64_t position,
                             struct arena *arena, bool *ret_matches,
                             uint64_t *ret_processed_ms, struct error *error);
+/* Finds the first publishers, at most `most`, whose deliveries of the message match. */
+int search_matching_publishers(struct search *search,
+                               const struct message *message, uint64_t position,
+                               uint32_t most, uint32_t *ret_ids,
+                               uint32_t *ret_count, struct error *error);
 
 /* ---- search_plan.c ---- */
 

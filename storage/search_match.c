@@ -147,3 +147,24 @@ int search_match_deliveries(struct search *search,
     *ret_matches |= *ret_processed_ms != 0;
     return 0;
 }
+
+int search_matching_publishers(struct search *search,
+                               const struct message *message, uint64_t position,
+                               uint32_t most, uint32_t *ret_ids,
+                               uint32_t *ret_count, struct error *error)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; count < most && i < search->publisher_count; i++) {
+        struct arena scratch = {0};
+        struct delivery delivery;
+        int rc = derive(search, &search->publishers[i], message, position,
+                        &scratch, &delivery, error);
+        if (rc == 0 && is_asked(search->query, &delivery))
+            ret_ids[count++] = delivery.publisher_id;
+        arena_close(&scratch);
+        if (rc != 0 && rc != ERR_NOT_FOUND)
+            return rc;
+    }
+    *ret_count = count;
+    return 0;
+}

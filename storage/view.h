@@ -58,9 +58,11 @@ int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
 int view_derive(struct view *view, struct hot *hot, uint64_t position,
                 uint64_t key, struct arena *arena, struct delivery *delivery,
                 struct error *error);
-/* Topic and deliveries of ret->message, which stands at `position` (0: it is
- * scheduled). ERR_NOT_FOUND: its topic was deleted. */
-int view_deliveries(struct view *view, uint64_t position, struct arena *arena,
-                    struct message_view *ret, struct error *error);
+/* Fills in the topic of ret->message, which stands at `position` (0: it is scheduled),
+ * and its deliveries at these publishers of the topic. */
+int view_deliveries_of(struct view *view, const struct topic *topic,
+                       const uint32_t *ids, uint32_t count, uint64_t position,
+                       struct arena *arena, struct message_view *ret,
+                       struct error *error);
 
 #endif

@@ -185,6 +185,7 @@ static struct message_query search_of(const struct backend_search *search,
         .oldest_first = search->oldest_first,
         .cursor = search->cursor,
         .limit = search->limit,
+        .deliveries_max = search->deliveries_max,
     };
 }
 

@@ -117,6 +117,7 @@ struct message_view {
     uint64_t position;  /* 0: still scheduled. */
     struct delivery *deliveries;
     uint32_t delivery_count;
+    bool partial; /* The topic has publishers whose deliveries were left out. */
 };
 
 /* ---- Replays ---- */

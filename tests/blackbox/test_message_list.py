@@ -30,6 +30,28 @@ def test_newest_first_by_pages(node):
     assert walk(node, "topic=other") == ([extra], 1)
 
 
+def test_some_deliveries_of_many(node, receiver, new_receiver):
+    node.topic()
+    good = [node.publisher(f"{receiver.url}/{n}")["id"] for n in range(4)]
+    bad = node.publisher(new_receiver(fail()).url, max_attempts=1)["id"]
+    node.publish(1)
+    for publisher in [*good, bad]:
+        node.wait_backlog(publisher)
+
+    def listed(query):
+        [message] = node.get(f"/api/messages?{query}").json()["data"]
+        publishers = [each["publisher"] for each in message["deliveries"]]
+        return publishers, message.get("deliveries_partial"), message["state"]
+
+    assert listed("") == listed("deliveries=5&state=dead") == ([*good, bad], None, "dead")
+    assert listed("deliveries=2") == (good[:2], True, "delivered")
+    assert listed("deliveries=2&state=delivered") == (good[:2], True, "delivered")
+    assert listed("deliveries=2&state=dead") == ([bad], True, "dead")
+    assert listed(f"deliveries=2&publisher={good[3]}") == ([good[3]], True, "delivered")
+    refused = node.get("/api/messages?deliveries=0")
+    assert refused.status == 400 and "deliveries" in refused.json()["detail"]
+
+
 def test_shape(node, receiver):
     node.topic()
     node.publisher(receiver.url)

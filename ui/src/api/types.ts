@@ -1426,6 +1426,8 @@ export interface components {
              * @enum {unknown}
              */
             state: "stored" | "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";
+            /** @description True if the parameter `deliveries` has left publishers out; otherwise absent. `state` then covers only the listed deliveries. */
+            deliveries_partial?: boolean;
             /** @description One for each publisher that began before the message. */
             deliveries: components["schemas"]["Delivery"][];
         };
@@ -2017,6 +2019,11 @@ export interface operations {
                  * @example 503
                  */
                 status?: number;
+                /**
+                 * @description A message of a topic with more publishers than this gets only the first so many deliveries that match the search. Default: all.
+                 * @example 20
+                 */
+                deliveries?: number;
                 /**
                  * @description Which messages come first. With processed_from or processed_to it can only be `newest`.
                  * @example oldest
