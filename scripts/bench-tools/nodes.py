@@ -33,6 +33,7 @@ class Node:
         self.binary = binary
         self.flags = flags
         self.more = ()
+        self.prefix = ()  # A command that runs the node.
         self.ending = False
         self.connect = lambda timeout: http.client.HTTPConnection(
             "127.0.0.1", self.port, timeout=timeout
@@ -47,6 +48,7 @@ class Node:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 [
+                    *self.prefix,
                     self.binary,
                     "serve",
                     f"--listen=127.0.0.1:{self.port}",
