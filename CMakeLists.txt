@@ -89,7 +89,7 @@ add_layer(targets src/targets delivery storage base PkgConfig::UV
 add_layer(access src/access base storage PkgConfig::OPENSSL)
 add_layer(home src/home base)
 add_layer(offline src/offline home storage raftlog base)
-add_layer(definitions src/definitions http model base PkgConfig::JANSSON)
+add_layer(definitions src/definitions http targets model base PkgConfig::JANSSON)
 add_layer(cli src/cli definitions offline storage base access PkgConfig::CURL
     PkgConfig::JANSSON PkgConfig::XXHASH)
 

@@ -265,7 +265,15 @@ enum {
 
 /* Health, for the probes and /api/cluster. Texts are static or live as long
  * as the node. */
+/* What has become of the file of `serve --definitions`, while this node leads. */
+struct backend_definitions {
+    const char
+        *state; /* "applying", "applied" or "failed"; NULL: there is none. */
+    char reason[768]; /* Why it is not applied; empty: it is, or will be. */
+};
+
 struct backend_status {
+    struct backend_definitions definitions;
     bool live;
     bool ready;
     bool writable;
@@ -331,7 +339,8 @@ struct backend_metrics {
     uint64_t idempotency_keys;
     uint64_t idempotency_keys_limit;
     uint64_t proposals_waiting_bytes;
-    uint64_t recovered; /* Messages from origin hosts. */
+    uint64_t definitions_unapplied; /* 0 or 1 */
+    uint64_t recovered;             /* Messages from origin hosts. */
     uint64_t recovery_hosts;
     uint64_t recovery_hosts_failing;
     uint64_t recovery_waiting;

@@ -224,7 +224,7 @@ static bool read_group(struct request *request, struct problem *problem)
     backend->status(backend->context, &status);
     if (!slice_is(text, "topic"))
         problem_parameter(problem, "group", "is invalid: topic is expected");
-    else if (status.level < FEATURE_LEVEL_CHUNKS)
+    else if (status.level < FEATURE_LEVEL_KEYS)
         problem_parameter(
             problem, "group",
             "needs feature level 4, which the cluster reaches when all "

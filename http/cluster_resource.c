@@ -117,6 +117,22 @@ void cluster_get(struct request *request)
     request_data_send(request, &json, 200);
 }
 
+void cluster_definitions(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_status status = {0};
+    backend->status(backend->context, &status);
+    const struct backend_definitions *definitions = &status.definitions;
+    struct json_writer json = request_data_begin(request);
+    json_write_begin(&json, '{');
+    json_member_string(&json, "state",
+                       definitions->state != NULL ? definitions->state
+                                                  : "none");
+    json_member_text_or_null(&json, "reason", slice_text(definitions->reason));
+    json_write_end(&json, '}');
+    request_data_send(request, &json, 200);
+}
+
 /* Answered with the cluster as it is then. */
 static void on_changed(struct request *request,
                        const struct backend_result *result)

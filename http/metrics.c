@@ -117,6 +117,9 @@ static const struct series all[] = {
            "Beyond so many a request with a new key is refused."),
     SERIES("proposals_waiting_bytes", GAUGE, proposals_waiting_bytes,
            "Bytes of commands that wait for the log."),
+    SERIES(
+        "definitions_unapplied", GAUGE, definitions_unapplied,
+        "1 while this node leads and cannot apply all of its --definitions."),
     SERIES("recovered_messages_total", COUNTER, recovered,
            "Messages published that were found at origin hosts."),
     SERIES("recovery_hosts", GAUGE, recovery_hosts,

@@ -57,6 +57,7 @@ void token_revoke(struct request *request);
 void audit_list(struct request *request);
 /* cluster_resource.c */
 void cluster_get(struct request *request);
+void cluster_definitions(struct request *request);
 void cluster_hand_over(struct request *request);
 void cluster_member_add(struct request *request);
 void cluster_member_remove(struct request *request);

@@ -95,6 +95,8 @@ const struct route http_routes[] = {
 
     {"GET", "/api/cluster", cluster_get, "", false, false, RIGHT_READ,
      REACH_CLUSTER},
+    {"GET", "/api/cluster/definitions", cluster_definitions, "", false, true,
+     RIGHT_READ, REACH_CLUSTER},
     {"POST", "/api/cluster/members", cluster_member_add, "", true, true,
      RIGHT_ADMIN, REACH_CLUSTER},
     {"DELETE", "/api/cluster/members/{id}", cluster_member_remove, "", false,

@@ -389,6 +389,7 @@ void node_make_service(struct node *node)
         .loop = &node->loop,
         .giver = node->giver,
         .rebuild = node->rebuild,
+        .definitions = &node->definitions.told,
         .backups = node->backups,
         .scrubber = node->scrubber,
         .catalog = node->catalog,

@@ -368,6 +368,26 @@ tests:
               summary: "n1 remembers 90% of as many idempotency keys as it may"
               description: "Beyond the limit requests with a new key get 429 until old ones expire, 24 hours after they came."
 
+  # A publisher of the file is refused.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_definitions_unapplied{job="postoffice",instance="n1"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: PostofficeDefinitionsNotApplied
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: PostofficeDefinitionsNotApplied
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+              instance: n1
+            exp_annotations:
+              summary: "n1 cannot apply all of its file of definitions"
+              description: "`postoffice status` says why. Topics or publishers of the file may be missing."
+
   # An application's host is down.
   - interval: 1m
     input_series:

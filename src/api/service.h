@@ -30,6 +30,7 @@ struct service_parts {
     uv_loop_t *loop;
     const struct state_giver *giver;
     const struct rebuild *rebuild;
+    const struct backend_definitions *definitions;
     struct backups *backups;
     struct scrubber *scrubber;
     struct catalog *catalog;

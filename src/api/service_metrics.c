@@ -47,6 +47,7 @@ static void fill_metrics(struct service *service,
         .disk_free_bytes = writer->disk_free_bytes,
         .disk_reserve_bytes = watermarks->free_bytes_min,
         .store_limit_bytes = watermarks->store_bytes_max,
+        .definitions_unapplied = service->parts.definitions->reason[0] != '\0',
         .idempotency_keys_limit = BOUND_IDEMPOTENCY_KEYS,
         .proposals_waiting_bytes =
             proposer_waiting_bytes(service->parts.proposer),

@@ -4,9 +4,8 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "src/leader/level_raise.h"
-#include "src/targets/header_rule.h"
+#include "src/targets/publisher_rule.h"
 #include "src/targets/pubsub_message.h"
-#include "src/targets/signature.h"
 #include "storage/model/feature_level.h"
 
 static int run_publisher(struct service_read *read, struct view *view,
@@ -47,9 +46,10 @@ struct fault_list {
     uint32_t count;
 };
 
-static void add_fault(struct fault_list *list, const char *field,
-                      struct slice element, const char *text)
+static void add_fault(void *context, const char *field, struct slice element,
+                      const char *text)
 {
+    struct fault_list *list = context;
     if (text != NULL && list->count < BACKEND_FAULTS_MAX)
         list->faults[list->count++] = (struct backend_fault){
             .field = field, .element = element, .text = text};
@@ -66,25 +66,16 @@ static void add_forbidden(struct fault_list *list, const char *field,
         list->faults[count].forbidden = true;
 }
 
-static void check_headers(struct fault_list *list, struct slice headers)
-{
-    struct slice name, value;
-    while (text_list_next(&headers, &name) == 0 &&
-           text_list_next(&headers, &value) == 0)
-        add_fault(list, "headers", name, header_check(name, value));
-}
-
-static const char *pubsub_fault(const struct service *service,
-                                const struct publisher_options *options)
+static const char *project_fault(const struct service *service,
+                                 struct slice target)
 {
     struct slice project;
     struct slice topic;
-    const char *fault = pubsub_target_read(options->target, &project, &topic);
-    if (fault == NULL && project.length == 0 &&
-        service->parts.pubsub.project == NULL)
-        fault = "names no project, and this node has none: write "
-                "projects/PROJECT/topics/TOPIC, or set --pubsub-project";
-    return fault;
+    if (pubsub_target_read(target, &project, &topic) != NULL ||
+        project.length > 0 || service->parts.pubsub.project != NULL)
+        return NULL;
+    return "names no project, and this node has none: write "
+           "projects/PROJECT/topics/TOPIC, or set --pubsub-project";
 }
 
 uint32_t
@@ -94,27 +85,15 @@ service_publisher_faults(void *context, const struct publisher_options *options,
     static const struct slice whole = {0};
     struct service *service = context;
     struct fault_list list = {.faults = ret_faults};
-    struct signature_key key;
     if (options->target.length > 0 && options->type == PUBLISHER_PUBSUB)
-        add_fault(&list, "target", whole, pubsub_fault(service, options));
+        add_fault(&list, "target", whole,
+                  project_fault(service, options->target));
     else if (options->target.length > 0)
         add_forbidden(&list, "target", service, options->target);
     if (options->oauth_token_url.length > 0)
         add_forbidden(&list, "oauth_token_url", service,
                       options->oauth_token_url);
-    if (options->secret.length > 0 &&
-        !signature_key_read(options->secret, &key))
-        add_fault(&list, "secret", whole,
-                  "is invalid: whsec_ and the base64 of 24 to 64 bytes is "
-                  "expected");
-    signature_key_wipe(&key);
-    if (options->basic_auth.length > 0)
-        add_fault(&list, "basic_auth", whole,
-                  header_check_basic(options->basic_auth));
-    if (options->bearer_token.length > 0)
-        add_fault(&list, "bearer_token", whole,
-                  header_check_bearer(options->bearer_token));
-    check_headers(&list, options->headers);
+    publisher_rule_check(options, add_fault, &list);
     return list.count;
 }
 

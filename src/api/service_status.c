@@ -420,6 +420,7 @@ void service_status(void *context, struct backend_status *ret_status)
         .applied_index = catalog_applied_index(service->parts.catalog),
         .state_hash = service_statistics(service)->state_hash,
         .leader = cluster.leading,
+        .definitions = *service->parts.definitions,
         .level = identity->level,
         .level_held = level_raise_is_held(service->parts.catalog),
     };

@@ -32,7 +32,7 @@ static void report(const struct pool_answer *taken,
     client_report(taken->client, invocation, &taken->answer);
 }
 
-/* After a failure sends nothing more, and waits for what is under way: that may fail, too,
+/* Leaves refusals to the run. After another failure sends nothing more, and waits for what is under way: that may fail, too,
  * and mostly for the same reason. */
 int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation)
@@ -47,6 +47,10 @@ int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
         if (!client_pool_take(pool, &taken))
             break;
         bool good = taken.answer.status >= 200 && taken.answer.status <= 299;
+        if (!good && definitions_run_refused(run, taken.context,
+                                             (int)taken.answer.status,
+                                             taken.answer.json))
+            continue;
         if (!good && failures++ == 0)
             report(&taken, invocation);
         if (good && failures == 0 &&
@@ -148,6 +152,57 @@ static void print_json(const struct plan *plan)
     json_decref(all);
 }
 
+/* Reads the lists again, and carries out the new plan. */
+static int change_again(struct definitions_run *run, struct client_pool *pool,
+                        const struct invocation *invocation)
+{
+    int status = apply_carry_out(run, pool, invocation);
+    if (status != STATUS_DONE)
+        return status;
+    if (definitions_run_has_news(run)) {
+        bool asks = !flag_given(invocation, "yes") && outcome_can_ask();
+        fputs("The cluster has changed meanwhile: there is a new plan.\n",
+              stderr);
+        if (asks || !flag_given(invocation, "json"))
+            print_plan(definitions_run_plan(run));
+        if (asks && !outcome_agreed("Go on?"))
+            return STATUS_FAILED;
+    }
+    definitions_run_go(run);
+    return apply_carry_out(run, pool, invocation);
+}
+
+static int report_refusals(const struct definitions_run *run,
+                           const struct invocation *invocation)
+{
+    const json_t *refusals = definitions_run_refusals(run);
+    size_t count = json_array_size(refusals);
+    struct client *client = client_new(invocation);
+    for (size_t i = 0; i < count && i < DEFINITIONS_TOLD; i++) {
+        const json_t *refusal = json_array_get(refusals, i);
+        const struct answer answer = {
+            .status = (long)json_count_of(refusal, "status"),
+            .json = json_object_get(refusal, "problem")};
+        fprintf(stderr, "postoffice: %s:\n", json_text_of(refusal, "subject"));
+        client_report(client, invocation, &answer);
+    }
+    if (count > DEFINITIONS_TOLD)
+        fprintf(stderr, "  %zu others were refused, too.\n",
+                count - DEFINITIONS_TOLD);
+    client_free(client);
+    return count == 0 ? STATUS_DONE : STATUS_FAILED;
+}
+
+static int carry_out_all(struct definitions_run *run, struct client_pool *pool,
+                         const struct invocation *invocation)
+{
+    definitions_run_go(run);
+    int status = apply_carry_out(run, pool, invocation);
+    while (status == STATUS_DONE && definitions_run_again(run))
+        status = change_again(run, pool, invocation);
+    return status == STATUS_DONE ? report_refusals(run, invocation) : status;
+}
+
 static int change(struct definitions_run *run, struct client_pool *pool,
                   const struct invocation *invocation)
 {
@@ -166,8 +221,7 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         fprintf(stderr, "nothing was changed\n");
         return STATUS_FAILED;
     }
-    definitions_run_go(run);
-    int status = apply_carry_out(run, pool, invocation);
+    int status = carry_out_all(run, pool, invocation);
     if (status == STATUS_DONE && seen && !flag_given(invocation, "json"))
         printf("done\n");
     return status;
@@ -184,7 +238,9 @@ static int apply(struct invocation *invocation)
     };
     if (choice.discard_backlog && !choice.prune)
         usage_error(invocation, "--discard-backlog is for --prune");
-    if (definitions_read(argument_at(invocation, 0), &wanted, &error) != 0) {
+    if (definitions_read(argument_at(invocation, 0), &wanted, &error) != 0 ||
+        definitions_check(&wanted, &error) != 0) {
+        definitions_close(&wanted);
         failed(&error);
         fputs(
             "  Nothing was changed. `postoffice export' writes such a file.\n",

@@ -58,6 +58,26 @@ static void print_oldest(const json_t *publishers)
     encoder_close(&age);
 }
 
+static void show_definitions(struct client *client)
+{
+    struct client_request request = {.method = "GET",
+                                     .path = "/api/cluster/definitions"};
+    const json_t *data =
+        json_object_get(client_call(client, &request).json, "data");
+    const json_t *reason = json_object_get(data, "reason");
+    const char *state = json_string_value(json_object_get(data, "state"));
+    struct encoder line = {0};
+    if (state == NULL || strcmp(state, "none") == 0)
+        return;
+    visible_add(&line, slice_text(state));
+    if (json_is_string(reason)) {
+        encoder_print(&line, ": ");
+        cell_add(&line, CELL_TEXT, reason);
+    }
+    printf("%-14s  %s\n", "definitions", encoder_text(&line));
+    encoder_close(&line);
+}
+
 /* Prints what needs attention. Nothing of it when the node is of an older version,
  * or when the token may not read. */
 static void show_deliveries(struct client *client)
@@ -84,6 +104,7 @@ static void show_deliveries(struct client *client)
         print_count("in doubt", json_count_of(totals, "ambiguous"),
                     "postoffice search --state ambiguous");
     print_oldest(json_object_get(answer.json, "data"));
+    show_definitions(client);
 }
 
 /* ---- The cluster ---- */

@@ -7,6 +7,7 @@
 #include "http/publisher_secrets.h"
 #include "http/request_body.h"
 #include "http/resources.h"
+#include "src/targets/publisher_rule.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/target_place.h"
 
@@ -259,6 +260,22 @@ static json_t *state_of_publisher(const struct backend_publisher_create *create)
     return read_back(&out);
 }
 
+static void add_fault(void *problem, const char *field, struct slice element,
+                      const char *text)
+{
+    problem_element(problem, field, element, text);
+}
+
+static void note_refusal(const struct publisher_options *options,
+                         const char *where, struct definition *definition)
+{
+    struct problem problem = {0};
+    struct error error = {0};
+    publisher_rule_check(options, add_fault, &problem);
+    if (problem.status != 0 && tell(&problem, where, &error) != 0)
+        definition->refusal = strdup(error.text);
+}
+
 static int check_publisher(const char *text, const char *where,
                            struct definition *ret, struct error *error)
 {
@@ -270,6 +287,7 @@ static int check_publisher(const char *text, const char *where,
         publisher_options_tell_gap(&create.options, &problem);
     int rc = problem.status == 0 ? 0 : tell(&problem, where, error);
     if (rc == 0) {
+        note_refusal(&create.options, where, ret);
         ret->state = state_of_publisher(&create);
         ret->key = definition_key_publisher(ret->state);
         bool given = !is_blank(json_object_get(ret->body, "basic_auth")) &&
@@ -307,6 +325,7 @@ int definition_publisher(const json_t *entry, const char *where,
 void definition_close(struct definition *definition)
 {
     free(definition->key);
+    free(definition->refusal);
     free(definition->missing);
     json_decref(definition->body);
     json_decref(definition->state);

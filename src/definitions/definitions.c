@@ -96,6 +96,16 @@ int definitions_read(const char *path, struct definitions *ret,
     return 0;
 }
 
+int definitions_check(const struct definitions *definitions,
+                      struct error *error)
+{
+    for (size_t i = 0; i < definitions->publisher_count; i++)
+        if (definitions->publishers[i].refusal != NULL)
+            return error_set(error, ERR_INVALID, "%s",
+                             definitions->publishers[i].refusal);
+    return 0;
+}
+
 static void close_list(struct definition *list, size_t count)
 {
     for (size_t i = 0; i < count; i++)

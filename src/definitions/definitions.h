@@ -21,6 +21,8 @@ struct definition {
      * already keeps it. */
     char *missing;
     const char *missing_field;
+    char *
+        refusal; /* Why every node would refuse it; NULL: it is not known to. */
 };
 
 struct definitions {
@@ -34,6 +36,10 @@ struct definitions {
  * field. */
 int definitions_read(const char *path, struct definitions *ret,
                      struct error *error);
+/* Fails if a node would refuse one of the publishers. `postoffice apply` then changes
+ * nothing, whereas a node starts, and applies the others. */
+int definitions_check(const struct definitions *definitions,
+                      struct error *error);
 void definitions_close(struct definitions *definitions);
 
 /* Checks one entry. `where` names it in errors. */

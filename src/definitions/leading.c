@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "http/own_request.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { AGAIN_MS = 5000 };
@@ -39,6 +40,7 @@ static void end_run(struct definitions_leading *leading)
     }
     encoder_close(&leading->list);
     leading->run = NULL;
+    leading->changes = 0;
     leading->failed = false;
     leading->wait_ms = 0;
 }
@@ -55,6 +57,22 @@ static void go_on_soon(struct definitions_leading *leading)
         end_run(leading);
 }
 
+static void tell(struct definitions_leading *leading, const char *state,
+                 const char *reason)
+{
+    if (!leading->leads)
+        return;
+    leading->told.state = state;
+    snprintf(leading->told.reason, sizeof leading->told.reason, "%s", reason);
+}
+
+static void tell_error(struct definitions_leading *leading)
+{
+    LOG_ERROR("definitions", "the file cannot be applied",
+              FIELD_TEXT("error", leading->error.text));
+    tell(leading, "failed", leading->error.text);
+}
+
 static void read_file(uv_work_t *work)
 {
     struct definitions_leading *leading = work->data;
@@ -68,8 +86,7 @@ static void on_read(uv_work_t *work, int status)
     (void)status;
     leading->works = false;
     if (leading->error.code != 0)
-        LOG_ERROR("definitions", "the file cannot be applied",
-                  FIELD_TEXT("error", leading->error.text));
+        tell_error(leading);
     else if (leading->leads)
         leading->run =
             definitions_run_new(&leading->read, (struct plan_choice){0});
@@ -77,14 +94,45 @@ static void on_read(uv_work_t *work, int status)
     go_on_soon(leading);
 }
 
-static void on_done(const struct definitions_leading *leading)
+static const char *detail_of(const json_t *problem)
 {
-    const struct plan *plan = definitions_run_plan(leading->run);
-    size_t count = plan->count - plan->unseen;
-    if (count > 0)
+    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    return detail != NULL ? detail : "it is refused";
+}
+
+static void tell_refusals(struct definitions_leading *leading,
+                          const json_t *refusals)
+{
+    size_t count = json_array_size(refusals);
+    struct encoder reason = {0};
+    for (size_t i = 0; i < count && i < DEFINITIONS_TOLD; i++) {
+        const json_t *refusal = json_array_get(refusals, i);
+        const char *subject =
+            json_string_value(json_object_get(refusal, "subject"));
+        const char *detail = detail_of(json_object_get(refusal, "problem"));
+        LOG_ERROR("definitions", "a change was refused",
+                  FIELD_TEXT("change", subject), FIELD_TEXT("answer", detail));
+        if (i == 0)
+            encoder_print(&reason, "%s: %s", subject, detail);
+    }
+    if (count > 1)
+        encoder_print(&reason, " (and %zu other changes)", count - 1);
+    tell(leading, "failed", encoder_text(&reason));
+    encoder_close(&reason);
+}
+
+static void on_done(struct definitions_leading *leading)
+{
+    const json_t *refusals = definitions_run_refusals(leading->run);
+    if (json_array_size(refusals) > 0) {
+        tell_refusals(leading, refusals);
+        return;
+    }
+    tell(leading, "applied", "");
+    if (leading->changes > 0)
         LOG_INFO("definitions", "topics and publishers are as the file says",
                  FIELD_TEXT("file", leading->path),
-                 FIELD_U64("changes", count));
+                 FIELD_U64("changes", leading->changes));
 }
 
 /* A request that is under way. */
@@ -110,9 +158,22 @@ static void on_taken(uv_work_t *work, int status)
     leading->works = false;
     leading->failed = leading->error.code != 0;
     if (leading->failed)
-        LOG_ERROR("definitions", "the file cannot be applied",
-                  FIELD_TEXT("error", leading->error.text));
+        tell_error(leading);
     go_on_soon(leading);
+}
+
+static void take_refusal(struct definitions_leading *leading,
+                         const struct change *change, int status,
+                         struct slice body)
+{
+    json_t *problem = json_tree_read(body, false, NULL);
+    if (!definitions_run_refused(leading->run, change, status, problem)) {
+        error_set(&leading->error, ERR_INVALID, "the API answers %d: %s",
+                  status, detail_of(problem));
+        tell_error(leading);
+        leading->failed = true;
+    }
+    json_decref(problem);
 }
 
 static void on_answer(void *context, int status, struct slice body)
@@ -126,12 +187,7 @@ static void on_answer(void *context, int status, struct slice body)
         leading->again = true;
         leading->wait_ms = AGAIN_MS;
     } else if (status >= 300) {
-        LOG_ERROR("definitions", "a change was refused",
-                  FIELD_TEXT("change", asked.change != NULL
-                                           ? asked.change->subject
-                                           : "none"),
-                  FIELD_SLICE("answer", body));
-        leading->failed = true;
+        take_refusal(leading, asked.change, status, body);
     } else if (asked.change == NULL) {
         leading->list.length = 0;
         encoder_bytes(&leading->list, body);
@@ -139,6 +195,7 @@ static void on_answer(void *context, int status, struct slice body)
                                        take_list, on_taken) == 0;
         return;
     } else {
+        leading->changes += !asked.change->unseen;
         definitions_run_take(leading->run, NULL, NULL);
     }
     go_on_soon(leading);
@@ -181,6 +238,10 @@ static void on_timer(uv_timer_t *timer)
         go_on(leading);
         if (leading->asked > 0 || leading->failed)
             return;
+        if (definitions_run_again(leading->run)) {
+            go_on(leading);
+            return;
+        }
         on_done(leading);
     }
     if (leading->asked > 0)
@@ -206,12 +267,14 @@ void definitions_leading_open(struct definitions_leading *leading,
 void definitions_leading_begin(struct definitions_leading *leading)
 {
     leading->leads = leading->path != NULL;
+    tell(leading, "applying", "");
     definitions_leading_reload(leading);
 }
 
 void definitions_leading_stop(struct definitions_leading *leading)
 {
     leading->leads = false;
+    leading->told = (struct backend_definitions){0};
 }
 
 void definitions_leading_reload(void *context)

@@ -2,8 +2,8 @@
  * lead, and when the file changes while it leads.
  *
  * What the file lacks is left alone. A change that fails for want of room or of a majority
- * is tried again; one that is refused is logged, and the rest waits until the file changes
- * or a node begins to lead. Thread: the loop. */
+ * is tried again. One that stays refused (run.h) is logged and shown in `told`, and waits
+ * until the file changes or a node begins to lead. Thread: the loop. */
 #ifndef POSTOFFICE_DEFINITIONS_LEADING_H
 #define POSTOFFICE_DEFINITIONS_LEADING_H
 
@@ -27,6 +27,8 @@ struct definitions_leading {
     struct definitions read;
     struct encoder list; /* An answer that has a part of a list. */
     struct error error;
+    struct backend_definitions told;
+    size_t changes; /* That this run has made. */
 };
 
 /* `path` and `server` must live until definitions_leading_close(). */

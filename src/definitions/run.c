@@ -15,8 +15,12 @@ struct definitions_run {
     json_t *lists[2]; /* Of topics and publishers, as far as they are read. */
     json_t *cursor;   /* Of the next page; NULL: the first one. */
     struct plan plan;
-    size_t sent; /* Changes. */
-    size_t done; /* Of them. */
+    size_t sent;           /* Changes. */
+    size_t done;           /* Of them. */
+    json_t *refusals;      /* Among those that are done. */
+    unsigned refused_step; /* Of the first one. */
+    unsigned plans;        /* That were carried out before this one. */
+    json_t *planned;       /* Their changes, as names. */
     bool reading;
     struct encoder path; /* Of the last request. */
     char *body;
@@ -29,6 +33,8 @@ struct definitions_run *definitions_run_new(struct definitions *wanted,
     run->wanted = *wanted;
     *wanted = (struct definitions){0};
     run->choice = choice;
+    run->refusals = json_array();
+    run->planned = json_object();
     for (unsigned i = 0; i < 2; i++)
         run->lists[i] = json_array();
     return run;
@@ -42,6 +48,8 @@ void definitions_run_free(struct definitions_run *run)
     plan_close(&run->plan);
     for (unsigned i = 0; i < 2; i++)
         json_decref(run->lists[i]);
+    json_decref(run->refusals);
+    json_decref(run->planned);
     json_decref(run->cursor);
     encoder_close(&run->path);
     free(run->body);
@@ -94,6 +102,10 @@ static const struct change *next_change(const struct definitions_run *run)
         return NULL;
     if (under_way > 0 && change->step != change[-1].step)
         return NULL;
+    /* What replaces the deleted thing may be missing. */
+    if (change->kind == CHANGE_DELETE && json_array_size(run->refusals) > 0 &&
+        run->refused_step < change->step)
+        return NULL;
     return under_way < at_once(run->done) ? change : NULL;
 }
 
@@ -143,4 +155,70 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer,
                ? plan_make(&run->wanted, run->lists[0], run->lists[1],
                            run->choice, &run->plan, error)
                : 0;
+}
+
+/* ---- Refusals ---- */
+
+bool definitions_run_refused(struct definitions_run *run,
+                             const struct change *change, int status,
+                             const json_t *problem)
+{
+    if (change == NULL || (status != 400 && status != 404 && status != 409 &&
+                           status != 412 && status != 413))
+        return false;
+    if (json_array_size(run->refusals) == 0)
+        run->refused_step = change->step;
+    json_array_append_new(
+        run->refusals, json_pack("{s:s, s:i, s:O?}", "subject", change->subject,
+                                 "status", status, "problem", problem));
+    run->done++;
+    return true;
+}
+
+const json_t *definitions_run_refusals(const struct definitions_run *run)
+{
+    return run->refusals;
+}
+
+/* Returns a text that equal changes have in common. */
+static const char *name_of(const struct change *change, struct encoder *name)
+{
+    char *to = json_tree_text(change->to);
+    name->length = 0;
+    encoder_print(name, "%s %s %s", change->method, change->subject,
+                  to != NULL ? to : "");
+    free(to);
+    return encoder_text(name);
+}
+
+bool definitions_run_has_news(const struct definitions_run *run)
+{
+    struct encoder name = {0};
+    bool news = false;
+    for (size_t i = 0; i < run->plan.count && !news; i++)
+        news = json_object_get(run->planned,
+                               name_of(&run->plan.changes[i], &name)) == NULL;
+    encoder_close(&name);
+    return news;
+}
+
+bool definitions_run_again(struct definitions_run *run)
+{
+    struct encoder name = {0};
+    size_t refused = json_array_size(run->refusals);
+    bool stuck = run->plans > 0 && refused == run->done;
+    if (refused == 0 || stuck || run->plans + 1 == DEFINITIONS_PLANS)
+        return false;
+    for (size_t i = 0; i < run->plan.count; i++)
+        json_object_set_new_nocheck(
+            run->planned, name_of(&run->plan.changes[i], &name), json_true());
+    encoder_close(&name);
+    plan_close(&run->plan);
+    json_array_clear(run->refusals);
+    for (unsigned i = 0; i < 2; i++)
+        json_array_clear(run->lists[i]);
+    run->plans++;
+    run->sent = run->done = 0;
+    run->phase = READING_TOPICS;
+    return true;
 }

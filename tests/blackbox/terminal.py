@@ -23,7 +23,7 @@ class Terminal:
         self, *arguments, program=BINARY, columns=80, env=None, stdin=subprocess.DEVNULL,
         answer=None,
     ):
-        """`answer`: what a person types, instead of `stdin`."""
+        """`answer`: what a person types, instead of `stdin`; False: nothing before type()."""
         self._master, slave = pty.openpty()
         fcntl.ioctl(
             slave, termios.TIOCSWINSZ, struct.pack("HHHH", 24, columns, 0, 0)
@@ -37,8 +37,11 @@ class Terminal:
         )
         os.close(slave)
         self.written = b""
-        if answer is not None:
-            os.write(self._master, f"{answer}\n".encode())
+        if answer not in (None, False):
+            self.type(answer)
+
+    def type(self, line):
+        os.write(self._master, f"{line}\n".encode())
 
     def _read(self, seconds):
         """Takes what comes within this time; false at the end."""

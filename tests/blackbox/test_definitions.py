@@ -1,10 +1,12 @@
 """`postoffice export` and `apply`: topics and publishers as a file in git."""
 
 import json
+import signal
 
 import pytest
 
 from node import run_program, wait_until
+from terminal import Terminal
 from test_feature_level import wait_level
 
 
@@ -108,7 +110,7 @@ def test_changes_are_shown_and_made(node, tmp_path, receiver):
 
 
 def test_many_at_once(node, tmp_path):
-    """One that is refused is named. The rest is made, then or the next time."""
+    """One that is refused is named. The rest is made."""
     topics = [{**ORDERS, "name": f"t{number}"} for number in range(150)]
     publishers = [
         {"topic": f"t{number}", "target": f"http://127.0.0.1:1/{number}"} for number in range(150)
@@ -118,12 +120,48 @@ def test_many_at_once(node, tmp_path):
     done = apply(node, tmp_path, wanted)
     assert done.returncode == 1 and "publisher unknown -> http://127.0.0.1:1/" in done.stderr
     wanted["publishers"].remove(wrong)
-    assert good(apply(node, tmp_path, wanted)).endswith("done\n")
     assert "nothing to change" in good(apply(node, tmp_path, wanted))
     assert node.get("/api/publishers?limit=1").json()["totals"]["publishers"] == 150
     # Those of a topic go before it.
     assert "300 to delete" in good(apply(node, tmp_path, {}, "--prune"))
     assert node.get("/api/topics").json()["data"] == []
+
+
+def apply_with_a_pause(node, tmp_path, definitions, meanwhile, *flags):
+    """`meanwhile` runs while the question waits for its answer. Returns the terminal."""
+    path = tmp_path / "definitions.json"
+    path.write_text(json.dumps(definitions))
+    terminal = Terminal("apply", path, *flags, f"--url={node.url}", answer=False)
+    terminal.wait_for(lambda text: "Go on?" in text, "the question")
+    meanwhile()
+    terminal.type("y")
+    return terminal
+
+
+@pytest.mark.parametrize("host", ["shop.example", "other.example"])
+def test_a_topic_appears_after_the_plan(shared, name, tmp_path, host):
+    wanted = {
+        "topics": [{**ORDERS, "name": name}],
+        "publishers": [{"topic": name, "target": "http://127.0.0.1:1/"}],
+    }
+    terminal = apply_with_a_pause(
+        shared, tmp_path, wanted, lambda: shared.topic(name, origin_host=host)
+    )
+    if host != "shop.example":  # Nobody has agreed to change it.
+        terminal.wait_for(lambda text: text.count("Go on?") == 2, "a second question")
+        terminal.type("y")
+    assert terminal.end() == 0, terminal.text()
+    topic = shared.get(f"/api/topics/{name}").json()["data"]
+    assert (topic["origin_host"], topic["publishers"]) == ("shop.example", 1)
+
+
+def test_a_refused_publisher_holds_back_only_deletions(node, tmp_path):
+    node.topic()
+    old = node.publisher("http://127.0.0.1:1/old")["id"]
+    publishers = [{"topic": topic, "target": "http://127.0.0.1:1/"} for topic in ("no", "orders")]
+    done = apply(node, tmp_path, {"topics": [ORDERS], "publishers": publishers}, "--prune")
+    assert done.returncode == 1 and done.stderr.count("publisher no ->") == 1, done
+    assert [each["id"] for each in node.get("/api/publishers").json()["data"]] == [old, old + 1]
 
 
 def test_credentials_that_are_missing_or_shown(node, tmp_path):
@@ -224,6 +262,24 @@ def test_a_wrong_file_changes_nothing(shared, tmp_path, definitions, words):
     assert done.stdout == ""
 
 
+@pytest.mark.parametrize(
+    ("options", "field"),
+    [
+        ({"headers": {"x-key": "abc "}}, "headers.x-key"),
+        ({"headers": {"host": "abc"}}, "headers.host"),
+        ({"bearer_token": {"env": "SPACED"}}, "bearer_token"),
+        ({"basic_auth": {"env": "SPACED"}}, "basic_auth"),
+        ({"secret": {"env": "SPACED"}}, "secret"),
+        ({"type": "pubsub", "target": "a b"}, "target"),
+    ],
+)
+def test_what_delivery_would_refuse_is_found_first(shared, tmp_path, options, field):
+    wanted = {"publishers": [{"topic": "a", "target": "http://127.0.0.1:1/", **options}]}
+    done = apply(shared, tmp_path, wanted, "--dry-run", env={"SPACED": "whsec_hidden "})
+    assert done.returncode == 1 and f"publishers[0].{field}: " in done.stderr, done
+    assert "hidden" not in done.stderr
+
+
 def test_files_as_editors_save_them(shared, tmp_path):
     text = json.dumps({"topics": []}, indent=2).replace("\n", "\r\n")
     path = tmp_path / "definitions.json"
@@ -273,6 +329,42 @@ def test_a_leader_makes_them_in_the_files_order(new_node, tmp_path):
     wait_until(lambda: node.get("/api/topics/t299").status == 200, "they are there")
     shown = node.get("/api/topics?limit=1000").json()["data"]
     assert [each["name"] for each in shown] == [each["name"] for each in topics]
+
+
+def state_of_file(node):
+    return node.get("/api/cluster/definitions").json()["data"]
+
+
+def test_an_application_creates_topics_at_the_same_time(new_node, tmp_path):
+    names = [f"t{number}" for number in range(3000)]
+    wanted = {
+        "topics": [{**ORDERS, "name": each} for each in names],
+        "publishers": [{"topic": each, "target": "http://127.0.0.1:1/"} for each in names[:20]],
+    }
+    path = tmp_path / "definitions.json"
+    node = new_node(write(path, {}))
+    write(path, wanted)
+    node.process.send_signal(signal.SIGHUP)
+    wait_until(lambda: node.get("/api/topics/t0").status == 200, "the plan is made")
+    node.post("/api/topics", {**ORDERS, "name": names[-1]})
+    wait_until(lambda: node.get("/api/publishers/20").status == 200, "all are there", timeout=20)
+    wait_until(lambda: state_of_file(node) == {"state": "applied", "reason": None}, "it says so")
+
+
+def test_what_stays_refused_is_shown_by_every_node(new_cluster, tmp_path):
+    path = tmp_path / "definitions.json"
+    publishers = [{"topic": topic, "target": "http://127.0.0.1:1/"} for topic in ("no", "orders")]
+    publishers.append({**publishers[1], "target": "http://127.0.0.1:2/", "headers": {"a": "b "}})
+    cluster = new_cluster(write(path, {"topics": [ORDERS], "publishers": publishers}))
+    leader, follower = cluster.wait_leader(), cluster.followers()[0]
+    wait_until(lambda: leader.get("/api/publishers/1").status == 200, "the other is there", 30)
+    wait_until(lambda: state_of_file(follower)["state"] == "failed", "it is told")
+    assert "failed: publisher no -> http://127.0.0.1:1/: " in good(run_at(follower, "status"))
+    assert b"\npostoffice_definitions_unapplied 1\n" in cluster.wait_leader().get("/metrics").body
+    write(path, {"topics": [ORDERS], "publishers": publishers[1:2]})
+    cluster.wait_leader().process.send_signal(signal.SIGHUP)
+    wait_until(lambda: state_of_file(follower)["state"] == "applied", "it is repaired")
+    assert b"\npostoffice_definitions_unapplied 0\n" in cluster.wait_leader().get("/metrics").body
 
 
 def test_a_file_with_what_a_new_cluster_does_not_know_yet(new_node, tmp_path, authority):

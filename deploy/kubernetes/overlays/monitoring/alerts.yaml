@@ -166,6 +166,15 @@ spec:
             summary: "{{ $labels.instance }} remembers {{ $value | humanizePercentage }} of as many idempotency keys as it may"
             description: "Beyond the limit requests with a new key get 429 until old ones expire, 24 hours after they came."
 
+        - alert: PostofficeDefinitionsNotApplied
+          expr: postoffice_definitions_unapplied > 0
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "{{ $labels.instance }} cannot apply all of its file of definitions"
+            description: "`postoffice status` says why. Topics or publishers of the file may be missing."
+
         - alert: PostofficeRecoveryFails
           expr: postoffice_recovery_hosts_failing > 0 or postoffice_recovery_entries_waiting > 0
           for: 30m
