@@ -463,8 +463,9 @@ struct backend {
     void (*publisher_get)(void *context, uint64_t ticket,
                           enum backend_consistency consistency, uint32_t id);
     /* This and the next three return ERR_STALE if `if_match` does not match. */
+    /* With `if_settled`, ERR_CONFLICT: it has a backlog. */
     void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id,
-                             struct slice if_match);
+                             bool if_settled, struct slice if_match);
     /* These four: publishers[0], as it is afterwards. ERR_NOT_FOUND. */
     /* ERR_EXISTS on `target`; ERR_INVALID on a field, with words; ERR_STALE as
      * above. */

@@ -216,19 +216,13 @@ static void group_by_topic(struct arena *arena, struct batch *batch)
 /* An older member may lead next. It could not recognize the repetition of such a batch. */
 static bool read_group(struct request *request, struct problem *problem)
 {
-    const struct backend *backend = request_backend(request);
-    struct backend_status status = {0};
     struct slice text;
     if (!query_string_get(&request->query, "group", &text))
         return false;
-    backend->status(backend->context, &status);
-    if (!slice_is(text, "topic"))
+    if (slice_is(text, "topic"))
+        cluster_check_level(request, "group", FEATURE_LEVEL_KEYS, problem);
+    else
         problem_parameter(problem, "group", "is invalid: topic is expected");
-    else if (status.level < FEATURE_LEVEL_KEYS)
-        problem_parameter(
-            problem, "group",
-            "needs feature level 4, which the cluster reaches when all "
-            "members run version 0.3.0 or later");
     return true;
 }
 

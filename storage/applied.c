@@ -20,6 +20,14 @@ static int decode_messages(struct slice body, struct arena *arena,
     return rc;
 }
 
+static int decode_deletion(struct slice body, struct applied *applied)
+{
+    struct command_publisher_delete deletion = {0};
+    int rc = command_publisher_delete_decode(body, &deletion);
+    applied->publisher_delete = deletion.publisher_id;
+    return rc;
+}
+
 static int decode_token(struct slice body, struct applied *applied)
 {
     int rc = command_token_create_decode(body, &applied->token_create);
@@ -47,7 +55,7 @@ static int decode(struct slice body, struct arena *arena,
         return command_publisher_update_decode(body,
                                                &applied->publisher_update);
     case COMMAND_PUBLISHER_DELETE:
-        return command_id_decode(body, &applied->publisher_delete);
+        return decode_deletion(body, applied);
     case COMMAND_PUBLISHER_PAUSE:
         return command_pause_decode(body, &applied->pause);
     case COMMAND_CIRCUIT:

@@ -411,13 +411,20 @@ int publisher_drop(struct store *store, struct publisher_state *publisher,
 int apply_publisher_delete(struct store *store, const struct command *command,
                            struct command_result *result, struct error *error)
 {
-    uint32_t id;
-    int rc = command_id_decode(command->body, &id);
+    struct command_publisher_delete deletion;
+    int rc = command_publisher_delete_decode(command->body, &deletion);
     if (rc != 0)
         return command_error(error, rc, "publisher delete");
+    uint32_t id = deletion.publisher_id;
     struct publisher_state *publisher = machine_publisher(store, id);
     if (publisher == NULL) {
         result->code = ERR_NOT_FOUND;
+        return 0;
+    }
+    const struct topic_state *topic = machine_topic(store, publisher->topic_id);
+    if (deletion.if_settled &&
+        hot_backlog(&publisher->hot, topic->row.messages) > 0) {
+        result->code = ERR_CONFLICT;
         return 0;
     }
     result->id = id;

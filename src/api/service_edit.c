@@ -118,6 +118,8 @@ static void answer(struct service_edit *edit, uint64_t index,
     if (edit->code == ERR_CONFLICT && edit->kind == EDIT_TOPIC_DELETION)
         answered.detail = "The topic has publishers, or messages that wait for "
                           "their time: ?force=true deletes them too.";
+    if (edit->code == ERR_CONFLICT && edit->kind == EDIT_DELETION)
+        answered.detail = "The publisher has messages to deliver.";
     if (edit->code != 0 || edit->kind == EDIT_TOPIC_DELETION ||
         edit->kind == EDIT_DELETION)
         service_answer(edit->service, &answered);
@@ -325,8 +327,10 @@ static void start_change(struct service_edit *edit,
 
 static void start_deletion(struct service_edit *edit)
 {
-    command_id_encode(begin_proposal(edit), COMMAND_PUBLISHER_DELETE,
-                      clock_wall_ms(), edit->id);
+    const struct command_publisher_delete deletion = {
+        .publisher_id = edit->id, .if_settled = !edit->force};
+    command_publisher_delete_encode(begin_proposal(edit), clock_wall_ms(),
+                                    &deletion);
     end_proposal(edit);
 }
 
@@ -491,9 +495,12 @@ void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
 }
 
 void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                              struct slice if_match)
+                              bool if_settled, struct slice if_match)
 {
-    edit_submit(edit_new(context, ticket, EDIT_DELETION, id, if_match));
+    struct service_edit *edit =
+        edit_new(context, ticket, EDIT_DELETION, id, if_match);
+    edit->force = !if_settled;
+    edit_submit(edit);
 }
 
 void service_edits_free(struct service *service)

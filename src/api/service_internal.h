@@ -226,7 +226,7 @@ void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
 void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
                               struct slice if_match);
 void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                              struct slice if_match);
+                              bool if_settled, struct slice if_match);
 void service_edits_free(struct service *service);
 
 /* service_message.c */

@@ -2,6 +2,7 @@
 #include "client.h"
 #include "outcome.h"
 #include "publisher.h"
+#include "replay.h"
 
 #include <stdio.h>
 
@@ -25,10 +26,12 @@ static bool count_messages(const json_t *publisher, struct encoder *out)
     return out->length > 0;
 }
 
-/* Asks when the publisher has messages that nobody will get without it. Returns false if
- * the node does not tell. */
-static bool is_agreed(const struct invocation *invocation,
-                      struct client *client, const char *path)
+enum verdict { KEEP, AGREED, NOTHING_TO_LOSE };
+
+/* Asks when the publisher has messages that nobody will get without it. Keeps it if the
+ * node does not tell. */
+static enum verdict ask(const struct invocation *invocation,
+                        struct client *client, const char *path)
 {
     struct encoder counts = {0};
     struct answer answer = client_call(
@@ -39,17 +42,17 @@ static bool is_agreed(const struct invocation *invocation,
         answer_unreadable(&answer);
     if (answer.status != 200) {
         client_report(client, invocation, &answer);
-        return false;
+        return KEEP;
     }
-    bool agreed =
-        !count_messages(publisher, &counts) ||
-        outcome_agreed(
-            "Publisher %s (%s to %s) has messages that were not "
-            "delivered: %s. Delete it with them?",
-            argument_at(invocation, 0), json_text_of(publisher, "topic"),
-            json_text_of(publisher, "target"), encoder_text(&counts));
+    if (!count_messages(publisher, &counts))
+        return NOTHING_TO_LOSE;
+    bool agreed = outcome_agreed(
+        "Publisher %s (%s to %s) has messages that were not "
+        "delivered: %s. Delete it with them?",
+        argument_at(invocation, 0), json_text_of(publisher, "topic"),
+        json_text_of(publisher, "target"), encoder_text(&counts));
     encoder_close(&counts);
-    return agreed;
+    return agreed ? AGREED : KEEP;
 }
 
 static void show_deleted(const struct invocation *invocation,
@@ -59,20 +62,42 @@ static void show_deleted(const struct invocation *invocation,
     printf("publisher %s is deleted\n", argument_at(invocation, 0));
 }
 
+/* Returns the exit status, or STATUS_GO_ON: it may be deleted in any case. */
+static int delete_carefully(const struct invocation *invocation,
+                            struct client *client, const char *path)
+{
+    enum verdict verdict = ask(invocation, client, path);
+    if (verdict == KEEP)
+        fputs("nothing was deleted\n", stderr);
+    if (verdict != NOTHING_TO_LOSE)
+        return verdict == KEEP ? STATUS_FAILED : STATUS_GO_ON;
+    struct encoder settled = publisher_path(invocation, "?if_settled=true");
+    struct answer answer = client_call(
+        client, &(struct client_request){.method = "DELETE",
+                                         .path = encoder_text(&settled)});
+    encoder_close(&settled);
+    if (answer_refuses(&answer, "if_settled"))
+        return STATUS_GO_ON;
+    if (answer.status != 204)
+        client_report(client, invocation, &answer);
+    else if (!flag_given(invocation, "json"))
+        show_deleted(invocation, NULL);
+    return answer.status == 204 ? STATUS_DONE : STATUS_FAILED;
+}
+
 static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, NULL);
+    int status = STATUS_GO_ON;
     if (!flag_given(invocation, "force") && outcome_can_ask()) {
         struct client *client = client_new(invocation);
-        bool agreed = is_agreed(invocation, client, encoder_text(&path));
+        status = delete_carefully(invocation, client, encoder_text(&path));
         client_free(client);
-        if (!agreed) {
-            fputs("nothing was deleted\n", stderr);
-            encoder_close(&path);
-            return STATUS_FAILED;
-        }
     }
-    return client_ask(invocation, "DELETE", &path, NULL, show_deleted);
+    if (status == STATUS_GO_ON)
+        return client_ask(invocation, "DELETE", &path, NULL, show_deleted);
+    encoder_close(&path);
+    return status;
 }
 
 static const struct flag flags[] = {

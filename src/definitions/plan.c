@@ -244,7 +244,10 @@ static int prune_publisher(struct planning *planning, const json_t *shown)
     change->subject = print("publisher %lld: %s -> %s", id,
                             text_of(shown, "topic"), text_of(shown, "target"));
     change->method = "DELETE";
-    change->path = print("/api/publishers/%lld", id);
+    bool checks =
+        !planning->choice.discard_backlog && !planning->choice.no_conditions;
+    change->path =
+        print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
     return 0;
 }
 

@@ -11,6 +11,7 @@
 struct plan_choice {
     bool prune;             /* Deletes what the file lacks, ... */
     bool discard_backlog;   /* ... even what still has messages to deliver. */
+    bool no_conditions;     /* The cluster does not know ?if_settled yet. */
     bool renew_credentials; /* Sends those of existing publishers again. */
 };
 

@@ -166,6 +166,14 @@ bool definitions_run_refused(struct definitions_run *run,
     if (change == NULL || (status != 400 && status != 404 && status != 409 &&
                            status != 412 && status != 413))
         return false;
+    const json_t *error = json_array_get(json_object_get(problem, "errors"), 0);
+    const char *parameter =
+        json_string_value(json_object_get(error, "parameter"));
+    /* The next plan then at least goes by counts that were read a moment before. */
+    if (parameter != NULL && strcmp(parameter, "if_settled") == 0) {
+        run->choice.no_conditions = true;
+        run->plans = 0;
+    }
     if (json_array_size(run->refusals) == 0)
         run->refused_step = change->step;
     json_array_append_new(

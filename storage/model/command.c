@@ -172,6 +172,32 @@ int command_id_decode(struct slice body, uint32_t *ret_id)
     return rc;
 }
 
+void command_publisher_delete_encode(
+    struct encoder *out, uint64_t time_ms,
+    const struct command_publisher_delete *deletion)
+{
+    size_t begun = command_begin(out, COMMAND_PUBLISHER_DELETE, time_ms);
+    encoder_u32(out, deletion->publisher_id);
+    if (deletion->if_settled)
+        encoder_u8(out, 1);
+    command_end(out, begun);
+}
+
+int command_publisher_delete_decode(struct slice body,
+                                    struct command_publisher_delete *ret)
+{
+    struct decoder in = decoder_of(body);
+    struct command_publisher_delete deletion = {.publisher_id =
+                                                    decoder_u32(&in)};
+    deletion.if_settled = decoder_left(&in) > 0;
+    if (deletion.if_settled && decoder_u8(&in) != 1)
+        return ERR_CORRUPT;
+    int rc = decoder_end(&in);
+    if (rc == 0)
+        *ret = deletion;
+    return rc;
+}
+
 void command_topic_delete_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_topic_delete *deletion)
 {

@@ -167,6 +167,18 @@ void command_topic_delete_encode(struct encoder *out, uint64_t time_ms,
 int command_topic_delete_decode(struct slice body,
                                 struct command_topic_delete *ret);
 
+/* The id, and from FEATURE_LEVEL_SETTLED on a byte 1 for `if_settled`. The result is then
+ * ERR_CONFLICT if the publisher has a backlog. */
+struct command_publisher_delete {
+    uint32_t publisher_id;
+    bool if_settled;
+};
+void command_publisher_delete_encode(
+    struct encoder *out, uint64_t time_ms,
+    const struct command_publisher_delete *deletion);
+int command_publisher_delete_decode(struct slice body,
+                                    struct command_publisher_delete *ret);
+
 struct command_publisher_create {
     uint32_t topic_id;
     bool from_now; /* Start behind the topic's last message, not at its oldest

@@ -13,7 +13,8 @@
  *     4      0.3.0    runs of messages in chunks, of which messages are removed
  *                     without writing the others again (storage/body.h); a clock
  *                     that was set back; idempotency keys of replays, and keys that
- *                     end with their topic
+ *                     end with their topic; deleting a publisher only if it has no
+ *                     backlog
  *
  * During an upgrade, members of several versions run together. New commands,
  * records and frames must not be used before every member knows them. The level
@@ -47,6 +48,7 @@ enum {
     FEATURE_LEVEL_CHUNKS = 4,
     FEATURE_LEVEL_CLOCK = 4,
     FEATURE_LEVEL_KEYS = 4,
+    FEATURE_LEVEL_SETTLED = 4,
     FEATURE_LEVEL_KNOWN = 4, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

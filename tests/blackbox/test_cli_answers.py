@@ -47,14 +47,14 @@ def test_values_that_json_libraries_refuse(new_node, tmp_path):
 
 @contextlib.contextmanager
 def stranger(answer):
-    """Yields its URL and the methods that it was asked with. `answer(method, number)` gives
+    """Yields its URL and the methods and queries that it was asked with. `answer(method, number)` gives
     status and body, or None to close the connection."""
     methods = []
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.rfile.read(int(self.headers.get("content-length", 0)))
-            methods.append(self.command)
+            methods.append(self.command + "".join(self.path.partition("?")[1:]))
             if given := answer(self.command, len(methods)):
                 self.send_response(given[0])
                 self.end_headers()
@@ -89,6 +89,13 @@ def test_nothing_is_deleted_if_the_backlog_is_unknown(answer):
     with stranger(lambda method, _: answer if method == "GET" else (204, "")) as (url, methods):
         code, text = run_on_terminal("publisher", "delete", 1, url, answer="y")
     assert code == 1 and "nothing was deleted" in text and "DELETE" not in methods
+
+
+def test_a_message_comes_between_the_look_and_the_deletion():
+    answers = {"GET": (200, '{"data": {"backlog": 0}}'), "DELETE": (409, '{"detail": "It has some."}')}
+    with stranger(lambda method, _: answers[method]) as (url, methods):
+        code, text = run_on_terminal("publisher", "delete", 1, url, answer="y")
+    assert code == 1 and "It has some." in text and methods == ["GET", "DELETE?if_settled=true"]
 
 
 def replay(state):

@@ -155,6 +155,33 @@ def test_a_topic_appears_after_the_plan(shared, name, tmp_path, host):
     assert (topic["origin_host"], topic["publishers"]) == ("shop.example", 1)
 
 
+def test_messages_arrive_after_the_plan_to_prune(node, tmp_path):
+    wait_level(node)
+    node.topic()
+    node.publisher("http://127.0.0.1:1/")
+    terminal = apply_with_a_pause(
+        node, tmp_path, {"topics": [ORDERS]}, lambda: node.publish_many(range(20)), "--prune"
+    )
+    assert terminal.end() == 1 and "has 20 messages to deliver" in terminal.text()
+    assert node.delete("/api/publishers/1?if_settled=true").status == 409
+    assert node.delete("/api/publishers/1?if_settled=perhaps").status == 400
+    node.kill()
+    assert node.start().publisher_state(1)["backlog"] == 20
+
+
+def test_a_cluster_whose_level_is_held(new_node, tmp_path):
+    """It knows neither conditions of deletions nor groups of lines."""
+    node = new_node()
+    good(run_at(node, "cluster", "hold-level"))
+    if node.get("/api/cluster").json()["data"]["level"] >= 4:
+        pytest.skip("the level was raised before it could be held")
+    node.topic()
+    node.publisher("http://127.0.0.1:1/")
+    good(apply(node, tmp_path, {"topics": [ORDERS]}, "--prune"))
+    assert node.get("/api/publishers/1").status == 404
+    assert good(run_at(node, "send", "-t", "orders", stdin="1\n2\n")).split() == ["1", "2"]
+
+
 def test_a_refused_publisher_holds_back_only_deletions(node, tmp_path):
     node.topic()
     old = node.publisher("http://127.0.0.1:1/old")["id"]
@@ -348,7 +375,7 @@ def test_an_application_creates_topics_at_the_same_time(new_node, tmp_path):
     wait_until(lambda: node.get("/api/topics/t0").status == 200, "the plan is made")
     node.post("/api/topics", {**ORDERS, "name": names[-1]})
     wait_until(lambda: node.get("/api/publishers/20").status == 200, "all are there", timeout=20)
-    wait_until(lambda: state_of_file(node) == {"state": "applied", "reason": None}, "it says so")
+    wait_until(lambda: state_of_file(node) == {"state": "applied", "reason": None}, "it says so", 10)
 
 
 def test_what_stays_refused_is_shown_by_every_node(new_cluster, tmp_path):

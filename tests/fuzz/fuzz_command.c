@@ -73,7 +73,7 @@ static bool again_publisher(struct encoder *out, const struct command *from)
     struct command_publisher_create create;
     struct command_publisher_update update;
     struct command_pause pause;
-    uint32_t id;
+    struct command_publisher_delete deletion;
     switch (from->type) {
     case COMMAND_PUBLISHER_CREATE:
         AGAIN(command_publisher_create_decode(from->body, &create),
@@ -85,9 +85,8 @@ static bool again_publisher(struct encoder *out, const struct command *from)
         AGAIN(command_pause_decode(from->body, &pause),
               command_pause_encode(out, from->time_ms, &pause));
     default:
-        AGAIN(command_id_decode(from->body, &id),
-              command_id_encode(out, COMMAND_PUBLISHER_DELETE, from->time_ms,
-                                id));
+        AGAIN(command_publisher_delete_decode(from->body, &deletion),
+              command_publisher_delete_encode(out, from->time_ms, &deletion));
     }
 }
 

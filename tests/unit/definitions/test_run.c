@@ -141,7 +141,8 @@ static void test_what_is_lacking_goes_last(void **state)
 {
     static const char *const methods[] = {"POST", "POST", "DELETE", "DELETE"};
     static const char *const paths[] = {"/api/topics", "/api/publishers",
-                                        "/api/publishers/7", "/api/topics/old"};
+                                        "/api/publishers/7?if_settled=true",
+                                        "/api/topics/old"};
     struct definitions wanted = {0};
     struct definitions_request next, none;
     (void)state;

@@ -270,8 +270,9 @@ static void on_publisher_get(void *context, uint64_t ticket,
 }
 
 static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                                struct slice if_match)
+                                bool if_settled, struct slice if_match)
 {
+    (void)if_settled;
     (void)if_match;
     NOTE((struct fake_backend *)context, "delete %u\n", id);
     answer(context, ticket, (struct backend_result){0});

@@ -182,6 +182,14 @@ struct command_result naive_publisher_delete(struct naive *naive, uint32_t id)
     return result;
 }
 
+struct command_result naive_publisher_delete_settled(struct naive *naive,
+                                                     uint32_t id)
+{
+    return naive_find(naive, id) != NULL && naive_has_backlog(naive, id)
+               ? naive_answer(naive, ERR_CONFLICT)
+               : naive_publisher_delete(naive, id);
+}
+
 struct command_result naive_pause(struct naive *naive, uint32_t id, bool paused)
 {
     struct naive_publisher *publisher = naive_find(naive, id);

@@ -74,6 +74,14 @@ static struct tally tally_of(const struct naive *naive, uint32_t id)
     return tally;
 }
 
+bool naive_has_backlog(const struct naive *naive, uint32_t id)
+{
+    struct tally tally = tally_of(naive, id);
+    return tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] +
+               tally.of[NAIVE_WAITING] + tally.of[NAIVE_PARKED] >
+           0;
+}
+
 bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,
                                   const struct publisher_counts *got)
 {

@@ -183,9 +183,12 @@ static void do_circuit(struct trial *trial)
 static void do_delete(struct trial *trial)
 {
     uint32_t id = any_publisher(trial);
-    command_id_encode(&trial->entry, COMMAND_PUBLISHER_DELETE, trial->now_ms,
-                      id);
-    expect(trial, naive_publisher_delete(trial->naive, id));
+    const struct command_publisher_delete deletion = {
+        .publisher_id = id, .if_settled = trial->now_ms % 3 == 0};
+    command_publisher_delete_encode(&trial->entry, trial->now_ms, &deletion);
+    expect(trial, deletion.if_settled
+                      ? naive_publisher_delete_settled(trial->naive, id)
+                      : naive_publisher_delete(trial->naive, id));
 }
 
 static void do_pause(struct trial *trial)

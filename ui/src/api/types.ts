@@ -2910,7 +2910,10 @@ export interface operations {
     };
     deletePublisher: {
         parameters: {
-            query?: never;
+            query?: {
+                /** @description true: only if its backlog is 0 in that moment; otherwise 409. Needs feature level 4. */
+                if_settled?: boolean;
+            };
             header?: {
                 /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
                 "If-Match"?: components["parameters"]["if-match"];
@@ -2937,6 +2940,7 @@ export interface operations {
             401: components["responses"]["Unauthorized"];
             403: components["responses"]["Forbidden"];
             404: components["responses"]["NotFound"];
+            409: components["responses"]["Conflict"];
             412: components["responses"]["Changed"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
