@@ -48,6 +48,9 @@ struct json_scan {
 };
 
 struct json_scan json_scan_of(struct slice text);
+/* The same for a whole text that another program has written: it may begin with a byte
+ * order mark. Positions count from there, too. */
+struct json_scan json_scan_foreign(struct slice text);
 
 /* Takes one whole value of any kind. */
 bool json_scan_value(struct json_scan *scan, struct json_value *ret_value);

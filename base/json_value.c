@@ -83,6 +83,13 @@ static struct slice inside_quotes(const struct json_value *value)
     return slice_of(value->span.data + 1, value->span.length - 2);
 }
 
+struct json_scan json_scan_foreign(struct slice text)
+{
+    struct json_scan scan = json_scan_of(text);
+    scan.at += text.length - utf8_without_mark(text).length;
+    return scan;
+}
+
 int json_value_text(const struct json_value *value, struct arena *arena,
                     struct slice *ret_text)
 {

@@ -3,6 +3,8 @@
 #include "base/memory.h"
 
 #include <ctype.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -59,4 +61,56 @@ const char *setting_text_variable(const char *name, bool path)
     if (text != NULL)
         text = setting_text_clean(text, path);
     return text == NULL || text[0] == '\0' ? NULL : text;
+}
+
+/* ---- Values in messages ---- */
+
+/* Passwords are longer than this, and the words of a path are not. */
+enum { WORD_MAX = 15 };
+
+static bool has_folder(const char *path)
+{
+    char folder[PATH_MAX];
+    const char *slash = strrchr(path, '/');
+    if (slash == NULL || slash == path || slash - path >= PATH_MAX)
+        return false;
+    snprintf(folder, sizeof folder, "%.*s", (int)(slash - path), path);
+    return access(folder, F_OK) == 0;
+}
+
+static bool looks_like_path(const char *text)
+{
+    size_t word = 0;
+    for (const char *at = text; *at != '\0'; at++) {
+        word = isalnum((unsigned char)*at) ? word + 1 : 0;
+        if (word > WORD_MAX || strchr("\n{=@+", *at) != NULL)
+            return false;
+    }
+    return strlen(text) <= WORD_MAX || strpbrk(text, "/.") != NULL;
+}
+
+bool setting_text_may_be_secret(const char *path)
+{
+    return !looks_like_path(path) && access(path, F_OK) != 0 &&
+           !has_folder(path);
+}
+
+const char *setting_text_shown_path(const char *path)
+{
+    return setting_text_may_be_secret(path) ? SETTING_TEXT_HIDDEN : path;
+}
+
+const char *setting_text_shown(const char *text)
+{
+    const char *scheme = strstr(text, "://");
+    const char *at = strrchr(text, '@'); /* A password may hold others. */
+    if (strstr(text, "PRIVATE KEY") != NULL)
+        return "***";
+    if (at == NULL)
+        return text;
+    int kept = scheme != NULL && scheme < at ? (int)(scheme + 3 - text) : 0;
+    size_t size = strlen(text) + sizeof "***";
+    char *shown = arena_take(&texts, size);
+    snprintf(shown, size, "%.*s***%s", kept, text, at);
+    return shown;
 }

@@ -17,4 +17,15 @@ const char *setting_text_clean(const char *text, bool path);
  * command reads its variables with this, so that all understand them alike. */
 const char *setting_text_variable(const char *name, bool path);
 
+#define SETTING_TEXT_HIDDEN                                                    \
+    "(not shown: it may be a secret, but a file's name is expected)"
+
+/* Returns whether a value that should name a file may be that file's secret content. It does
+ * not if the file or its folder exists, or if it looks like a path. Any thread may ask. */
+bool setting_text_may_be_secret(const char *path);
+/* Returns the path for a message, or SETTING_TEXT_HIDDEN. */
+const char *setting_text_shown_path(const char *path);
+/* Returns any other value for a message: without a URL's credentials, and "***" for a key. */
+const char *setting_text_shown(const char *text);
+
 #endif

@@ -181,6 +181,9 @@ int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret,
     SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                        on_certificate);
+    /* An authority of the file need not be a root, which may sign for others, too. */
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(tls),
+                         X509_V_FLAG_PARTIAL_CHAIN);
     int rc = certificate_use(tls, files->certificate, files->key, error);
     if (rc == 0 && SSL_CTX_load_verify_file(tls, files->authorities) != 1)
         rc = certificate_error(error, "read the authorities in",

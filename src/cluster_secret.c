@@ -1,5 +1,7 @@
 #include "cluster_secret.h"
 
+#include "base/setting_text.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
@@ -59,7 +61,8 @@ static int read_file(const char *path, bool may_be_missing,
         return 0;
     }
     if (file == NULL)
-        return error_system(error, errno, "the cluster secret in %s", path);
+        return error_system(error, errno, "the cluster secret in %s",
+                            setting_text_shown_path(path));
     raw.length = fread(raw.text, 1, sizeof raw.text, file);
     int rc = ferror(file) ? error_system(error, errno, "read %s", path)
                           : take(&raw, path, may_be_missing, ret, error);

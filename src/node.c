@@ -107,7 +107,9 @@ static int start(struct node *node, struct error *error)
      * during the start are handled once the loop runs. */
     init_handles(node);
     node_watch_files(node);
-    int rc = target_policy_fill(node->settings, &node->policy, error);
+    int rc = settings_check_paths(node->settings, error);
+    if (rc == 0)
+        rc = target_policy_fill(node->settings, &node->policy, error);
     node->tokens = token_book_new(node->settings->api_tokens_file != NULL);
     if (rc == 0)
         rc = target_proxy_fill(node->settings, &node->target_proxy, error);

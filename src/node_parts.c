@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/endpoint.h"
 #include "base/logger.h"
+#include "base/setting_text.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -375,7 +376,10 @@ void node_make_service(struct node *node)
         .node_id = settings->node_id,
         .map_bytes = node->map_bytes,
         .known = &node->known,
-        .join_url = settings->join_url,
+        .join = {.url = settings->join_url,
+                 .authorities = {settings->target_ca, settings->cluster_tls_ca,
+                                 setting_text_variable("POSTOFFICE_CA_FILE",
+                                                       true)}},
         .keys = &node->session_keys,
         .removed = node_on_removed,
         .restart = node_restart,

@@ -515,8 +515,8 @@ static void read_environment(struct settings *settings)
         if (!set_value(settings, &table[i], text)) {
             char words[192];
             expected(&table[i], words, sizeof words);
-            fprintf(stderr, "postoffice: %s is '%s', expected %s\n", name, text,
-                    words);
+            fprintf(stderr, "postoffice: %s is '%s', expected %s\n", name,
+                    setting_text_shown(text), words);
             exit(2);
         }
     }
@@ -560,7 +560,7 @@ static void take_flag(struct settings *settings, unsigned i, const char *text,
     }
     from_flag[i] = true;
     snprintf(sources[i], sizeof sources[i], "flag");
-    if (table[i].kind == KIND_PROXY)
+    if (table[i].kind == KIND_PROXY || table[i].kind == KIND_URL)
         text = take_from_command_line(text);
     text = text == NULL ? "true"
                         : setting_text_clean(text, table[i].kind == KIND_PATH);
@@ -568,21 +568,27 @@ static void take_flag(struct settings *settings, unsigned i, const char *text,
         char words[192];
         expected(&table[i], words, sizeof words);
         usage_error(invocation, "--%s is '%s', expected %s", table[i].name,
-                    text, words);
+                    setting_text_shown(text), words);
     }
 }
 
-/* Google's emulator is named by a variable of its own, without a scheme. It takes
+/* Google's emulator is named by a variable of its own, usually without a scheme. It takes
  * no credentials. */
 static void settle_pubsub(struct settings *settings)
 {
     static char endpoint[300];
-    const char *emulator = getenv("PUBSUB_EMULATOR_HOST");
+    const char *emulator = setting_text_variable("PUBSUB_EMULATOR_HOST", false);
     if (settings->pubsub_credentials == NULL)
-        settings->pubsub_credentials = getenv("GCLOUD_PUBSUB_CREDENTIALS_PATH");
-    if (emulator == NULL || emulator[0] == '\0')
+        settings->pubsub_credentials =
+            setting_text_variable("GCLOUD_PUBSUB_CREDENTIALS_PATH", true);
+    if (emulator == NULL)
         return;
-    snprintf(endpoint, sizeof endpoint, "http://%s", emulator);
+    size_t length = strlen(emulator);
+    while (length > 0 && emulator[length - 1] == '/')
+        length--;
+    snprintf(endpoint, sizeof endpoint, "%s%.*s",
+             strstr(emulator, "://") == NULL ? "http://" : "", (int)length,
+             emulator);
     settings->pubsub_endpoint = endpoint;
     settings->pubsub_credentials = NULL;
 }
@@ -636,6 +642,21 @@ static void print_list(const struct setting_list *list, FILE *to)
         fprintf(to, "%s%s", i == 0 ? "" : ",", list->texts[i]);
 }
 
+static bool may_be_secret(const struct setting *setting, const char *text)
+{
+    return setting->kind == KIND_PATH && setting->offset != AT(data_dir) &&
+           text != NULL && setting_text_may_be_secret(text);
+}
+
+static const char *shown_text(const struct setting *setting, const char *text)
+{
+    if (text == NULL)
+        return "";
+    if (setting->kind == KIND_URL || setting->kind == KIND_PROXY)
+        return setting_text_shown(text);
+    return may_be_secret(setting, text) ? "***" : text;
+}
+
 static void print_value(const struct settings *settings,
                         const struct setting *setting, FILE *to)
 {
@@ -646,19 +667,14 @@ static void print_value(const struct settings *settings,
     case KIND_ADDRESS:
     case KIND_URL:
     case KIND_TEXT:
-        fputs(*(const char *const *)field == NULL ? ""
-                                                  : *(const char *const *)field,
-              to);
+    case KIND_PROXY:
+        fputs(shown_text(setting, *(const char *const *)field), to);
         break;
     case KIND_ADDRESSES:
     case KIND_RANGES:
     case KIND_HOSTS:
     case KIND_ORIGINS:
         print_list(field, to);
-        break;
-    case KIND_PROXY:
-        if (settings->target_proxy != NULL)
-            target_proxy_print(settings->target_proxy, to);
         break;
     case KIND_POLICY:
         fputs(settings->target_strict ? "strict" : "default", to);
@@ -774,6 +790,24 @@ int settings_check(const struct settings *settings, struct error *error)
                 "--file` makes one), or say --insecure-no-auth if that is "
                 "meant",
                 listen);
+    }
+    return 0;
+}
+
+int settings_check_paths(const struct settings *settings, struct error *error)
+{
+    for (unsigned i = 0; i < SETTINGS; i++) {
+        const struct setting *setting = &table[i];
+        const void *field = (const char *)settings + setting->offset;
+        /* A node starts without these two, and their readers repeat no secret. */
+        if (setting->kind != KIND_PATH ||
+            setting->offset == AT(pubsub_credentials) ||
+            setting->offset == AT(cluster_secret_also_file))
+            continue;
+        if (may_be_secret(setting, *(const char *const *)field))
+            return error_set(error, ERR_NOT_FOUND,
+                             "--%s: there is no file " SETTING_TEXT_HIDDEN,
+                             setting->name);
     }
     return 0;
 }

@@ -117,4 +117,7 @@ int settings_check(const struct settings *settings, struct error *error);
 /* Returns whether only this host can reach the API. */
 bool settings_is_local(const struct settings *settings);
 
+/* Refuses a missing file whose name may be a secret, before its reader would repeat it. */
+int settings_check_paths(const struct settings *settings, struct error *error);
+
 #endif

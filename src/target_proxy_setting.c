@@ -21,14 +21,6 @@ void target_proxy_hide(char *url)
            credentials.length);
 }
 
-void target_proxy_print(const char *url, FILE *to)
-{
-    struct slice hidden = credentials_of(url);
-    const char *rest = (const char *)hidden.data + hidden.length;
-    fprintf(to, "%.*s%s%s", (int)((const char *)hidden.data - url), url,
-            hidden.length > 0 ? "***" : "", rest);
-}
-
 int target_proxy_read(const char *path, char ret_url[TARGET_PROXY_FILE_SIZE],
                       struct error *error)
 {

@@ -12,8 +12,6 @@ enum { TARGET_PROXY_FILE_SIZE = 4096 };
 /* Overwrites user and password of a URL on the command line, which every user of
  * the machine can read. Thread: main. */
 void target_proxy_hide(char *url);
-/* Prints the URL without them. */
-void target_proxy_print(const char *url, FILE *to);
 
 /* Reads the first line of --target-proxy-file; blocks on the disk. Errors: ERR_IO,
  * ERR_INVALID. */

@@ -112,6 +112,13 @@ void advise_on_answer(const struct invocation *invocation,
                       const struct answer *answer)
 {
     const char *code = json_text_of(answer->json, "code");
+    if (!json_is_object(answer->json) &&
+        (answer->status == 401 || answer->status == 403 ||
+         answer->status == 407)) {
+        advise("That is no answer of Postoffice. Is a proxy in between? "
+               "no_proxy=HOST passes by that of http_proxy.");
+        return;
+    }
     switch (answer->status) {
     case 400:
     case 404:

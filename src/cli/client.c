@@ -1,6 +1,8 @@
 #include "client.h"
 
+#include "base/endpoint.h"
 #include "base/memory.h"
+#include "base/setting_text.h"
 #include "client_inside.h"
 #include "path.h"
 
@@ -75,7 +77,7 @@ static void take_url(struct client *client, const struct invocation *invocation)
         usage_error(invocation,
                     "--url, or POSTOFFICE_URL, is '%s', expected one such as "
                     "http://127.0.0.1:4000",
-                    url);
+                    setting_text_shown(url));
     client->url = memory_text(url);
     size_t length = strlen(client->url);
     while (client->url[length - 1] == '/')
@@ -106,9 +108,10 @@ static void take_token(struct client *client,
 static const char *find_authority(const struct invocation *invocation)
 {
     const char *file = flag_or_variable(invocation, "ca-file");
-    if (file != NULL && access(file, R_OK) != 0)
+    int number = file != NULL && access(file, R_OK) != 0 ? errno : 0;
+    if (number != 0)
         usage_error(invocation, "--ca-file, or POSTOFFICE_CA_FILE, is %s: %s",
-                    file, strerror(errno));
+                    setting_text_shown_path(file), strerror(number));
     return file;
 }
 
@@ -121,6 +124,11 @@ struct client *client_new(const struct invocation *invocation)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     client->easy = curl_easy_init();
     CURL *easy = client->easy;
+    /* A proxy of http_proxy would get the token, and could not reach this machine's node. */
+    struct endpoint node;
+    if (endpoint_of_url(slice_text(client->url), &node) &&
+        endpoint_is_loopback(&node))
+        curl_easy_setopt(easy, CURLOPT_PROXY, "");
     if (authority != NULL)
         curl_easy_setopt(easy, CURLOPT_CAINFO, authority);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_answer);

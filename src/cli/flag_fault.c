@@ -72,6 +72,7 @@ void flag_fault(const struct invocation *invocation, char *const *words,
     bool is_long = strncmp(word, "--", 2) == 0;
     const char *start = is_long ? word + 2 : word + 1;
     struct slice text = slice_of(start, strcspn(start, "="));
+    int shown = (int)strcspn(word, "="); /* Its value may be a secret. */
     const struct flag *flag = NULL;
     if (is_long)
         flag = find(invocation, text, &candidates);
@@ -83,12 +84,12 @@ void flag_fault(const struct invocation *invocation, char *const *words,
     if (flag != NULL)
         usage_error(invocation, "--%s takes no value", flag->name);
     if (candidates.length > 0)
-        usage_error(invocation, "%s is short for several: %s", word,
+        usage_error(invocation, "%.*s is short for several: %s", shown, word,
                     encoder_text(&candidates));
     encoder_bytes(&name, text);
     const char *similar = most_similar(invocation, encoder_text(&name));
     if (similar != NULL)
-        usage_error(invocation, "unknown flag '%s': did you mean --%s?", word,
-                    similar);
-    usage_error(invocation, "unknown flag '%s'", word);
+        usage_error(invocation, "unknown flag '%.*s': did you mean --%s?",
+                    shown, word, similar);
+    usage_error(invocation, "unknown flag '%.*s'", shown, word);
 }

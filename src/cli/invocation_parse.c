@@ -1,4 +1,5 @@
 /* The command line, parsed by argp from the tables of subcommand.h. */
+#include "base/setting_text.h"
 #include "invocation.h"
 
 #include "base/quantity.h"
@@ -147,8 +148,12 @@ static void take_flag(struct parse *parse, unsigned index, const char *text)
     if (invocation->value_count == INVOCATION_VALUES_MAX)
         usage_error(invocation, "more than %d flags", INVOCATION_VALUES_MAX);
     const char *wanted = text == NULL ? NULL : expected(flag, text);
+    /* The value of a header is a credential. */
     if (wanted != NULL)
-        usage_error(invocation, "--%s is '%s', expected %s", flag->name, text,
+        usage_error(invocation, "--%s is '%s', expected %s", flag->name,
+                    strcmp(flag->name, "header") == 0
+                        ? "***"
+                        : setting_text_shown(text),
                     wanted);
     struct invocation_value *value =
         &invocation->values[invocation->value_count++];

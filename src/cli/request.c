@@ -1,4 +1,5 @@
 /* What flags become in a request: members of its body, or its query. */
+#include "base/setting_text.h"
 #include "invocation.h"
 #include "path.h"
 #include "src/definitions/credential.h"
@@ -106,7 +107,8 @@ json_t *flag_body(const struct invocation *invocation)
         if (value->flag->kind == FLAG_CREDENTIAL && value->text[0] != '\0') {
             if (add_credential(body, value) != 0)
                 usage_error(invocation, "--%s: nothing can be read from %s",
-                            value->flag->name, value->text);
+                            value->flag->name,
+                            setting_text_shown_path(value->text));
         } else if (add_member(body, value) != 0) {
             usage_error(invocation, "--%s is not UTF-8", value->flag->name);
         }

@@ -2,6 +2,7 @@
  * stores nothing else than what is found here. */
 #include "definitions.h"
 
+#include "base/setting_text.h"
 #include "credential.h"
 #include "http/publisher_options.h"
 #include "http/publisher_secrets.h"
@@ -52,6 +53,17 @@ bool definition_is_internal(const json_t *topic)
 
 /* ---- Credentials ---- */
 
+/* Somebody may have written the secret in place of its variable. */
+static const char *shown_variable(const char *name)
+{
+    bool usual =
+        name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")] == '\0' &&
+        strchr(name, '_') != NULL;
+    return usual || !setting_text_may_be_secret(name)
+               ? name
+               : "such variable (not shown: it may be a secret)";
+}
+
 /* The value that {"env": NAME} or {"file": PATH} stands for; NULL: it is not there. */
 static int find_credential(const json_t *reference,
                            struct definition *definition, json_t **ret)
@@ -69,7 +81,8 @@ static int find_credential(const json_t *reference,
         snprintf(words, sizeof words, "%s %s",
                  name != NULL ? "the environment has no"
                               : "nothing can be read from",
-                 name != NULL ? name : path);
+                 name != NULL ? shown_variable(name)
+                              : setting_text_shown_path(path));
         free(definition->missing);
         definition->missing = strdup(words);
     }

@@ -134,7 +134,7 @@ static void tell_failure(const struct json_scan *scan, struct error *error)
 
 json_t *json_tree_read(struct slice text, bool unique, struct error *error)
 {
-    struct reader reader = {.scan = json_scan_of(text), .unique = unique};
+    struct reader reader = {.scan = json_scan_foreign(text), .unique = unique};
     json_t *value = read_value(&reader, 0);
     arena_close(&reader.arena);
     if (json_scan_end(&reader.scan))

@@ -1,9 +1,12 @@
 #include "src/rebuild/join_url.h"
 
 #include "base/codec.h"
+#include "base/endpoint.h"
 
 #include <curl/curl.h>
 #include <jansson.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <string.h>
 
 enum { CONNECT_S = 3, ANSWER_S = 10, ANSWER_BYTES_MAX = 1024 * 1024 };
@@ -50,6 +53,29 @@ static bool has_credentials(const char *url)
     return at != NULL && at < host + strcspn(host, "/?#");
 }
 
+static CURLcode add_authorities(CURL *easy, void *tls, void *context)
+{
+    const struct join_url *join = context;
+    (void)easy;
+    for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities;
+         i++)
+        if (join->authorities[i] != NULL)
+            (void)SSL_CTX_load_verify_file(tls, join->authorities[i]);
+    ERR_clear_error(); /* The handshake says if one is missing. */
+    return CURLE_OK;
+}
+
+static void set_way(CURL *easy, const struct join_url *join)
+{
+    struct endpoint member;
+    curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+    curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, add_authorities);
+    curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, join);
+    if (endpoint_of_url(slice_text(join->url), &member) &&
+        endpoint_is_loopback(&member))
+        curl_easy_setopt(easy, CURLOPT_PROXY, "");
+}
+
 static int perform(CURL *easy, const char *url, const char *token,
                    struct encoder *answer, struct error *error)
 {
@@ -82,16 +108,19 @@ static int perform(CURL *easy, const char *url, const char *token,
     return 0;
 }
 
-int join_url_ask(const char *url, const char *token, struct address_file *add,
-                 struct error *error)
+int join_url_ask(const struct join_url *join, const char *token,
+                 struct address_file *add, struct error *error)
 {
     struct encoder path = {0};
     struct encoder answer = {0};
+    const char *url = join->url;
     size_t length = strlen(url);
     while (length > 0 && url[length - 1] == '/')
         length--;
     encoder_print(&path, "%.*s/api/cluster", (int)length, url);
     CURL *easy = curl_easy_init();
+    if (easy != NULL)
+        set_way(easy, join);
     int rc = easy == NULL
                  ? error_set(error, ERR_NO_MEMORY, "ask --join")
                  : perform(easy, encoder_text(&path),

@@ -5,9 +5,15 @@
 
 #include "src/home/address_file.h"
 
+struct join_url {
+    const char *url; /* NULL: none. */
+    const char
+        *authorities[3]; /* PEM files beside the system's; each may be NULL. */
+};
+
 /* Adds the addresses at which members dial each other. `token` is sent unless the URL
  * has credentials of its own. Errors, with words: ERR_UNAVAILABLE, ERR_INVALID. */
-int join_url_ask(const char *url, const char *token, struct address_file *add,
-                 struct error *error);
+int join_url_ask(const struct join_url *join, const char *token,
+                 struct address_file *add, struct error *error);
 
 #endif

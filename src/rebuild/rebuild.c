@@ -194,7 +194,7 @@ static void start_visit(struct rebuild *rebuild,
         .dir = parts->dir,
         .request = *request,
         .map_bytes = parts->map_bytes,
-        .join_url = parts->join_url,
+        .join = parts->join,
         .ended = tell_ended,
         .context = rebuild,
     };

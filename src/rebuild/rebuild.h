@@ -13,6 +13,7 @@
 #include "raft/cluster.h"
 #include "src/access/session.h"
 #include "src/home/members_file.h"
+#include "src/rebuild/join_url.h"
 #include "src/rebuild/state_giver.h"
 
 #include <uv.h>
@@ -27,7 +28,7 @@ struct rebuild_parts {
     uint64_t map_bytes; /* Of the store. */
     /* Whom to ask, besides the members that the cluster knows. */
     const struct address_file *known;
-    const char *join_url;            /* NULL: none. */
+    struct join_url join;
     const struct session_keys *keys; /* For the API behind that URL. */
     /* The cluster goes on without this node. Returns whether that was for damage, so
      * that the node begins anew as an empty one. */

@@ -4,7 +4,6 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "base/thread.h"
-#include "src/rebuild/join_url.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -143,8 +142,8 @@ static void *run(void *argument)
     thread_give_way("state taker");
     error_set(&visit->error, ERR_UNAVAILABLE, "no other member is known");
     visit->rc = ERR_UNAVAILABLE;
-    if (options->join_url != NULL)
-        (void)join_url_ask(options->join_url, options->pass, &options->known,
+    if (options->join.url != NULL)
+        (void)join_url_ask(&options->join, options->pass, &options->known,
                            &visit->error);
     for (unsigned i = 0;
          i < options->known.count && !decided && !atomic_load(&visit->stopping);

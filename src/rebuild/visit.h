@@ -8,8 +8,8 @@
 
 #include "raft/door.h"
 #include "src/access/session.h"
-#include "src/home/address_file.h"
 #include "src/home/install.h"
+#include "src/rebuild/join_url.h"
 #include "storage/copy.h"
 
 #include <pthread.h>
@@ -21,7 +21,7 @@ struct visit_options {
     struct door_visitor
         visitor; /* cluster_visitor(); its credentials go along. */
     uint64_t map_bytes;
-    const char *join_url; /* NULL: none. */
+    struct join_url join;
     char pass[SESSION_TEXT_SIZE];
     struct address_file known;
     /* On the thread, at its end. */

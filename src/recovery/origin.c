@@ -256,7 +256,7 @@ static enum origin_action next_entry(struct origin *origin, uint64_t now_ms)
         snprintf(reason, sizeof reason,
                  "the answer is no list of messages in JSON: %s, at byte %td",
                  origin->list.scan.failure,
-                 origin->list.scan.at - origin->answer.data);
+                 origin->list.scan.at - origin->list.scan.start);
         return origin_failed(origin, reason, now_ms);
     }
     find_gone(origin);

@@ -164,12 +164,24 @@ static void read_entry(const struct origin_list *list, struct slice json,
     read_message(list, json, entry->id, 0, arena, entry->messages);
 }
 
+/* Returns whether the answer is empty, or null, as Go writes an empty list. */
+static bool says_nothing(struct slice answer)
+{
+    struct json_scan scan = json_scan_foreign(answer);
+    struct json_value value;
+    if (json_scan_peek(&scan) == 'n' && !json_scan_value(&scan, &value))
+        return false;
+    return json_scan_end(&scan);
+}
+
 struct origin_list origin_list_of(struct slice answer, const uint8_t *origin,
                                   size_t message_bytes_max)
 {
-    struct origin_list list = {.scan = json_scan_of(answer),
-                               .origin = origin,
-                               .message_bytes_max = message_bytes_max};
+    struct origin_list list = {
+        .scan =
+            json_scan_foreign(says_nothing(answer) ? slice_text("[]") : answer),
+        .origin = origin,
+        .message_bytes_max = message_bytes_max};
     json_scan_enter(&list.scan, KIND_ARRAY);
     return list;
 }

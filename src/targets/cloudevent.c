@@ -14,7 +14,7 @@ static bool is_extension(struct slice name)
     static const char *const taken[] = {
         "data",   "database64",  "datacontenttype", "dataschema", "id",
         "source", "specversion", "subject",         "time",       "type"};
-    if (name.length == 0 || name.length > 20)
+    if (name.length == 0)
         return false;
     for (size_t i = 0; i < name.length; i++) {
         uint8_t byte = name.data[i];

@@ -517,6 +517,12 @@ bool connections_carry(struct connections *all,
 {
     struct connection *connection;
     while ((connection = take_idle(all, goal)) != NULL) {
+        /* Some receivers close after each response without saying so, and the loop has
+         * not seen it yet. A request that went out then would be in doubt. */
+        if (read_bytes(connection) != READ_WAITS) {
+            connection_close(connection);
+            continue;
+        }
         join(connection, carried);
         if (begin(connection))
             return true;
@@ -634,8 +640,8 @@ void connections_add(struct connections *all, int descriptor,
     all->count++;
     join(connection, carried);
     if (goal->secure) {
-        connection->tls =
-            tls_client_connect(all->tls, descriptor, &connection->endpoint);
+        connection->tls = tls_client_connect(
+            all->tls, descriptor, &connection->endpoint, &carried->resumes);
         await_next_word(carried);
         if (connection->tls == NULL ||
             !watch(connection, UV_READABLE | UV_WRITABLE))

@@ -65,7 +65,9 @@ struct carried {
     uint64_t until_ms;    /* By clock_ms(). */
     uint32_t silence_ms;  /* In the TLS handshake, at most. */
     uint32_t idle_ms_max; /* The answer's port may set it. */
-    char *error;          /* Gets the reason of a failure: CURL_ERROR_SIZE. */
+    bool
+        resumes; /* A TLS session may be resumed; afterwards: one was offered. */
+    char *error; /* Gets the reason of a failure: CURL_ERROR_SIZE. */
 
     /* The result. */
     struct http_answer answer;

@@ -100,7 +100,7 @@ static int read_external(struct google_credentials *credentials,
 int google_credentials_read(struct google_credentials *credentials,
                             struct slice json, struct error *error)
 {
-    struct json_scan scan = json_scan_of(json);
+    struct json_scan scan = json_scan_foreign(json);
     struct json_value whole;
     if (!json_scan_value(&scan, &whole) || !json_scan_end(&scan) ||
         whole.kind != KIND_OBJECT)

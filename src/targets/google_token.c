@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
+#include "base/setting_text.h"
 #include "google_credentials.h"
 #include "json_find.h"
 #include "token_answer.h"
@@ -25,6 +26,7 @@ static const char metadata_path[] =
 
 struct google_token {
     struct google_token_parts parts;
+    const char *shown; /* The source, unless it may be a secret. */
     struct token_cache cache;
     char problem[PROBLEM_SIZE]; /* Why there is no token. */
 
@@ -82,12 +84,10 @@ static void begin_call(struct google_token *token, enum http_method method,
 static void ask_metadata(struct google_token *token)
 {
     static const char *const headers[] = {"Metadata-Flavor: Google", NULL};
-    const char *host = getenv("GCE_METADATA_HOST");
+    const char *host = setting_text_variable("GCE_METADATA_HOST", false);
     char url[400];
     snprintf(url, sizeof url, "http://%.255s%s",
-             host != NULL && host[0] != '\0' ? host
-                                             : "metadata.google.internal",
-             metadata_path);
+             host != NULL ? host : "metadata.google.internal", metadata_path);
     begin_call(token, HTTP_GET, url, slice_of(NULL, 0), headers);
 }
 
@@ -152,12 +152,27 @@ static int read_file(const char *path, struct encoder *ret_text,
         got = read(file, to, FILE_BYTES_MAX);
         ret_text->length -= FILE_BYTES_MAX - (got > 0 ? (size_t)got : 0);
     }
-    int rc = got >= 0
-                 ? 0
-                 : error_set(error, ERR_IO, "%s: %s", path, strerror(errno));
+    int rc = got >= 0 ? 0 : error_set(error, ERR_IO, "%s", strerror(errno));
+    if (rc != 0)
+        error_wrap(error, rc, "%s", setting_text_shown_path(path));
     if (file >= 0)
         close(file);
     return rc;
+}
+
+/* Many CI systems put the content of the file into the variable for its name. */
+static bool is_content(const char *source)
+{
+    return source[0] == '{';
+}
+
+static int read_source(const char *source, struct encoder *ret_text,
+                       struct error *error)
+{
+    if (!is_content(source))
+        return read_file(source, ret_text, error);
+    encoder_bytes(ret_text, slice_text(source));
+    return 0;
 }
 
 void google_project_read(const char *path, char *ret_project, size_t size)
@@ -167,7 +182,7 @@ void google_project_read(const char *path, char *ret_project, size_t size)
     ret_project[0] = '\0';
     if (path == NULL || strcmp(path, GOOGLE_METADATA) == 0)
         return;
-    if (read_file(path, &text, NULL) == 0) {
+    if (read_source(path, &text, NULL) == 0) {
         struct slice project =
             json_find_text(encoder_slice(&text), "project_id", &arena);
         if (project.length > 0 && project.length < size)
@@ -200,7 +215,7 @@ static void load(uv_work_t *work)
     struct encoder text = {0};
     token->made.length = 0;
     token->error = (struct error){0};
-    int rc = read_file(token->parts.source, &text, &token->error);
+    int rc = read_source(token->parts.source, &text, &token->error);
     if (rc == 0)
         rc = google_credentials_read(credentials, encoder_slice(&text),
                                      &token->error);
@@ -235,7 +250,7 @@ static void on_loaded(uv_work_t *work, int status)
     if (token->closing)
         free_token(token);
     else if (token->error.code != 0)
-        fail(token, token->parts.source, token->error.text);
+        fail(token, token->shown, token->error.text);
     else if (token->credentials.key != NULL)
         succeed(token, encoder_slice(&token->made), GOOGLE_TOKEN_SECONDS);
     else
@@ -278,6 +293,9 @@ struct google_token *google_token_new(const struct google_token_parts *parts)
 {
     struct google_token *token = memory_new_zeroed(1, sizeof *token);
     token->parts = *parts;
+    token->shown = is_content(parts->source)
+                       ? "the JSON in --pubsub-credentials"
+                       : setting_text_shown_path(parts->source);
     struct http_rules rules = {.ca_store = parts->ca_store};
     /* The metadata server is part of the machine. */
     if (strcmp(parts->source, GOOGLE_METADATA) != 0)

@@ -174,6 +174,7 @@ static int on_request(void *argument, char *remote, char *local,
     if (!may_go_out(exchange))
         return CURL_PREREQFUNC_ABORT;
     exchange->began = true;
+    exchange->had_tls |= exchange->goal.secure;
     return CURL_PREREQFUNC_OK;
 }
 
@@ -208,6 +209,7 @@ static void set_constant_options(struct http_exchange *exchange)
 bool http_exchange_set_url(struct http_exchange *exchange, struct slice url)
 {
     assert(url.length < sizeof exchange->url);
+    exchange->full_handshake = false;
     if (exchange->url[0] != '\0' && slice_is(url, exchange->url))
         return false;
     memcpy(exchange->url, url.data, url.length);
@@ -365,6 +367,8 @@ static void begin_by_curl(struct http_exchange *exchange)
     set_url(exchange);
     set_version(exchange);
     set_proxy(exchange);
+    curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE,
+                     (long)!exchange->full_handshake);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, exchange->headers);
     curl_easy_setopt(easy, CURLOPT_RESOLVE, exchange->resolve);
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, exchange->connect_to);
@@ -433,6 +437,7 @@ static void prepare_carried(struct http_exchange *exchange)
     carried->idle_ms_max = KEEP_ALIVE_MS;
     carried->until_ms = clock_ms() + left_ms(exchange);
     carried->silence_ms = CONNECT_MS_MAX;
+    carried->resumes = !exchange->full_handshake;
 }
 
 bool http_exchange_begin_kept(struct http_exchange *exchange)

@@ -101,6 +101,8 @@ struct http_exchange {
     bool proxy_set;       /* Of the libcurl handle. */
     bool certificate_set; /* Likewise. */
     bool http2;           /* The target refuses HTTP/1.1. */
+    bool had_tls;         /* The libcurl handle may have a TLS session. */
+    bool full_handshake;  /* The target has refused to resume one. */
     bool began;           /* A connection has taken the request. */
     bool reused;          /* That connection had served other requests. */
     bool reached;         /* Some address of the target was allowed. */
@@ -132,7 +134,7 @@ bool http_exchange_begin_kept(struct http_exchange *exchange);
 /* Sends the request. When it ends, the curl loop calls finished(), which must
  * call http_exchange_end(). */
 void http_exchange_begin(struct http_exchange *exchange);
-/* Fills in the result. Returns false if the target refused HTTP/1.1: then the
+/* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
  * request goes out again, and finished() will be called again. */
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
 /* Returns the exchange of a handle that finished() was called with. */

@@ -235,6 +235,17 @@ static bool refuses_http1(const struct http_exchange *exchange, CURLcode code)
                   sizeof text - 1) != NULL;
 }
 
+/* Returns whether a handshake has failed that may have offered a session. Some servers
+ * refuse those, and nothing of the request was sent. */
+static bool may_refuse_session(const struct http_exchange *exchange,
+                               CURLcode code)
+{
+    return code == CURLE_SSL_CONNECT_ERROR && !exchange->full_handshake &&
+           !exchange->began &&
+           (exchange->way == CARRIED ? exchange->carried.resumes
+                                     : exchange->had_tls);
+}
+
 /* Returns whether the target has answered. A success counts if the request was sent
  * whole and the response is complete; another status counts earlier. Either may be too
  * long to be read whole. */
@@ -260,6 +271,11 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
     if (refuses_http1(exchange, code)) {
         http2_targets_add(exchange->rules->http2_targets, exchange->url,
                           clock_ms());
+        http_exchange_begin(exchange);
+        return false;
+    }
+    if (may_refuse_session(exchange, code)) {
+        exchange->full_handshake = true;
         http_exchange_begin(exchange);
         return false;
     }

@@ -212,11 +212,13 @@ static void on_token(struct oauth_wait *wait, const char *header,
         report_unauthorized(request, failure);
 }
 
-/* Renews a token that the target has refused, once. */
+/* Renews a token that the target has refused, once. Some gateways answer 403 to one that
+ * has expired. */
 static bool goes_again(struct request *request)
 {
     const char *used = (const char *)request->authorization.data;
-    if (request->call.exchange.attempt.status != 401 || request->renewed ||
+    uint16_t status = request->call.exchange.attempt.status;
+    if ((status != 401 && status != 403) || request->renewed ||
         request->authorization.length == 0)
         return false;
     request->renewed = true;

@@ -5,7 +5,7 @@
 static bool find_member(struct slice json, const char *name,
                         struct json_value *ret_value)
 {
-    struct json_scan scan = json_scan_of(json);
+    struct json_scan scan = json_scan_foreign(json);
     struct json_value key;
     if (!json_scan_enter(&scan, KIND_OBJECT))
         return false;

@@ -9,12 +9,21 @@
 
 /* Both are empty or reused, and the caller's. */
 struct oauth_request {
+    bool
+        plain; /* Set before it is made: Basic has id and secret without form encoding. */
     struct encoder authorization; /* A line with its NUL; empty: none. */
     struct encoder form;
 };
 
 void oauth_request_make(struct oauth_request *request,
                         const struct publisher_options *options);
+/* Returns whether `plain` makes a difference. */
+bool oauth_request_has_two_forms(const struct publisher_options *options);
+/* Returns whether the text repeats the secret in one of the forms in which it was sent. */
+bool oauth_request_is_repeated(const struct oauth_request *request,
+                               const struct publisher_options *options,
+                               const char *text);
+
 /* Wipes the secret, too. */
 void oauth_request_close(struct oauth_request *request);
 

@@ -36,6 +36,8 @@ struct oauth_token {
     TAILQ_HEAD(, oauth_wait) waiting;
     TAILQ_ENTRY(oauth_token) failed_link;
     bool is_failed; /* Those who wait are told next turn. */
+    bool
+        plain; /* The token server has taken credentials without form encoding. */
     uint64_t used_ms;
     enum attempt_class class; /* Of the last failure, like `problem`. */
     char problem[BOUND_TARGET + 400];
@@ -156,26 +158,48 @@ static void fail(struct oauth_token *token, const struct attempt *attempt,
                  FIELD_TEXT("error", token->problem));
 }
 
+static void begin_fetch(struct oauth_token *token, bool plain);
+
+/* Many token servers do not decode id and secret as the standard says. */
+static bool may_want_other_form(const struct fetch *fetch)
+{
+    uint16_t status = fetch->call.call.exchange.attempt.status;
+    return (status == 400 || status == 401) &&
+           fetch->request.plain == fetch->token->plain &&
+           oauth_request_has_two_forms(&fetch->token->options);
+}
+
 static void on_answer(struct http_call *call)
 {
     struct fetch *fetch = container_of(call, struct fetch, call.call);
     struct oauth_token *token = fetch->token;
     struct arena arena = {0};
     struct token_answer answer;
+    if (may_want_other_form(fetch)) {
+        fetch_free(fetch);
+        begin_fetch(token, !token->plain);
+        return;
+    }
     token_answer_read(&answer, &call->exchange.attempt,
                       encoder_slice(&fetch->call.answer), "access_token",
                       token->options.oauth_client_secret, &arena);
-    if (answer.token.length > 0)
+    if (call->exchange.attempt.status >= 300 &&
+        oauth_request_is_repeated(&fetch->request, &token->options, answer.why))
+        snprintf(answer.why, sizeof answer.why, "the answer was %u",
+                 call->exchange.attempt.status);
+    if (answer.token.length > 0) {
+        token->plain = fetch->request.plain;
         token_cache_put(&token->cache, answer.token, answer.seconds,
                         clock_ms());
-    else
+    } else {
         fail(token, &call->exchange.attempt, answer.why);
+    }
     fetch_free(fetch);
     settle(token, answer.token.length > 0 ? token->cache.header : NULL);
     arena_close(&arena);
 }
 
-static void begin_fetch(struct oauth_token *token)
+static void begin_fetch(struct oauth_token *token, bool plain)
 {
     const struct oauth_tokens_parts *parts = &token->tokens->parts;
     const struct publisher_options *options = &token->options;
@@ -186,6 +210,7 @@ static void begin_fetch(struct oauth_token *token)
     assert(token->fetch == NULL);
     token->fetch = fetch;
     fetch->token = token;
+    fetch->request.plain = plain;
     oauth_request_make(&fetch->request, options);
     if (fetch->request.authorization.length > 0)
         headers[3] = (const char *)fetch->request.authorization.data;
@@ -288,7 +313,7 @@ static const char *use(struct oauth_token *token, struct oauth_wait *wait)
     enum token_state state =
         token_cache_use(&token->cache, token->used_ms, &must_fetch);
     if (must_fetch)
-        begin_fetch(token);
+        begin_fetch(token, token->plain);
     if (state == TOKEN_READY)
         return token->cache.header;
     wait_for(token, wait);

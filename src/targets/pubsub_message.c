@@ -1,8 +1,8 @@
 #include "pubsub_message.h"
 
 #include "base/bounds.h"
-#include "base/json_scan.h"
 #include "base/json_write.h"
+#include "json_find.h"
 #include "storage/model/command.h"
 
 #include <ctype.h>
@@ -197,23 +197,9 @@ static const struct meaning {
 static void read_error(struct slice body, struct arena *arena,
                        struct slice *ret_status, struct slice *ret_message)
 {
-    struct json_scan scan = json_scan_of(body);
-    struct json_value name;
-    struct json_value value;
-    if (!json_scan_enter(&scan, KIND_OBJECT) ||
-        !json_scan_member(&scan, &name, &value) ||
-        !json_value_is(&name, "error") || value.kind != KIND_OBJECT)
-        return;
-    scan = json_scan_of(value.span);
-    json_scan_enter(&scan, KIND_OBJECT);
-    while (json_scan_member(&scan, &name, &value)) {
-        if (value.kind != KIND_STRING)
-            continue;
-        if (json_value_is(&name, "status"))
-            json_value_text(&value, arena, ret_status);
-        else if (json_value_is(&name, "message"))
-            json_value_text(&value, arena, ret_message);
-    }
+    struct slice error = json_find(body, "error");
+    *ret_status = json_find_text(error, "status", arena);
+    *ret_message = json_find_text(error, "message", arena);
 }
 
 static void add_words(struct encoder *out, struct slice words, size_t most)

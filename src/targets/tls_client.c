@@ -96,7 +96,7 @@ static bool set_name(SSL *tls, const char *host)
 }
 
 SSL *tls_client_connect(struct tls_client *client, int descriptor,
-                        const struct endpoint *endpoint)
+                        const struct endpoint *endpoint, bool *resumes)
 {
     if (!use_authorities(client))
         return NULL;
@@ -109,7 +109,8 @@ SSL *tls_client_connect(struct tls_client *client, int descriptor,
         return NULL;
     }
     const struct kept_session *kept = *place_of(client, endpoint);
-    if (is_of(kept, endpoint))
+    *resumes = *resumes && is_of(kept, endpoint);
+    if (*resumes)
         SSL_set_session(tls, kept->session);
     SSL_set_connect_state(tls);
     return tls;

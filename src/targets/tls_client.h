@@ -19,9 +19,10 @@ void tls_client_free(struct tls_client *client); /* NULL is fine. */
 
 /* Returns the client's side of a connection over this socket, before the
  * handshake; NULL: out of memory, or no authorities. The endpoint must outlive
- * it. Free it with SSL_free(). */
+ * it. Free it with SSL_free(). Offers the last session if *resumes is true, and
+ * clears that if there is none. */
 SSL *tls_client_connect(struct tls_client *client, int descriptor,
-                        const struct endpoint *endpoint);
+                        const struct endpoint *endpoint, bool *resumes);
 
 /* Writes why the handshake failed, in libcurl's words. OpenSSL's errors and errno must
  * still be there. */

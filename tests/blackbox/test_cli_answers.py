@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from node import run_program, wait_until
+from node import free_port, run_program, wait_until
 from terminal import run_on_terminal
 from test_definitions import good, run_at
 
@@ -115,3 +115,25 @@ def test_discard_follows_a_node_that_restarts(last, code, words):
     with stranger(lambda _, number: answers[number - 1]) as (url, _):
         done = run_program("publisher", "discard", 1, "--force", url)
     assert done.returncode == code and words in done.stdout + done.stderr, done
+
+
+def test_a_node_on_loopback_is_reached_without_the_proxy(shared):
+    with stranger(lambda *_: (403, "<html>")) as (url, methods):
+        env = {"http_proxy": url.removeprefix("--url="), "no_proxy": "", "NO_PROXY": ""}
+        good(run_at(shared, "status", env=env))
+        assert methods == []
+        done = run_program("topic", "list", url)
+    assert "proxy" in done.stderr and "token" not in done.stderr, done
+
+
+def test_health_needs_no_token(new_node, tmp_path):
+    file = tmp_path / "tokens"
+    good(run_program("token", "create", "--name=me", "--role=admin", f"--file={file}"))
+    assert good(run_at(new_node(f"--api-tokens-file={file}"), "health")) == "ready\n"
+    waiting = new_node(start=False)
+    assert run_at(waiting, "health", "--live").returncode == 1
+    waiting.flags.append(f"--initial-cluster=1=127.0.0.1:{waiting.raft_port},2=127.0.0.1:{free_port()}")
+    waiting.start(wait=False)
+    wait_until(lambda: run_at(waiting, "health", "--live").returncode == 0, "it lives")
+    done = run_at(waiting, "health")
+    assert (done.returncode, done.stdout) == (1, "not ready\n") and "failed" in done.stderr, done

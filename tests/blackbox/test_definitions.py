@@ -368,10 +368,7 @@ def test_an_application_creates_topics_at_the_same_time(new_node, tmp_path):
         "topics": [{**ORDERS, "name": each} for each in names],
         "publishers": [{"topic": each, "target": "http://127.0.0.1:1/"} for each in names[:20]],
     }
-    path = tmp_path / "definitions.json"
-    node = new_node(write(path, {}))
-    write(path, wanted)
-    node.process.send_signal(signal.SIGHUP)
+    node = new_node(write(tmp_path / "definitions.json", wanted))
     wait_until(lambda: node.get("/api/topics/t0").status == 200, "the plan is made")
     node.post("/api/topics", {**ORDERS, "name": names[-1]})
     wait_until(lambda: node.get("/api/publishers/20").status == 200, "all are there", timeout=20)

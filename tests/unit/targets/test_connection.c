@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -21,10 +22,12 @@ enum { STEPS = 8, REQUEST_SIZE = 4096 };
 /* What it does with one request. */
 struct step {
     const char *answer;
-    bool bytewise; /* Sends each byte in a segment of its own. */
-    bool hasty;    /* Answers before it has read the body. */
-    bool patient;  /* Reads the body after a hasty answer. */
-    bool closes;   /* Afterwards. */
+    bool bytewise;       /* Sends each byte in a segment of its own. */
+    bool hasty;          /* Answers before it has read the body. */
+    bool patient;        /* Reads the body after a hasty answer. */
+    bool closes;         /* Afterwards. */
+    atomic_bool lingers; /* It does not close before this is false. */
+    atomic_bool has_closed;
     /* What came: */
     uint32_t connection; /* Numbered from 1. */
     size_t length;       /* Of the head, and of the whole. */
@@ -103,8 +106,11 @@ static void *receive(void *argument)
             i++;
         }
         if (!whole || step->closes) {
+            while (atomic_load(&step->lingers))
+                usleep(100);
             close(peer);
             peer = -1;
+            atomic_store(&step->has_closed, true);
         }
     }
     if (peer >= 0)
@@ -335,6 +341,25 @@ static void test_one_that_breaks_leaves_doubt(void **state)
     sender_close(&sender);
 }
 
+/* As uWSGI does after each response. The loop has no turn in which it could notice. */
+static void test_one_that_was_closed_silently_is_not_used(void **state)
+{
+    (void)state;
+    struct receiver receiver = {
+        .steps = {{.answer = OK, .lingers = true, .closes = true},
+                  {.answer = OK}}};
+    struct sender sender;
+    sender_open(&sender, &receiver);
+    post(&sender);
+    atomic_store(&receiver.steps[0].lingers, false);
+    while (!atomic_load(&receiver.steps[0].has_closed))
+        usleep(100);
+    post(&sender);
+    expect(&sender, TARGET_ATTEMPTED, 200);
+    sender_close(&sender);
+    assert_int_equal(receiver.steps[1].connection, 2);
+}
+
 /* libcurl sends the second one itself. */
 static const char *const paths[] = {"/hook", "/./hook"};
 
@@ -468,6 +493,7 @@ int main(void)
         cmocka_unit_test(test_one_connection_carries_all),
         cmocka_unit_test(test_connections_that_cannot_be_kept),
         cmocka_unit_test(test_one_that_breaks_leaves_doubt),
+        cmocka_unit_test(test_one_that_was_closed_silently_is_not_used),
         cmocka_unit_test(test_an_early_success_waits_for_the_request),
         cmocka_unit_test(test_half_a_request_is_no_success),
         cmocka_unit_test(test_a_connection_that_the_receiver_gives_up),

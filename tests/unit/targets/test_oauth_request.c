@@ -95,9 +95,12 @@ static void test_reasons(void **state)
     expect_reason(ATTEMPT_OK, 200,
                   "{\"access_token\":\"t\",\"token_type\":\"MAC\"}",
                   "the token is of type MAC, not Bearer");
-    expect_reason(ATTEMPT_OK, 200,
-                  "{\"access_token\":\"t\",\"token_type\":\"a s3cret\"}",
-                  "the token is of type ***, not Bearer");
+    expect_reason(ATTEMPT_HTTP_4XX, 401,
+                  "{\"fault\":{\"faultstring\":\"no key\"}}",
+                  "the answer was 401 no key");
+    expect_reason(ATTEMPT_HTTP_4XX, 401, "Bad credentials\n",
+                  "the answer was 401 Bad credentials");
+    expect_reason(ATTEMPT_HTTP_4XX, 401, "not s3cret", "the answer was 401");
     expect_reason(ATTEMPT_CONNECT, 0, "", "connection refused");
     expect_reason(ATTEMPT_HTTP_4XX, 401,
                   "{\"error\":\"invalid_client\","
