@@ -25,7 +25,7 @@ import { startClock } from './state/clock.ts'
 import { signedOut } from './state/connection.ts'
 import { watchLeader } from './state/overall.ts'
 import { followLinks, here } from './state/route.ts'
-import { may, readSession, session, sessionProblem, type Role } from './state/session.ts'
+import { followSession, may, readSession, session, sessionProblem, type Role } from './state/session.ts'
 
 interface Shown {
     title: string
@@ -48,7 +48,7 @@ const pages = new Map(Object.entries<Make>({
     },
     topics: (name, rest) => {
         if (name === '') return { title: 'Topics', page: <Topics />, role: 'read' }
-        if (name === 'new' && rest === '') {
+        if (name === 'new' && rest === '' && !here.value.query.has('show')) {
             return { title: 'New topic', page: <NewTopic />, role: 'operate' }
         }
         return rest === 'edit'
@@ -156,6 +156,7 @@ function App() {
 startClock()
 followLinks()
 followEvents()
+followSession()
 copyWholeTimes()
 await readSession()
 await watchLeader()

@@ -153,8 +153,9 @@ test('a search is parameters, and parameters are a search', async () => {
 
 test('all that match a search can be sent again, or the page says why not', async () => {
     const { selectionOf } = await load('words/selection.ts')
+    const plain = (value) => JSON.parse(JSON.stringify(value))
     assert.deepEqual(
-        selectionOf([
+        plain(selectionOf([
             ['publisher', '7'],
             ['state', 'dead'],
             ['state', 'ambiguous'],
@@ -163,14 +164,15 @@ test('all that match a search can be sent again, or the page says why not', asyn
             ['field./id', '3'],
             ['field./name', 'Ana'],
             ['received_from', '2026-12-18T16:05:00.000Z'],
-        ]),
+        ])),
         {
             state: ['dead', 'ambiguous'],
             status: 422,
             from: '2026-12-18T16:05:00.000Z',
-            filter: { attributes: { kind: 'paid' }, payload: { '/id': ['3', 3], '/name': ['Ana'] } },
+            filter: { attributes: { kind: 'paid' }, payload: { '/id': ['3', { text: '3' }], '/name': ['Ana'] } },
         },
     )
+    assert.deepEqual(selectionOf([['field./id', '007']]).filter.payload, { '/id': ['007'] })
     assert.match(selectionOf([['processed_from', '2026-12-18T16:05:00.000Z']]), /since:/)
 })
 
@@ -454,4 +456,45 @@ test('forms send what was changed', async () => {
     })
     const wrong = readForm(options, { ...before, n: 'many', pairs: 'x', json: '{' }, before)
     assert.deepEqual(Object.keys(wrong.faults), ['n', 'pairs', 'json'])
+})
+
+test('filters keep their digits on the way in and out', async () => {
+    const { filtersAsText, Raw, writeJson } = await load('words/json.ts')
+    const filter = '{"payload": {"/id":9007199254740993, "/filter":"\\"filter\\":{"}}'
+    const answer = `{"data":[{"filter":${filter},"description":"\\"filter\\":{"},{"filter":null}]}`
+    assert.deepEqual(JSON.parse(filtersAsText(answer)).data, [
+        { filter, description: '"filter":{' },
+        { filter: null },
+    ])
+    assert.equal(writeJson({ a: [new Raw(filter), 'x'], b: undefined }), `{"a":[${filter},"x"]}`)
+})
+
+test('attributes are read as they were written', async () => {
+    const { attributesText, readAttributes } = await load('words/attributes.ts')
+    const parts = ['', 'a', ' a ', 'urn:kind', 'a: b', 'a\nb: c', '{', '__proto__', '\r', '\u2028']
+    for (const name of parts.slice(1)) {
+        for (const value of parts) {
+            const attributes = Object.fromEntries([[name, value]])
+            assert.deepEqual(readAttributes(attributesText(attributes)), attributes)
+        }
+    }
+    assert.equal(attributesText({ 'urn:kind': 'paid', at: '17:05' }), 'urn:kind: paid\nat: 17:05')
+    assert.deepEqual(readAttributes('kind:paid'), { kind: 'paid' })
+    assert.throws(() => readAttributes('a: 1\na: 2'), /Line 2/)
+})
+
+test('a search tells newer messages from older ones that have moved up', async () => {
+    const { changesOf } = await load('words/found.ts')
+    const rows = (ids) => ids.map((id) => ({ id }))
+    const changes = (shown, now, order, more = true) => {
+        const page = { data: rows(now), next_cursor: more ? 'm' : null }
+        const { gone, newer, others } = changesOf(rows(shown), page, page, order, more)
+        return [[...gone], newer, others]
+    }
+    assert.deepEqual(changes([9, 8, 6], [9, 6, 5], 'newest'), [[8], 0, 0])
+    assert.deepEqual(changes([9, 8, 6], [11, 10, 9], 'newest'), [[], 2, 0])
+    assert.deepEqual(changes([9, 8, 6], [9, 8, 7], 'newest'), [[], 0, 1])
+    assert.deepEqual(changes([1, 2, 3], [1, 3, 4], 'oldest'), [[2], 0, 0])
+    assert.deepEqual(changes([1, 2], [1, 2, 3], 'oldest', false), [[], 1, 0])
+    assert.deepEqual(changes([5, 9], [2, 5], 'processed', false), [[9], 1, 0])
 })

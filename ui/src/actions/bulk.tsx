@@ -1,7 +1,7 @@
 /* Sends or discards all messages that match, not those that the page happens to
  * show: counted before, with samples, with progress, and stopped at any time. */
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { ask, queryText, type Query } from '../api/request.ts'
+import { ask, newKey, queryText, type Query } from '../api/request.ts'
 import type { Message, MessageListed, Publisher, Replay } from '../api/schema.ts'
 import { ActionButton, Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
@@ -201,6 +201,8 @@ export function Bulk(props: {
     const [tried, setTried] = useState<Tried | undefined>()
     const [replay, setReplay] = useState<Replay | undefined>()
     const { busy, problem, run } = useAction()
+    // Pressed again after a lost answer, it starts no second replay.
+    const [key] = useState(newKey)
     const path = `api/publishers/${publisher.id}/replay`
     const discards = props.action === 'discard'
     const where = host(publisher.target)
@@ -299,7 +301,8 @@ export function Bulk(props: {
                             onClick={() => {
                                 if (busy) return
                                 void run(async () => {
-                                    setReplay(await ask<Replay>(path, { method: 'POST', body }))
+                                    const headers = { 'idempotency-key': key }
+                                    setReplay(await ask<Replay>(path, { method: 'POST', body, headers }))
                                 })
                             }}
                         >

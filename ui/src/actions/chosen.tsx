@@ -2,40 +2,15 @@
  * or with all that the search matches. */
 import { useState } from 'preact/hooks'
 import { Bulk } from './bulk.tsx'
-import { asProblem } from '../api/problem.ts'
+import { Decide } from './decide.tsx'
 import { ask } from '../api/request.ts'
 import type { Publisher } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import type { Pairs, Search } from '../state/found.ts'
+import { isMeant, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
 import { selectionOf } from '../words/selection.ts'
 import { host } from '../words/target.ts'
-
-const atOnce = 4
-
-/** Decides ticked rows one by one. What failed stays ticked, with its reason. */
-async function decide(
-    ids: number[],
-    action: 'retry' | 'discard',
-    publisher: string | undefined,
-): Promise<Map<number, string>> {
-    const failed = new Map<number, string>()
-    const left = [...ids]
-    const worker = async (): Promise<void> => {
-        for (let id = left.shift(); id !== undefined; id = left.shift()) {
-            try {
-                await ask(`api/messages/${id}/${action}`, {
-                    method: 'POST',
-                    body: publisher === undefined ? {} : { publisher: Number(publisher) },
-                })
-            } catch (thrown) {
-                failed.set(id, asProblem(thrown).message)
-            }
-        }
-    }
-    await Promise.all(Array.from({ length: atOnce }, worker))
-    return failed
-}
 
 /** The bar above the rows when some are ticked. */
 export function Chosen(props: {
@@ -48,25 +23,22 @@ export function Chosen(props: {
     const { chosen, pairs } = props
     const [bulk, setBulk] = useState<['send' | 'discard', Publisher] | undefined>()
     const [failed, setFailed] = useState(new Map<number, string>())
-    const { busy, problem, run } = useAction()
-    const publisher = pairs.find(([name]) => name === 'publisher')?.[1]
+    const [decision, setDecision] = useState<Decision | undefined>()
+    const { problem, run } = useAction()
+    const rows = props.search.rows.value.filter((row) => !props.search.gone.value.has(row.id))
     const selection = selectionOf(pairs)
     const targets = new Map<number, string>()
-    for (const row of props.search.rows.value) {
+    for (const row of rows) {
         for (const delivery of row.deliveries) {
-            if (publisher === undefined || publisher === String(delivery.publisher)) {
-                targets.set(delivery.publisher, delivery.target)
-            }
+            if (isMeant(delivery, pairs)) targets.set(delivery.publisher, delivery.target)
         }
     }
-    const one = (action: 'retry' | 'discard'): void => {
-        if (busy) return
-        void run(async () => {
-            const left = await decide([...chosen], action, publisher)
-            setFailed(left)
-            props.setChosen(new Set(left.keys()))
-            if (left.size === 0) props.again()
-        })
+    /** What failed stays ticked, with its reason. */
+    const decided = (left: Map<number, string>): void => {
+        setDecision(undefined)
+        setFailed(left)
+        props.setChosen(new Set(left.keys()))
+        if (left.size === 0) props.again()
     }
     const all = (action: 'send' | 'discard', id: number): void => {
         void run(async () => {
@@ -76,11 +48,11 @@ export function Chosen(props: {
     return (
         <div class="chosen" role="region" aria-label="Chosen messages">
             <b>{counted(chosen.size, 'message')} chosen</b>
-            <button type="button" aria-busy={busy} onClick={() => one('retry')}>
-                Send {count(chosen.size)} again
+            <button type="button" onClick={() => setDecision('retry')}>
+                Send {count(chosen.size)} again…
             </button>
-            <button type="button" aria-busy={busy} onClick={() => one('discard')}>
-                Discard {count(chosen.size)}
+            <button type="button" onClick={() => setDecision('discard')}>
+                Discard {count(chosen.size)}…
             </button>
             {typeof selection === 'string' ? (
                 <span class="soft">{selection}</span>
@@ -113,6 +85,15 @@ export function Chosen(props: {
                     {count(id)}: {why}
                 </p>
             ))}
+            {decision === undefined ? null : (
+                <Decide
+                    messages={rows.filter((row) => chosen.has(row.id))}
+                    pairs={pairs}
+                    decision={decision}
+                    onDone={decided}
+                    onClose={() => setDecision(undefined)}
+                />
+            )}
             {bulk === undefined || typeof selection === 'string' ? null : (
                 <Bulk
                     publisher={bulk[1]}

@@ -1,7 +1,9 @@
 /* Requests to the node that serves the page. */
 import { learnTime, now } from '../state/clock.ts'
 import { lostSince, signedOut } from '../state/connection.ts'
+import { filtersAsText, writeJson } from '../words/json.ts'
 import { Problem, problemOf } from './problem.ts'
+import type { Page } from './schema.ts'
 
 export type Query = Record<string, string | number | boolean | string[] | null | undefined>
 
@@ -52,7 +54,7 @@ function unwrap(value: unknown): unknown {
 /** Sends a request and gives the answer with its text and headers.
  * @throws Problem */
 export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answer<T>> {
-    const body = asked.json ?? (asked.body === undefined ? null : JSON.stringify(asked.body))
+    const body = asked.json ?? (asked.body === undefined ? null : writeJson(asked.body))
     let answer: Response
     let text: string
     try {
@@ -78,8 +80,9 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
         throw problemOf(answer.status, text, answer.headers.get('x-request-id') ?? undefined)
     }
     const json = answer.headers.get('content-type')?.includes('json') === true
+    const exact = /^api\/(publishers|audit)/.test(path) ? filtersAsText(text) : text
     return {
-        value: (json && text !== '' ? unwrap(JSON.parse(text)) : text) as T,
+        value: (json && text !== '' ? unwrap(JSON.parse(exact)) : text) as T,
         text,
         headers: answer.headers,
     }
@@ -89,4 +92,35 @@ export async function askWhole<T>(path: string, asked: Asked = {}): Promise<Answ
  * @throws Problem */
 export async function ask<T>(path: string, asked: Asked = {}): Promise<T> {
     return (await askWhole<T>(path, asked)).value
+}
+
+const pageMost = 1000
+
+/** Reads a list until it has `limit` rows or ends. A page of the API may be short, or even
+ * empty, and still have a cursor.
+ * @throws Problem */
+export async function askList<T extends Page<{ id: unknown }>>(
+    path: string,
+    query: Query,
+    limit: number,
+): Promise<Answer<T>> {
+    const rows = new Map<unknown, { id: unknown }>()
+    let cursor = query.cursor
+    for (;;) {
+        const answer = await askWhole<T>(path, {
+            query: { ...query, cursor, limit: Math.min(pageMost, limit - rows.size) },
+        })
+        for (const row of answer.value.data) rows.set(row.id, row)
+        cursor = answer.value.next_cursor
+        if (cursor === null || rows.size >= limit) {
+            return { ...answer, value: { ...answer.value, data: [...rows.values()] } }
+        }
+    }
+}
+
+/** Makes an idempotency key that nobody else has. randomUUID needs TLS, this does not. */
+export function newKey(): string {
+    return [...crypto.getRandomValues(new Uint8Array(16))]
+        .map((byte) => byte.toString(16).padStart(2, '0'))
+        .join('')
 }

@@ -7,6 +7,7 @@ import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
 import { go, here } from '../state/route.ts'
 import { differences } from '../words/difference.ts'
+import { topicPage } from '../words/target.ts'
 
 const limit = 50
 
@@ -14,7 +15,7 @@ const limit = 50
 function subjectLink(subject: string): string | undefined {
     const [kind, name = ''] = subject.split(/\/(.*)/s)
     if (kind === 'publisher') return `publishers/${name}`
-    if (kind === 'topic') return `topics/${encodeURIComponent(name)}`
+    if (kind === 'topic') return topicPage(name)
     if (kind === 'message') return `messages/${name}`
     if (kind === 'replay') return 'replays'
     return undefined
@@ -110,8 +111,12 @@ export function AuditTable(props: {
     return (
         <Loaded of={entries} keep>
             {(page) =>
-                page.data.length === 0 ? (
-                    <p class="empty">Nothing was changed.</p>
+                page.data.length === 0 && cursor === null ? (
+                    <p class="empty">
+                        {Object.values(props.query).some((value) => value !== null)
+                            ? 'No recorded change fits.'
+                            : 'Nothing was changed.'}
+                    </p>
                 ) : (
                     <section aria-label={`Changes: ${props.title}`}>
                         <table class="stack">
@@ -133,6 +138,7 @@ export function AuditTable(props: {
                                 ))}
                             </tbody>
                         </table>
+                        {page.data.length === 0 ? <p class="soft">There are no older ones.</p> : null}
                         <p class="actions">
                             {cursor === null ? null : (
                                 <button

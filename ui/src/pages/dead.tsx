@@ -12,7 +12,7 @@ import { outcome } from '../words/answer.ts'
 import { count, counted } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
 
-const limit = 100
+const step = 100
 
 interface Asked {
     publisher: Publisher
@@ -172,6 +172,7 @@ function Head(props: { first: string }) {
 
 export function Dead() {
     const [asked, setAsked] = useState<Asked | undefined>()
+    const [limit, setLimit] = useState(step)
     const publishers = useResource<PublisherPage>(
         'api/publishers',
         { sort: 'dead', limit },
@@ -180,10 +181,14 @@ export function Dead() {
     return (
         <>
             <h1 tabIndex={-1}>Dead letters</h1>
-            <Loaded of={publishers}>
+            <Loaded of={publishers} keep>
                 {(page) => {
                     const dead = page.data.filter((publisher) => publisher.dead > 0)
                     const doubtful = page.data.filter((publisher) => publisher.ambiguous > 0)
+                    const unlisted = page.data.reduce(
+                        (rest, publisher) => rest - publisher.dead - publisher.ambiguous,
+                        page.totals.dead + page.totals.ambiguous,
+                    )
                     if (dead.length === 0 && doubtful.length === 0) {
                         return (
                             <p class="empty">
@@ -267,6 +272,14 @@ export function Dead() {
                                         </tbody>
                                     </table>
                                 </section>
+                            )}
+                            {page.next_cursor === null || unlisted <= 0 ? null : (
+                                <p>
+                                    Other publishers have {count(unlisted)} more.{' '}
+                                    <button type="button" onClick={() => setLimit(limit + step)}>
+                                        Show more
+                                    </button>
+                                </p>
                             )}
                         </>
                     )

@@ -12,7 +12,7 @@ import { go, here } from '../state/route.ts'
 import { useUnsaved } from '../state/unsaved.ts'
 import { differences } from '../words/difference.ts'
 import { counted } from '../words/number.ts'
-import { publisherName } from '../words/target.ts'
+import { publisherName, topicPage } from '../words/target.ts'
 import { MissingPublisher, MissingTopic } from './missing.tsx'
 import { publisherOptions, topicOptions } from './options.ts'
 
@@ -273,7 +273,7 @@ export function NewTopic() {
                 always={{}}
                 submit={async (body) => {
                     const made = await ask<Topic>('api/topics', { method: 'POST', body })
-                    go(`topics/${encodeURIComponent(made.name)}`, { sure: true })
+                    go(topicPage(made.name), { sure: true })
                 }}
                 button="Create topic"
                 back="topics"
@@ -302,7 +302,7 @@ export function EditTopic(props: { name: string }) {
                         object={one}
                         from={topic}
                         path={path}
-                        back={`topics/${encodeURIComponent(props.name)}`}
+                        back={topicPage(props.name)}
                         note={(body) =>
                             'indexed_fields' in body
                                 ? 'The index is built in the background; until then searches are slower.'

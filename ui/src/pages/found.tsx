@@ -52,7 +52,7 @@ function Looked(props: { search: Search; pairs: Pairs }) {
     }
     return (
         <span role="status">
-            {rows === 0 ? 'Nothing found' : counted(rows, 'message')}
+            {rows === 0 ? `Nothing found${search.more.value ? ' yet' : ''}` : counted(rows, 'message')}
             {rows === 0 ? '' : oldest ? ', the oldest first' : ', the newest first'}.{' '}
             {!search.more.value ? null : (
                 <>
@@ -206,9 +206,9 @@ function Attributes(props: { of: Record<string, string> }) {
     )
 }
 
-function Row(props: { message: MessageListed; columns: Set<Column> }) {
+function Row(props: { message: MessageListed; columns: Set<Column>; gone: boolean }) {
     const { message, columns } = props
-    const deliveries = [...message.deliveries].sort((a, b) => a.publisher - b.publisher)
+    const deliveries = props.gone ? [] : [...message.deliveries].sort((a, b) => a.publisher - b.publisher)
     return (
         <>
             <td>
@@ -239,7 +239,8 @@ function Row(props: { message: MessageListed; columns: Set<Column> }) {
                 </code>
             </td>
             <td class="marks">
-                {message.state === 'scheduled' && deliveries.length === 0 ? (
+                {props.gone ? 'changed' : null}
+                {!props.gone && message.state === 'scheduled' && deliveries.length === 0 ? (
                     <Mark shape="clock" tone="soft" label="scheduled" />
                 ) : null}
                 {deliveries.map((delivery) => (
@@ -261,6 +262,7 @@ export function Found(props: { pairs: Pairs }) {
     const [columns, setColumns] = useState(keptColumns())
     const search = useSearch(pairs, turn)
     const rows = search.rows.value
+    const gone = search.gone.value
     const problem = search.problem.value
     const fixed = pairs.some(([name]) => name === 'topic')
     const shown = new Set([...columns].filter((name) => name !== 'topic' || !fixed))
@@ -295,6 +297,15 @@ export function Found(props: { pairs: Pairs }) {
                     </button>
                 </p>
             )}
+            {gone.size + search.others.value === 0 ? null : (
+                <p role="status">
+                    {gone.size === 0 ? '' : `${counted(gone.size, 'message')} no longer ${gone.size === 1 ? 'fits' : 'fit'}. `}
+                    {search.others.value === 0 ? '' : `${count(search.others.value)} more in between. `}
+                    <button type="button" class="link" onClick={again}>
+                        Search again
+                    </button>
+                </p>
+            )}
             {chosen.size === 0 || !may('operate') ? null : (
                 <Chosen
                     chosen={chosen}
@@ -305,13 +316,14 @@ export function Found(props: { pairs: Pairs }) {
                 />
             )}
             {rows.length === 0 ? (
-                search.looking.value ? null : <Excludes pairs={pairs} />
+                search.looking.value || search.more.value ? null : <Excludes pairs={pairs} />
             ) : (
                 <>
                     <Table
                         label="Messages"
                         kind="stack one-line"
                         items={rows}
+                        gone={gone}
                         id={(message) => message.id}
                         open={(message) => `messages/${message.id}`}
                         {...(may('operate')
@@ -334,7 +346,7 @@ export function Found(props: { pairs: Pairs }) {
                                 <th scope="col">Deliveries</th>
                             </>
                         }
-                        row={(message) => <Row message={message} columns={shown} />}
+                        row={(message) => <Row message={message} columns={shown} gone={gone.has(message.id)} />}
                     />
                     <p class="legend small soft">
                         {legend.map((state) => {

@@ -16,7 +16,7 @@ import { curl } from '../words/command.ts'
 import { member } from '../words/json.ts'
 import { bytes, count, counted } from '../words/number.ts'
 import { list } from '../words/sentence.ts'
-import { host } from '../words/target.ts'
+import { host, topicPage } from '../words/target.ts'
 import { OneDelivery, open } from './delivery.tsx'
 import { PublishDialog } from './publish.tsx'
 
@@ -242,7 +242,7 @@ export function MessagePage(props: { id: string }) {
                     <div class="head">
                         <p class="trail small">
                             <a href="messages">Messages</a> /{' '}
-                            <a href={`topics/${encodeURIComponent(message.topic)}`}>
+                            <a href={topicPage(message.topic)}>
                                 <bdi>{message.topic}</bdi>
                             </a>
                             <Neighbours id={message.id} />
@@ -278,7 +278,7 @@ export function MessagePage(props: { id: string }) {
                             {message.deliveries.length === 0 ? (
                                 <p class="soft">
                                     No publisher of this topic was there when it came.{' '}
-                                    <a href={`topics/${encodeURIComponent(message.topic)}`}>The topic</a>
+                                    <a href={topicPage(message.topic)}>The topic</a>
                                 </p>
                             ) : null}
                             {[...message.deliveries]

@@ -144,21 +144,21 @@ export const publisherOptions: Option[] = [
     {
         name: 'headers',
         label: 'Headers',
-        hint: 'One a line, sent with each request.',
+        hint: 'One a line, sent with each request. Values are never shown again: *** keeps one.',
         kind: 'pairs',
         usual: 'x-tenant: 7',
     },
     {
         name: 'basic_auth',
         label: 'User and password',
-        hint: 'Never shown again.',
+        hint: 'Never shown again. Emptying the field removes it.',
         kind: 'password',
         usual: 'user:password',
     },
     {
         name: 'bearer_token',
         label: 'Bearer token',
-        hint: 'Never shown again.',
+        hint: 'Never shown again. Emptying the field removes it.',
         kind: 'password',
     },
     {
@@ -190,7 +190,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'oauth_client_secret',
         label: 'OAuth: client secret',
-        hint: 'Never shown again.',
+        hint: 'Never shown again. Emptying the field removes it.',
         kind: 'password',
     },
     {

@@ -18,6 +18,7 @@ import { may, seesAll, session } from '../state/session.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
 import { count, counted, rate } from '../words/number.ts'
+import { topicPage } from '../words/target.ts'
 
 const changesShown = 12
 const trendPoints = 30
@@ -103,6 +104,12 @@ function Numbers(props: { page: PublisherPage }) {
 function HeldUp(props: { page: PublisherPage }) {
     const held = heldUp(props.page)
     const others = props.page.totals.publishers - held.length
+    // The page has those that have waited longest: behind a late one there may be more.
+    const last = props.page.data.at(-1)
+    const cut =
+        props.page.next_cursor !== null &&
+        last?.oldest_undelivered_at != null &&
+        held.some((one) => one.publisher === last)
     return (
         <section aria-labelledby="held">
             <div class="head">
@@ -135,7 +142,11 @@ function HeldUp(props: { page: PublisherPage }) {
                     )}
                 />
             )}
-            {others <= 0 || leaderless.value ? null : (
+            {cut ? (
+                <p class="soft">
+                    More may be held up. <a href="publishers">All publishers</a>
+                </p>
+            ) : others <= 0 || leaderless.value ? null : (
                 <p class="soft">
                     <Mark shape="disc" tone="good" />{' '}
                     {held.length === 0
@@ -198,7 +209,7 @@ function Subject(props: { of: Happened }) {
     return (
         <>
             Topic{' '}
-            {gone ? topic : <a href={`topics/${encodeURIComponent(of.topic ?? '')}`}>{topic}</a>}
+            {gone ? topic : <a href={topicPage(of.topic ?? '')}>{topic}</a>}
         </>
     )
 }

@@ -1,6 +1,6 @@
 /* Publishes a message. Its payload is sent as it was typed, never reformatted. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { ask } from '../api/request.ts'
+import { ask, newKey } from '../api/request.ts'
 import type { Message, Page, Topic } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
@@ -9,30 +9,13 @@ import { now, zone } from '../state/clock.ts'
 import { here } from '../state/route.ts'
 import { may, session } from '../state/session.ts'
 import { useUnsaved } from '../state/unsaved.ts'
+import { attributesText, readAttributes } from '../words/attributes.ts'
 import { count } from '../words/number.ts'
 import { readNext } from '../words/when.ts'
 
 interface Copied {
     message: Message
     payload: string
-}
-
-function attributesText(attributes: Record<string, string>): string {
-    return Object.entries(attributes)
-        .map(([name, value]) => `${name}: ${value}`)
-        .join('\n')
-}
-
-/** Reads lines of `name: value`. @throws Error that names the line */
-export function readAttributes(text: string): Record<string, string> {
-    const read: Record<string, string> = {}
-    for (const [index, line] of text.split(/\r?\n/).entries()) {
-        if (line.trim() === '') continue
-        const split = /^\s*([^:]+?)\s*:\s?(.*)$/.exec(line)
-        if (split === null) throw new Error(`Line ${index + 1} has no “:” between name and value.`)
-        read[split[1] ?? ''] = split[2] ?? ''
-    }
-    return read
 }
 
 /** Says where the JSON is wrong, in words that every browser gives alike. */
@@ -150,9 +133,9 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
                 <summary>Attributes, key, time</summary>
                 <TextField
                     label="Attributes"
-                    hint="One a line, like kind: paid"
+                    hint="One a line, like kind: paid, or a JSON object"
                     fault={faultOf(problem, '/attributes')}
-                    rows={2}
+                    rows={Math.min(8, Math.max(2, attributes.split('\n').length))}
                     value={attributes}
                     onChange={setAttributes}
                 />
@@ -199,13 +182,6 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
             </div>
         </form>
     )
-}
-
-/** Makes a key that nobody else has. randomUUID needs TLS, this does not. */
-function newKey(): string {
-    return [...crypto.getRandomValues(new Uint8Array(16))]
-        .map((byte) => byte.toString(16).padStart(2, '0'))
-        .join('')
 }
 
 export function PublishDialog(props: { copy?: Copied; onClose: () => void }) {

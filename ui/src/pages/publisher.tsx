@@ -20,7 +20,7 @@ import { duration, moment } from '../words/duration.ts'
 import { type Happened } from '../words/happened.ts'
 import { count, counted, rate } from '../words/number.ts'
 import type { Selection } from '../words/selection.ts'
-import { host, publisherName } from '../words/target.ts'
+import { host, publisherName, topicPage } from '../words/target.ts'
 import { verdict } from '../words/verdict.ts'
 import { AuditTable } from './audit.tsx'
 import { Found } from './found.tsx'
@@ -262,7 +262,7 @@ export function PublisherPage(props: { id: string; tab: string }) {
                     <div class="head">
                         <p class="trail small">
                             <a href="publishers">Publishers</a> / {one.id} of topic{' '}
-                            <a href={`topics/${encodeURIComponent(one.topic)}`}>
+                            <a href={topicPage(one.topic)}>
                                 <bdi>{one.topic}</bdi>
                             </a>
                         </p>

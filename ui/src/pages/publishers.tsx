@@ -87,9 +87,9 @@ export function Publishers() {
             <Loaded of={publishers} keep>
                 {(page) =>
                     page.data.length === 0 ? (
-                        filtered ? (
+                        filtered || asked.cursor !== null ? (
                             <p class="empty">
-                                No publisher fits.{' '}
+                                {asked.cursor === null ? 'No publisher fits.' : 'There are no more.'}{' '}
                                 <a href="publishers">Show all</a>
                             </p>
                         ) : (

@@ -98,7 +98,7 @@ export function Replays() {
                 {(page) =>
                     page.data.length === 0 ? (
                         <p class="empty">
-                            None yet. A replay sends messages again that were delivered, died or were
+                            {query.has('cursor') ? 'There are no older ones.' : 'None yet.'} A replay sends messages again that were delivered, died or were
                             discarded: choose <b>Replay…</b> on the page of a{' '}
                             <a href="publishers">publisher</a>.
                         </p>

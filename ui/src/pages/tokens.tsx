@@ -133,7 +133,7 @@ function Revoke(props: { token: Token; onClose: () => void; onDone: () => void }
 export function Tokens() {
     const [making, setMaking] = useState(false)
     const [revoking, setRevoking] = useState<Token | undefined>()
-    const tokens = useResource<Page<Token>>('api/tokens', { limit: 1000 })
+    const tokens = useResource<Page<Token>>('api/tokens', { limit: Infinity })
     return (
         <>
             <div class="head">

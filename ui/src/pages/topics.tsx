@@ -10,12 +10,13 @@ import { NoPublishers, PublisherCells, PublisherHead } from '../parts/publishers
 import { Table } from '../parts/table.tsx'
 import { Time } from '../parts/time.tsx'
 import { useResource } from '../state/resource.ts'
-import { may } from '../state/session.ts'
+import { may, seesAll } from '../state/session.ts'
 import { duration } from '../words/duration.ts'
 import { bytes, count, counted, rate } from '../words/number.ts'
+import { topicPage } from '../words/target.ts'
 import { MissingTopic } from './missing.tsx'
 
-const limit = 1000
+const step = 1000
 
 /** Says how messages are fetched from the program that could not publish them. */
 function Recovery({ of: recovery }: { of: Topic['recovery'] }) {
@@ -42,6 +43,9 @@ function Recovery({ of: recovery }: { of: Topic['recovery'] }) {
 
 export function Topics() {
     const [filter, setFilter] = useState('')
+    const [shown, setShown] = useState(step)
+    // The filter looks through all topics.
+    const limit = filter === '' ? shown : Infinity
     const topics = useResource<Page<Topic>>('api/topics', { limit }, { poll: true, on: ['topic'] })
     return (
         <>
@@ -53,11 +57,11 @@ export function Topics() {
                     </a>
                 ) : null}
             </div>
-            <Loaded of={topics}>
+            <Loaded of={topics} keep>
                 {(page) =>
                     page.data.length === 0 ? (
                         <p class="empty">
-                            No topics yet. Programs publish messages to a topic, and publishers
+                            {seesAll.value ? 'No topics yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and publishers
                             deliver them. {may('operate') ? <a href="topics/new">New topic</a> : null}
                         </p>
                     ) : (
@@ -74,20 +78,17 @@ export function Topics() {
                                             setFilter(event.currentTarget.value.toLowerCase())
                                         }}
                                     />
-                                    {page.next_cursor === null ? null : (
-                                        <span class="soft">of the first {count(limit)}</span>
-                                    )}
                                 </div>
                             )}
                             <Table
                                 label="Topics"
                                 kind="stack"
                                 live
-                                items={page.data.filter((topic) =>
-                                    topic.name.toLowerCase().includes(filter),
-                                )}
+                                items={page.data
+                                    .filter((topic) => topic.name.toLowerCase().includes(filter))
+                                    .slice(0, filter === '' ? shown : undefined)}
                                 id={(topic) => topic.id}
-                                open={(topic) => `topics/${encodeURIComponent(topic.name)}`}
+                                open={(topic) => topicPage(topic.name)}
                                 head={
                                     <>
                                         <th scope="col" class="most">
@@ -113,7 +114,7 @@ export function Topics() {
                                 row={(topic) => (
                                     <>
                                         <td class="wide">
-                                            <a href={`topics/${encodeURIComponent(topic.name)}`}>
+                                            <a href={topicPage(topic.name)}>
                                                 <b>
                                                     <bdi>{topic.name}</bdi>
                                                 </b>
@@ -139,6 +140,13 @@ export function Topics() {
                                     </>
                                 )}
                             />
+                            {page.next_cursor === null ? null : (
+                                <p>
+                                    <button type="button" onClick={() => setShown(shown + step)}>
+                                        Show more
+                                    </button>
+                                </p>
+                            )}
                         </section>
                     )
                 }
@@ -153,6 +161,7 @@ function Publishers(props: { topic: string }) {
         { topic: props.topic, sort: 'oldest_undelivered_at', limit: 100 },
         { poll: true, on: ['publisher', 'circuit', 'dead'] },
     )
+    const first = publishers.data.value
     return (
         <section aria-labelledby="publishers">
             <div class="head">
@@ -179,6 +188,13 @@ function Publishers(props: { topic: string }) {
                     )
                 }
             </Loaded>
+            {first === undefined || first.next_cursor === null ? null : (
+                <p>
+                    <a href={`publishers${queryText({ topic: props.topic })}`}>
+                        All {counted(first.totals.publishers, 'publisher')}
+                    </a>
+                </p>
+            )}
         </section>
     )
 }

@@ -16,6 +16,8 @@ export function ActionDialog(props: {
     /** A word to type first, since a mistake would cost much. */
     word?: string | undefined
     wide?: boolean
+    /** There is nothing to do. */
+    disabled?: boolean
     onClose: () => void
     /** With fields, a function: it gets what is wrong with them. */
     children: preact.ComponentChildren | ((problem: Problem | undefined) => preact.ComponentChildren)
@@ -49,7 +51,7 @@ export function ActionDialog(props: {
                         type="submit"
                         class={props.grave === true ? 'grave' : 'main'}
                         aria-busy={busy}
-                        disabled={!word.ready}
+                        disabled={!word.ready || props.disabled === true}
                     >
                         {props.button}
                     </button>

@@ -1,6 +1,7 @@
 /* Forms of an object's options: the few that matter first, the rest folded with
  * their defaults. What is sent is what was changed, and it is shown before. */
 import { useState } from 'preact/hooks'
+import { Raw } from '../words/json.ts'
 import { readBytes } from '../words/number.ts'
 import { readAgo } from '../words/when.ts'
 import { Field } from './field.tsx'
@@ -24,6 +25,9 @@ export interface Option {
 }
 
 export type Values = Record<string, string>
+
+/** What answers have in place of a secret. */
+const mask = '***'
 
 interface Certificate {
     subject: string
@@ -51,8 +55,8 @@ export function textsOf(options: Option[], object: Record<string, unknown>): Val
     const texts: Values = {}
     for (const { name, kind } of options) {
         const value = object[name]
-        if (value === null || value === undefined || value === '***') texts[name] = ''
-        else if (kind === 'pem') texts[name] = certificateName(value as Certificate)
+        if (value === null || value === undefined) texts[name] = ''
+        else if (kind === 'pem') texts[name] = value === mask ? '' : certificateName(value as Certificate)
         else if (kind === 'lines') texts[name] = (value as string[]).join('\n')
         else if (kind === 'pairs') {
             texts[name] = Object.entries(value as Record<string, string>)
@@ -90,10 +94,14 @@ function read(option: Option, text: string): unknown {
             )
         case 'json':
             try {
-                return JSON.parse(trimmed) as unknown
+                JSON.parse(trimmed)
+                return new Raw(trimmed)
             } catch {
                 throw new Error('This is no JSON.')
             }
+        case 'password':
+            if (trimmed.startsWith(mask)) throw new Error('Empty the field, then type the whole of it.')
+            return trimmed
         default:
             return trimmed
     }
@@ -181,7 +189,15 @@ function Input(props: {
         onInput: change,
     }
     return option.kind === 'password' ? (
-        <input {...shared} type="password" autocomplete="new-password" />
+        <input
+            {...shared}
+            type="password"
+            autocomplete="new-password"
+            onFocus={(event) => {
+                // What is typed replaces the mask of the stored one.
+                if (value === mask) event.currentTarget.select()
+            }}
+        />
     ) : (
         <input
             {...shared}

@@ -4,7 +4,7 @@ import { queryText } from '../api/request.ts'
 import type { Page, Publisher, Topic } from '../api/schema.ts'
 import { now, zone } from '../state/clock.ts'
 import { useResource } from '../state/resource.ts'
-import { may } from '../state/session.ts'
+import { may, seesAll } from '../state/session.ts'
 import { count } from '../words/number.ts'
 import { standing } from '../words/reason.ts'
 import { State } from './mark.tsx'
@@ -69,7 +69,7 @@ export function NoPublishers(props: { topic?: string }) {
         return (
             <div class="empty">
                 <p>
-                    Nothing is set up yet. Programs publish messages to a topic, and each of its
+                    {seesAll.value ? 'Nothing is set up yet.' : 'None of your token’s topics exists yet.'} Programs publish messages to a topic, and each of its
                     publishers sends them on to a URL. Begin with a topic.
                 </p>
                 {may('operate') ? (
@@ -84,7 +84,10 @@ export function NoPublishers(props: { topic?: string }) {
     }
     return (
         <div class="empty">
-            <p>No publishers yet. One sends each message of a topic to a URL.</p>
+            <p>
+                {seesAll.value || props.topic !== undefined ? 'No publishers yet.' : 'No publishers in your token’s topics yet.'} One
+                sends each message of a topic to a URL.
+            </p>
             {may('operate') ? (
                 <>
                     <p>

@@ -25,6 +25,8 @@ interface Props<T> {
     state?: (item: T) => string
     /** Whether items change by themselves while the page is open. */
     live?: boolean
+    /** Ids of rows that are still shown, but belong here no more. */
+    gone?: ReadonlySet<Id>
 }
 
 interface Shown<T> {
@@ -195,7 +197,7 @@ export function Table<T>(props: Props<T>) {
                             <tr
                                 key={id(item)}
                                 class={
-                                    shown.gone.has(id(item))
+                                    shown.gone.has(id(item)) || props.gone?.has(id(item)) === true
                                         ? 'gone'
                                         : changed.has(id(item))
                                           ? 'changed'

@@ -5,6 +5,7 @@ import { useEffect, useMemo } from 'preact/hooks'
 import { asProblem, type Problem } from '../api/problem.ts'
 import { ask, gather, type Query } from '../api/request.ts'
 import type { MessageListed, MessagePage } from '../api/schema.ts'
+import { changesOf, reaches, type Order } from '../words/found.ts'
 import { leaderless } from './connection.ts'
 import { rememberAttributes } from './history.ts'
 
@@ -27,6 +28,10 @@ export class Search {
     readonly more = signal(false)
     /** Messages that fit and came after the first one shown. */
     readonly newer = signal(0)
+    /** Messages that fit by now and belong between those shown. */
+    readonly others = signal(0)
+    /** Shown messages that do not fit any more. */
+    readonly gone = signal<ReadonlySet<number>>(new Set())
     private cursor: string | null = null
     private asking = false
     private stopped = false
@@ -88,6 +93,32 @@ export class Search {
         }, afterMs)
     }
 
+    private get order(): Order {
+        if (Object.keys(this.query).some((name) => name.startsWith('processed_'))) return 'processed'
+        return String(this.query.order) === 'oldest' ? 'oldest' : 'newest'
+    }
+
+    /** Finds what has become of the rows, and what is new. */
+    private async compare(): Promise<void> {
+        const rows = this.rows.value
+        const find = (more: Query): Promise<MessagePage> =>
+            ask<MessagePage>('api/messages', { query: { ...this.whole(), ...more } })
+        const first = await find({ limit: pageSize })
+        let page = first
+        // New messages push the shown ones off the first page, and some never were on it.
+        if (!reaches(first, rows, this.order)) {
+            const times = rows.map((row) => row.received_at).sort()
+            const limit = Math.min(1000, rows.length + pageSize)
+            page = await find({ received_from: times[0], received_to: times.at(-1), limit })
+        }
+        if (this.rows.value !== rows) return
+        const found = changesOf(rows, first, page, this.order, this.more.value)
+        this.rows.value = found.rows
+        this.gone.value = found.gone
+        this.newer.value = found.newer
+        this.others.value = found.others
+    }
+
     private async again(): Promise<void> {
         if (this.problem.value !== undefined) {
             await this.look()
@@ -96,13 +127,7 @@ export class Search {
         const began = performance.now()
         if (!document.hidden) {
             try {
-                const page = await ask<MessagePage>('api/messages', {
-                    query: { ...this.whole(), limit: pageSize },
-                })
-                const fresh = new Map(page.data.map((message) => [message.id, message]))
-                const known = new Set(this.rows.value.map((message) => message.id))
-                this.rows.value = this.rows.value.map((row) => fresh.get(row.id) ?? row)
-                this.newer.value = page.data.filter((message) => !known.has(message.id)).length
+                await this.compare()
             } catch {
                 // The frame says what is wrong; the rows stay.
             }

@@ -10,7 +10,7 @@ import { signal, type Signal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { onEvent, type EventName } from '../api/events.ts'
 import { asProblem, Problem } from '../api/problem.ts'
-import { askWhole, queryText, type Query } from '../api/request.ts'
+import { askList, askWhole, queryText, type Query } from '../api/request.ts'
 import { leaderless, lostSince, signedOut, stream } from './connection.ts'
 import { maySee, session } from './session.ts'
 
@@ -109,11 +109,14 @@ export class Resource<T> {
         }
         const began = performance.now()
         try {
-            const answer = await askWhole<T>(this.path, { query: this.whole() })
+            const { limit } = this.query
+            const answer = await (typeof limit === 'number'
+                ? askList(this.path, this.whole(), limit)
+                : askWhole(this.path, { query: this.whole() }))
             this.failures = 0
             this.text = answer.text
             this.headers = answer.headers
-            this.data.value = answer.value
+            this.data.value = answer.value as T
             this.problem.value = undefined
         } catch (thrown) {
             this.failures++

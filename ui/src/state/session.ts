@@ -32,10 +32,29 @@ export function maySee(path: string, query: Record<string, unknown>): boolean {
 /** For whom this page has loaded what it knows; null: for everybody. */
 let loadedFor: string | null = null
 
+/** All tabs of a browser share the cookie, so they tell each other when it changes. */
+const tabs = new BroadcastChannel(`session ${document.baseURI}`)
+
+/** Follows what other tabs do. Those of another node on the same host cannot tell this one,
+ * which therefore also asks whenever it is shown again. */
+export function followSession(): void {
+    tabs.onmessage = (event) => {
+        if (event.data === 'signed out') loadForAnother()
+        else void readSession()
+    }
+    document.addEventListener('visibilitychange', () => {
+        if (!document.hidden) void readSession()
+    })
+}
+
 /** Asks who is signed in. */
 export async function readSession(): Promise<void> {
     try {
         const read = await ask<Session>('api/session')
+        if (loadedFor !== null && read.needed && read.role !== null && read.name !== loadedFor) {
+            loadForAnother()
+            return
+        }
         sessionProblem.value = undefined
         signedOut.value = read.needed && read.role === null
         // Who was signed in finds the page as it was, with what was typed.
@@ -58,6 +77,7 @@ export async function signIn(token: string): Promise<void> {
         await new Promise((done) => setTimeout(done, 1000))
         return post()
     })
+    tabs.postMessage('signed in')
     loadedFor ??= read.name
     // Nobody sees what was loaded for somebody else.
     if (loadedFor !== read.name) {
@@ -70,5 +90,6 @@ export async function signIn(token: string): Promise<void> {
 
 export async function signOut(): Promise<void> {
     await ask('api/session', { method: 'DELETE' })
+    tabs.postMessage('signed out')
     loadForAnother()
 }

@@ -1,4 +1,5 @@
 /* What a change changed: the members that differ, before and after. */
+import { writeJson } from './json.ts'
 
 export interface Difference {
     name: string
@@ -8,7 +9,7 @@ export interface Difference {
 
 function text(value: unknown): string {
     if (value === undefined || value === null) return ''
-    return typeof value === 'string' ? value : JSON.stringify(value)
+    return typeof value === 'string' ? value : writeJson(value)
 }
 
 /** Lists the members that differ; of a new or deleted object all that are set. */

@@ -27,6 +27,19 @@ export function pieces(text: string, from = 0, to = text.length): Piece[] {
     return found
 }
 
+/** Returns the index of the last piece of the value that begins at `first`. */
+function lastOf(all: Piece[], first: number): number {
+    let end = first
+    let inside = 0
+    do {
+        const kind = all[end]?.kind
+        if (kind === '{' || kind === '[') inside++
+        else if (kind === '}' || kind === ']') inside--
+        end++
+    } while (inside > 0 && end < all.length)
+    return end - 1
+}
+
 /** Cuts a member's value out of an object's text, byte for byte. */
 export function member(text: string, name: string): string | undefined {
     const all = pieces(text)
@@ -37,17 +50,42 @@ export function member(text: string, name: string): string | undefined {
         const value = all[index + 2]
         if (depth !== 1 || piece.kind !== 'text' || all[index + 1]?.kind !== ':') continue
         if (value === undefined || JSON.parse(text.slice(piece.start, piece.end)) !== name) continue
-        let end = index + 2
-        let inside = 0
-        do {
-            const kind = all[end]?.kind
-            if (kind === '{' || kind === '[') inside++
-            else if (kind === '}' || kind === ']') inside--
-            end++
-        } while (inside > 0 && end < all.length)
-        return text.slice(value.start, all[end - 1]?.end)
+        return text.slice(value.start, all[lastOf(all, index + 2)]?.end)
     }
     return undefined
+}
+
+/** Turns each filter in an answer into a string with its JSON, so that JSON.parse
+ * leaves its numbers as they are. */
+export function filtersAsText(text: string): string {
+    if (!text.includes('"filter":{')) return text
+    const all = pieces(text)
+    let written = ''
+    let from = 0
+    for (const [index, piece] of all.entries()) {
+        if (piece.start < from || !text.startsWith('"filter":{', piece.start)) continue
+        const start = piece.end + 1
+        const end = all[lastOf(all, index + 2)]?.end ?? start
+        written += text.slice(from, start) + JSON.stringify(text.slice(start, end))
+        from = end
+    }
+    return written + text.slice(from)
+}
+
+/** JSON that is sent as it was typed. */
+export class Raw {
+    constructor(readonly text: string) {}
+}
+
+/** Writes JSON as JSON.stringify does, with the text of each Raw in its place. */
+export function writeJson(value: unknown): string {
+    if (value instanceof Raw) return value.text
+    if (Array.isArray(value)) return `[${value.map(writeJson).join(',')}]`
+    if (typeof value !== 'object' || value === null) return JSON.stringify(value)
+    const members = Object.entries(value)
+        .filter(([, inner]) => inner !== undefined)
+        .map(([name, inner]) => `${JSON.stringify(name)}:${writeJson(inner)}`)
+    return `{${members.join(',')}}`
 }
 
 export interface Node {

@@ -1,4 +1,5 @@
 /* A search as a replay can express it, for what is done with all that match. */
+import { Raw } from './json.ts'
 
 /** What the messages have in common; the body of a replay's request. */
 export interface Selection {
@@ -15,8 +16,8 @@ export interface Selection {
 /** Turns a search into what a replay can express; a text says why it cannot. */
 export function selectionOf(pairs: Iterable<[string, string]>): Selection | string {
     const selection: Selection = {}
-    const attributes: Record<string, string> = {}
-    const payload: Record<string, unknown> = {}
+    const attributes = new Map<string, string>()
+    const payload = new Map<string, unknown>()
     const states: string[] = []
     for (const [name, value] of pairs) {
         if (name.startsWith('processed_')) {
@@ -27,13 +28,13 @@ export function selectionOf(pairs: Iterable<[string, string]>): Selection | stri
         else if (name === 'status') selection.status = Number(value)
         else if (name === 'received_from') selection.from = value
         else if (name === 'received_to') selection.to = value
-        else if (name.startsWith('attr.')) attributes[name.slice(5)] = value
-        else if (name.startsWith('field.')) payload[name.slice(6)] = [value, ...asJson(value)]
+        else if (name.startsWith('attr.')) attributes.set(name.slice(5), value)
+        else if (name.startsWith('field.')) payload.set(name.slice(6), [value, ...asJson(value)])
     }
     if (states.length > 0) selection.state = states
     const filter = {
-        ...(Object.keys(attributes).length > 0 ? { attributes } : {}),
-        ...(Object.keys(payload).length > 0 ? { payload } : {}),
+        ...(attributes.size > 0 ? { attributes: Object.fromEntries(attributes) } : {}),
+        ...(payload.size > 0 ? { payload: Object.fromEntries(payload) } : {}),
     }
     if (Object.keys(filter).length > 0) selection.filter = filter
     return selection
@@ -41,5 +42,5 @@ export function selectionOf(pairs: Iterable<[string, string]>): Selection | stri
 
 /** A search for 3 finds the text "3" and the number 3; a filter is told both. */
 function asJson(value: string): unknown[] {
-    return /^(-?\d{1,15}(\.\d+)?|true|false|null)$/.test(value) ? [JSON.parse(value)] : []
+    return /^(-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d{1,3})?|true|false|null)$/.test(value) ? [new Raw(value)] : []
 }

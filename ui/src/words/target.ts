@@ -35,3 +35,10 @@ export function host(target: string): string {
 export function publisherName(publisher: Named): string {
     return `${publisher.topic} → ${place(publisher.target)}`
 }
+
+/** Returns the address of a topic's page. `topics/new` alone is the form for a new one, and
+ * browsers remove `.` and `..` from paths: such old topics have only their messages. */
+export function topicPage(name: string): string {
+    if (name === '.' || name === '..') return `messages?topic=${name}`
+    return name === 'new' ? 'topics/new?show' : `topics/${encodeURIComponent(name)}`
+}

@@ -43,7 +43,7 @@ async function violations(page, colorScheme) {
     const colours = ['color-contrast', 'link-in-text-block']
     const options = {
         resultTypes: ['violations'],
-        ...(colorScheme === 'dark' ? { runOnly: colours } : {}),
+        ...(colorScheme === 'dark' ? { runOnly: colours } : { rules: { 'target-size': { enabled: true } } }),
     }
     const found = await page.evaluate(async (options) => {
         const { violations } = await window.axe.run(options)

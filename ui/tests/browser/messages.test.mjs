@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { until } from '../cluster.mjs'
+import { publish } from '../demo.mjs'
 import { press, says, visit, world } from '../world.mjs'
 
 /** Makes a topic with one publisher whose target is a path of this name. */
@@ -172,7 +173,91 @@ test('chosen messages are decided one by one', async (t) => {
     receiver.answer('/chosen', 200)
     const page = await visit(t, 'messages?topic=chosen&state=dead', { as: 'operate' })
     await page.getByLabel('Choose all of this page').check()
+    await press(page, 'Send 3 again…')
     await press(page, 'Send 3 again')
     await says(page, 'Nothing found.')
     assert.equal(got().length, 6)
+})
+
+test('chosen messages are decided only for the targets that the search means', async (t) => {
+    const { cluster, receiver } = await line('two', { max_attempts: 1 })
+    receiver.answer('/two', 422)
+    const waiting = { topic: 'two', type: 'http', target: `${receiver.url}/two-paused`, active: false }
+    const other = await cluster.api('POST', '/api/publishers', waiting)
+    const { id } = await cluster.api('POST', '/api/messages', { topic: 'two', payload: 1, attributes: {} })
+    const states = async () =>
+        (await cluster.api('GET', `/api/messages/${id}`)).deliveries.map((one) => one.state).join()
+    await until('one is dead', async () => (await states()) === 'dead,pending')
+    const page = await visit(t, 'messages?topic=two&state=dead', { as: 'operate' })
+    await page.getByLabel('Choose all of this page').check()
+    await press(page, /^Discard 1/)
+    const dialog = page.getByRole('dialog', { name: 'Discard 1 message?' })
+    await dialog.getByLabel(/\/two: 1 dead/).waitFor()
+    assert.equal(await dialog.getByRole('checkbox').count(), 1)
+    assert.equal(await states(), 'dead,pending')
+    await press(dialog, 'Discard 1')
+    await says(page, 'Nothing found.')
+    assert.equal(await states(), 'discarded,pending')
+
+    // A search that means both names both, and one can be left out.
+    await cluster.api('POST', `/api/messages/${id}/discard`, { publisher: other.id })
+    receiver.answer('/two', 200)
+    await page.goto('messages?topic=two')
+    await page.getByLabel('Choose all of this page').check()
+    await press(page, 'Send 1 again…')
+    await page.getByLabel(/two-paused: 1 discarded/).uncheck()
+    await press(page, 'Send 1 again')
+    await until('one is delivered', async () => (await states()) === 'delivered,discarded')
+})
+
+test('a search marks what somebody else has changed', async (t) => {
+    const { cluster } = await line('changing', { active: false })
+    await publish(cluster, 'changing', Array.from({ length: 60 }, (_, i) => i))
+    const page = await visit(t, 'messages?topic=changing&state=pending', { as: 'read' })
+    await says(page, '50 messages, the newest first.')
+    const { data } = await cluster.api('GET', '/api/messages?topic=changing&limit=3')
+    for (const { id } of data) await cluster.api('POST', `/api/messages/${id}/discard`, {})
+    await says(page, '3 messages no longer fit.')
+    assert.equal(await page.getByRole('cell', { name: 'changed', exact: true }).count(), 3)
+    assert.equal(await page.getByRole('button', { name: /newer/ }).count(), 0)
+})
+
+test('a copy has the attributes of its original', async (t) => {
+    const { cluster } = await line('attributes')
+    const attributes = { 'urn:kind': 'paid', note: 'a\nb: c' }
+    const { id } = await cluster.api('POST', '/api/messages', { topic: 'attributes', payload: 1, attributes })
+    const page = await visit(t, `messages/${id}`, { as: 'operate' })
+    await press(page, 'Publish a copy…')
+    await press(page.getByRole('dialog'), 'Publish')
+    await says(page, /Published as message/)
+    const { data } = await cluster.api('GET', '/api/messages?topic=attributes')
+    assert.deepEqual(data.map((one) => one.attributes), [attributes, attributes])
+})
+
+test('long numbers stay in filters and in what matches a search', async (t) => {
+    const { cluster, receiver, tokens } = await world()
+    await cluster.api('POST', '/api/topics', { name: 'digits', origin_host: 'shop.example.com' })
+    const page = await visit(t, 'publishers/new?topic=digits', { as: 'operate' })
+    await page.getByLabel('Target', { exact: true }).fill(`${receiver.url}/digits`)
+    await page.getByText('More settings').click()
+    const filter = page.getByLabel('Filter', { exact: true })
+    await filter.fill('{"payload":{"/id":[9007199254740993]}}')
+    await press(page, 'Create publisher')
+    await page.waitForURL(/publishers\/\d+$/)
+    const path = new URL(page.url()).pathname
+    await page.goto(`${path}/edit`)
+    await page.getByText('More settings').click()
+    await filter.fill((await filter.inputValue()).replace(']', ',7]'))
+    await press(page, 'Save')
+    await page.waitForURL(/publishers\/\d+$/)
+    const headers = { authorization: `Bearer ${tokens.read}` }
+    const stored = await (await fetch(`${cluster.nodes[0].url}/api${path}`, { headers })).text()
+    assert.match(stored, /\[9007199254740993,7\]/)
+
+    await cluster.api('POST', '/api/messages', '{"topic":"digits","payload":{"id":9007199254740993},"attributes":{}}')
+    await until('it is delivered', async () => (await cluster.api('GET', `/api${path}`)).backlog === 0)
+    await page.goto('messages?topic=digits&field./id=9007199254740993')
+    await page.getByLabel('Choose all of this page').check()
+    await press(page, 'Send again…')
+    await page.getByRole('dialog', { name: /^Send 1 message again/ }).waitFor()
 })

@@ -292,3 +292,30 @@ test('a publisher gets a client certificate and OAuth, and loses both', async (t
         [null, null, null],
     )
 })
+
+test('the form keeps secrets that it does not show, and asks for them when the target moves', async (t) => {
+    const { cluster, receiver } = await world()
+    await cluster.api('POST', '/api/topics', { name: 'masks', origin_host: 'shop.example.com' })
+    const secrets = { headers: { 'x-key': 'key' }, bearer_token: 'token' }
+    const made = { topic: 'masks', type: 'http', target: `${receiver.url}/masks`, active: false }
+    const { id } = await cluster.api('POST', '/api/publishers', { ...made, ...secrets })
+    const page = await visit(t, `publishers/${id}/edit`, { as: 'operate', expected: [/status of 400/] })
+    await page.getByText('More settings').click()
+    assert.equal(await page.getByLabel('Headers').inputValue(), 'x-key: ***')
+    await page.getByLabel('Headers').fill('x-key: ***\nx-new: new')
+    await press(page, 'Save')
+    await page.waitForURL(/publishers\/\d+$/)
+    await cluster.api('POST', `/api/publishers/${id}/test`, {})
+    const { headers } = receiver.got.findLast((one) => one.path === '/masks')
+    assert.deepEqual([headers['x-key'], headers['x-new'], headers.authorization], ['key', 'new', 'Bearer token'])
+
+    await page.goto(`publishers/${id}/edit`)
+    await page.getByLabel('Target', { exact: true }).fill(made.target.replace('http:', 'https:'))
+    await press(page, 'Save')
+    await says(page, /Must be given again/)
+    await page.getByLabel('Bearer token').fill('')
+    await page.getByLabel('Headers').fill('x-key: other')
+    await press(page, 'Save')
+    await page.waitForURL(/publishers\/\d+$/)
+    assert.equal((await cluster.api('GET', `/api/publishers/${id}`)).bearer_token, null)
+})

@@ -200,3 +200,22 @@ test('a revoked token ends the session on an open page', async (t) => {
     await press(page, 'Sign in')
     await page.getByRole('heading', { name: 'Topics' }).waitFor()
 })
+
+test('all tabs follow when one signs out, and another person in', async (t) => {
+    const { tokens } = await world()
+    const first = await visit(t, 'topics', { as: 'admin', expected: [/status of 401/] })
+    await says(first, 'admin may admin')
+    const second = await first.context().newPage()
+    await second.goto('topics')
+    await press(second, 'Sign out')
+    await first.getByLabel('Token').waitFor()
+    assert.equal(await first.getByText('payments').count(), 0)
+    await second.getByLabel('Token').fill(tokens.customers)
+    await press(second, 'Sign in')
+    await says(first, 'customers may operate')
+
+    // A tab of another node gets no word, and asks when it is shown again.
+    await first.context().request.post('/api/session', { data: { token: tokens.read } })
+    await first.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+    await says(first, 'read may read')
+})

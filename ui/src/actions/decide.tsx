@@ -1,0 +1,128 @@
+/* Asks before ticked messages are sent again or discarded, and names each target. */
+import { useState } from 'preact/hooks'
+import { asProblem } from '../api/problem.ts'
+import { ask } from '../api/request.ts'
+import type { DeliveryState, Message, MessageListed } from '../api/schema.ts'
+import { ActionDialog } from '../parts/action-dialog.tsx'
+import { deliveryMarks } from '../parts/mark.tsx'
+import type { Pairs } from '../state/found.ts'
+import { toDecide, type Decision } from '../words/decision.ts'
+import { count, counted } from '../words/number.ts'
+import { place } from '../words/target.ts'
+
+const atOnce = 4
+
+/** Publishers by message. */
+type Plan = Map<number, number[]>
+
+/** Decides one message for these publishers, where the search still means them. */
+async function decideOne(id: number, publishers: number[], pairs: Pairs, decision: Decision): Promise<void> {
+    const post = (body: object): Promise<unknown> =>
+        ask(`api/messages/${id}/${decision}`, { method: 'POST', body })
+    const { deliveries } = await ask<Message>(`api/messages/${id}`)
+    const meant = toDecide(deliveries, pairs, decision).filter((one) => publishers.includes(one.publisher))
+    // A scheduled message can only be discarded for all of its publishers at once.
+    if (meant.length === deliveries.length && meant[0]?.state === 'scheduled') await post({})
+    else for (const { publisher } of meant) await post({ publisher })
+    if (meant.length < publishers.length) throw new Error('A delivery has changed meanwhile, and was left as it is.')
+}
+
+/** Returns the messages that failed, with their reasons. */
+async function decideAll(plan: Plan, pairs: Pairs, decision: Decision): Promise<Map<number, string>> {
+    const failed = new Map<number, string>()
+    const left = [...plan]
+    const worker = async (): Promise<void> => {
+        for (let next = left.shift(); next !== undefined; next = left.shift()) {
+            const [id, publishers] = next
+            try {
+                await decideOne(id, publishers, pairs, decision)
+            } catch (thrown) {
+                failed.set(id, asProblem(thrown).message)
+            }
+        }
+    }
+    await Promise.all(Array.from({ length: atOnce }, worker))
+    return failed
+}
+
+interface Target {
+    name: string
+    ids: number[]
+    states: Map<DeliveryState, number>
+}
+
+function targetsOf(messages: MessageListed[], pairs: Pairs, decision: Decision): Map<number, Target> {
+    const targets = new Map<number, Target>()
+    for (const message of messages) {
+        for (const { publisher, target, state } of toDecide(message.deliveries, pairs, decision)) {
+            const name = `${message.topic} to ${place(target)}`
+            const known: Target = targets.get(publisher) ?? { name, ids: [], states: new Map() }
+            known.ids.push(message.id)
+            known.states.set(state, (known.states.get(state) ?? 0) + 1)
+            targets.set(publisher, known)
+        }
+    }
+    return targets
+}
+
+export function Decide(props: {
+    messages: MessageListed[]
+    pairs: Pairs
+    decision: Decision
+    onDone: (failed: Map<number, string>) => void
+    onClose: () => void
+}) {
+    const { pairs, decision } = props
+    // The question stays as it was asked, whatever happens to the rows behind it.
+    const [targets] = useState(() => targetsOf(props.messages, pairs, decision))
+    const [spared, setSpared] = useState<number[]>([])
+    const plan: Plan = new Map()
+    for (const [publisher, { ids }] of targets) {
+        if (spared.includes(publisher)) continue
+        for (const id of ids) plan.set(id, [...(plan.get(id) ?? []), publisher])
+    }
+    const discards = decision === 'discard'
+    const doing = (what: string): string => (discards ? `Discard ${what}` : `Send ${what} again`)
+    return (
+        <ActionDialog
+            title={`${doing(counted(plan.size, 'message'))}?`}
+            button={doing(count(plan.size))}
+            grave={discards}
+            disabled={plan.size === 0}
+            onClose={props.onClose}
+            action={async () => {
+                props.onDone(await decideAll(plan, pairs, decision))
+            }}
+        >
+            {targets.size === 0 ? (
+                <p>
+                    {discards
+                        ? 'None of the deliveries that this search means can be discarded.'
+                        : 'None of the deliveries that this search means has failed or was discarded. A replay sends delivered messages again.'}
+                </p>
+            ) : (
+                <>
+                    {/* A tick is no typed text, whose loss would be worth a question. */}
+                    <fieldset onInput={(event) => event.stopPropagation()}>
+                        <legend>{discards ? 'These targets will not get them' : 'These targets will get them'}</legend>
+                        {[...targets].map(([publisher, { name, states }]) => (
+                            <label key={publisher}>
+                                <input
+                                    type="checkbox"
+                                    checked={!spared.includes(publisher)}
+                                    onChange={(event) => {
+                                        const others = spared.filter((one) => one !== publisher)
+                                        setSpared(event.currentTarget.checked ? others : [...others, publisher])
+                                    }}
+                                />{' '}
+                                <bdi>{name}</bdi>:{' '}
+                                {[...states].map(([state, n]) => `${count(n)} ${deliveryMarks[state][2]}`).join(', ')}
+                            </label>
+                        ))}
+                    </fieldset>
+                    <p class="soft">Their other deliveries stay as they are.</p>
+                </>
+            )}
+        </ActionDialog>
+    )
+}

@@ -1,0 +1,30 @@
+/* Which deliveries of a message a search means, and which of them can be decided. */
+import type { Delivery, MessageListed } from '../api/schema.ts'
+
+export type Decision = 'retry' | 'discard'
+type Listed = MessageListed['deliveries'][number]
+
+const decidable: Record<Decision, Delivery['state'][]> = {
+    retry: ['retrying', 'dead', 'ambiguous', 'discarded'],
+    discard: ['scheduled', 'pending', 'retrying', 'dead', 'ambiguous'],
+}
+
+/** Returns whether the delivery fits what the search says about deliveries. */
+export function isMeant(delivery: Listed, pairs: [string, string][]): boolean {
+    const states = pairs.filter(([name]) => name === 'state').map(([, value]) => value)
+    const processed = Date.parse(delivery.processed_at ?? '')
+    const fits = ([name, value]: [string, string]): boolean => {
+        if (name === 'publisher') return delivery.publisher === Number(value)
+        if (name === 'class') return delivery.last_error?.class === value
+        if (name === 'status') return delivery.last_error?.status === Number(value)
+        if (name === 'processed_from') return processed >= Date.parse(value)
+        if (name === 'processed_to') return processed <= Date.parse(value)
+        return true
+    }
+    return (states.length === 0 || states.includes(delivery.state)) && pairs.every(fits)
+}
+
+/** Returns the deliveries that the search means and that the decision can change. */
+export function toDecide(deliveries: Listed[], pairs: [string, string][], decision: Decision): Listed[] {
+    return deliveries.filter((one) => isMeant(one, pairs) && decidable[decision].includes(one.state))
+}
