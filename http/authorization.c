@@ -18,7 +18,7 @@ static bool take_scheme(struct slice *value, const char *scheme)
     return true;
 }
 
-/* The password behind the first colon; what the user is called is no matter. */
+/* Takes the password behind the first colon, or the user if there is none (curl -u TOKEN:). */
 static bool take_password(struct slice *value, struct arena *arena)
 {
     struct slice pair;
@@ -30,7 +30,8 @@ static bool take_password(struct slice *value, struct arena *arena)
     if (colon == NULL)
         return false;
     size_t before = (size_t)(colon - pair.data) + 1;
-    *value = slice_of(colon + 1, pair.length - before);
+    *value = before == pair.length ? slice_of(pair.data, before - 1)
+                                   : slice_of(colon + 1, pair.length - before);
     return true;
 }
 

@@ -121,7 +121,9 @@ bool body_fields_scan_strict(struct body_fields *fields, struct slice body,
                              struct problem *problem)
 {
     begin(fields, names, arena, problem);
-    return body.length == 0 || scan_object(fields, body, true);
+    /* axios sends null where a call has no data. */
+    return body.length == 0 || slice_is(body, "null") ||
+           scan_object(fields, body, true);
 }
 
 const struct json_value *body_fields_value(const struct body_fields *fields,
@@ -141,6 +143,14 @@ const struct json_value *body_fields_filled(const struct body_fields *fields,
         (value->kind == KIND_STRING && value->span.length == 2))
         return NULL;
     return value;
+}
+
+bool body_fields_is_empty_list(const struct json_value *value)
+{
+    struct json_scan scan = json_scan_of(value->span);
+    struct json_value item;
+    return value->kind == KIND_ARRAY && json_scan_enter(&scan, KIND_ARRAY) &&
+           !json_scan_item(&scan, &item);
 }
 
 void body_fields_expect(struct body_fields *fields, const char *name,

@@ -56,6 +56,8 @@ bool body_fields_text(struct body_fields *fields, const char *name,
 /* The name of a topic, which must be given. */
 void body_fields_topic(struct body_fields *fields, const char *name,
                        struct slice *ret);
+/* Returns whether the value is [], which is how PHP writes an empty object. */
+bool body_fields_is_empty_list(const struct json_value *value);
 /* Refuses "." and ".." as the name of something new: clients remove them from URLs. */
 void body_fields_forbid_dots(struct body_fields *fields, const char *name,
                              struct slice text);

@@ -36,10 +36,11 @@ static bool find_origin(const struct request *request, struct slice *ret_origin)
     return false;
 }
 
+/* A page may also read why a request was refused before it had a route. */
 static bool is_open(const struct route *route)
 {
-    return route != NULL &&
-           (route->right == RIGHT_READ || route->right == RIGHT_PUBLISH);
+    return route == NULL || route->right == RIGHT_READ ||
+           route->right == RIGHT_PUBLISH;
 }
 
 bool cors_admits(const struct request *request)
@@ -63,9 +64,12 @@ bool cors_preflight(struct request *request)
         return false;
     request->route = match.route;
     request_header(request, "access-control-allow-methods", method);
-    request_header(request, "access-control-allow-headers",
-                   slice_text("authorization, content-type, idempotency-key, "
-                              "traceparent, x-request-id"));
+    /* Tracing tools and event sources add headers of their own. None of them gives a
+     * page more than its token does. */
+    struct slice headers;
+    if (request_find_header(request, "access-control-request-headers",
+                            &headers))
+        request_header(request, "access-control-allow-headers", headers);
     request_header(request, "access-control-max-age", slice_text("7200"));
     request_send(request, 204, "");
     return true;

@@ -16,21 +16,6 @@ static void fail(struct request *request, int status, const char *code,
     request_fail(request, &problem);
 }
 
-/* The absolute form of a target (RFC 9112, section 3.2.2) loses its
- * authority: there is one host here. */
-static struct slice origin_path(struct slice path)
-{
-    static const char scheme[] = "http://";
-    size_t length = sizeof scheme - 1;
-    if (path.length <= length || memcmp(path.data, scheme, length) != 0)
-        return path;
-    const uint8_t *slash =
-        memchr(path.data + length, '/', path.length - length);
-    if (slash == NULL)
-        return slice_text("/");
-    return slice_of(slash, path.length - (size_t)(slash - path.data));
-}
-
 /* Without a content-type the body speaks for itself, and what is empty is of
  * no type. */
 static bool type_is_json(const struct request *request)
@@ -99,14 +84,20 @@ static bool is_encoded(const struct request *request)
            !head_same_name(coding, slice_text("identity"));
 }
 
+static void refuse_encoding(struct request *request)
+{
+    request_header(request, "accept-encoding", slice_text("identity"));
+    fail(request, 415, "unsupported_media_type",
+         "The body must come as it is, without a content-encoding.");
+}
+
 static void run(struct request *request, const struct route *route)
 {
     if (route->handle == NULL)
         fail(request, 501, "not_built",
              "This route is not built yet in this version.");
     else if (is_encoded(request))
-        fail(request, 415, "unsupported_media_type",
-             "The body must come as it is, without a content-encoding.");
+        refuse_encoding(request);
     else if (route->json && !type_is_json(request))
         fail(request, 415, "unsupported_media_type",
              "The header Content-Type must be application/json (curl sets it "
@@ -137,7 +128,7 @@ static bool is_probe(const struct route *route)
 static enum router_verdict find_route(const struct request *request,
                                       struct router_match *ret_match)
 {
-    struct slice path = origin_path(request->path);
+    struct slice path = request->path;
     struct router_match probe;
     enum router_verdict verdict =
         router_find(http_routes, request->method, path, ret_match);

@@ -99,12 +99,22 @@ struct slice entity_tag_condition(const struct request *request,
     return condition;
 }
 
+/* A proxy that compresses an answer appends its coding to the tag, as in "...-gzip", and
+ * need not remove it from requests. */
+static bool is_tag(struct slice given, const char *tag)
+{
+    size_t open = strlen(tag) - 1; /* Without the closing quote. */
+    return given.length > open && memcmp(given.data, tag, open) == 0 &&
+           (given.data[open] == '"' || given.data[open] == '-' ||
+            given.data[open] == ';');
+}
+
 bool entity_tag_match(struct slice condition, const char *tag)
 {
     struct slice each;
     bool found = slice_is(condition, "*");
     while (!found && next_tag(&condition, &each))
-        found = slice_is(each, tag);
+        found = is_tag(each, tag);
     return found;
 }
 

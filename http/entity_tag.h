@@ -23,8 +23,8 @@ void entity_tag_publisher(const struct publisher *publisher,
  * problem. */
 struct slice entity_tag_condition(const struct request *request,
                                   struct problem *problem);
-/* Whether the condition is `*` or names this tag. Weak tags count too: proxies
- * that compress answers make them of ours. */
+/* Whether the condition is `*` or names this tag. Weak tags count too, and those
+ * with a suffix such as -gzip: proxies that compress answers make them of ours. */
 bool entity_tag_match(struct slice condition, const char *tag);
 
 /* Adds the header to the answer. */

@@ -44,6 +44,8 @@ static size_t read_attributes(struct body_fields *fields, struct encoder *out)
         problem_field(fields->problem, "attributes", PROBLEM_BLANK);
         return 0;
     }
+    if (body_fields_is_empty_list(object))
+        return 0;
     if (object->kind != KIND_OBJECT) {
         body_fields_expect(fields, "attributes", "an object of texts");
         return 0;

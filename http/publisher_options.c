@@ -280,7 +280,7 @@ static void read_headers(struct body_fields *fields,
     uint32_t count = 0;
     const struct json_value *object = body_fields_filled(fields, option->name);
     *headers = slice_of(NULL, 0);
-    if (object == NULL)
+    if (object == NULL || body_fields_is_empty_list(object))
         return;
     if (object->kind != KIND_OBJECT) {
         body_fields_expect(fields, option->name, "an object of texts");

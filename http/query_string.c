@@ -61,6 +61,22 @@ static bool name_is_known(struct slice name, const char *known,
     return false;
 }
 
+/* Returns the name without the [] or [0] that axios, jQuery and PHP append for the values of
+ * a list, if it is that of a repeatable parameter. */
+static struct slice without_brackets(struct slice name, const char *known,
+                                     struct arena *arena)
+{
+    const char *text = (const char *)name.data;
+    struct slice bare = slice_of(text, strcspn(text, "["));
+    bool repeats = false;
+    if (bare.length + 2 > name.length || text[name.length - 1] != ']' ||
+        strspn(text + bare.length + 1, "0123456789") !=
+            name.length - bare.length - 2 ||
+        !name_is_known(bare, known, &repeats) || !repeats)
+        return name;
+    return arena_copy(arena, bare);
+}
+
 /* Takes the text before the next `&` off the front. */
 static struct slice next_pair(struct slice *text)
 {
@@ -85,6 +101,7 @@ static void parse_pair(struct slice pair, const char *known,
                     "The query holds a broken percent-encoding.");
         return;
     }
+    name = without_brackets(name, known, arena);
     const char *text = (const char *)name.data;
     struct slice given;
     bool repeats = false;

@@ -1,36 +1,44 @@
 #include "http/router.h"
 
+#include "base/endpoint.h"
+
 bool route_is_page(const struct route *route)
 {
     return route->parameters != NULL &&
            strcmp(route->parameters, ROUTE_OF_PAGE) == 0;
 }
 
+/* Takes the next segment off the path; length 0: there is none. Empty segments are
+ * skipped: clients make them of a base URL that ends with a slash. */
+static struct slice next_segment(struct slice *path)
+{
+    size_t start = 0;
+    while (start < path->length && path->data[start] == '/')
+        start++;
+    size_t end = start;
+    while (end < path->length && path->data[end] != '/')
+        end++;
+    struct slice segment = slice_of(path->data + start, end - start);
+    *path = slice_of(path->data + end, path->length - end);
+    return segment;
+}
+
 /* Whether the pattern fits; the segment that a parameter stands for. */
 static bool pattern_fits(const char *pattern, struct slice path,
                          struct slice *ret_parameter)
 {
-    size_t at = 0;
+    struct slice rest = slice_text(pattern);
     *ret_parameter = slice_of(NULL, 0);
-    for (; *pattern != '\0'; pattern++) {
-        if (*pattern == '{') {
-            const uint8_t *start = path.data + at;
-            size_t left = path.length - at;
-            const uint8_t *slash = left == 0 ? NULL : memchr(start, '/', left);
-            size_t length = slash == NULL ? left : (size_t)(slash - start);
-            if (length == 0)
-                return false;
-            *ret_parameter = slice_of(start, length);
-            at += length;
-            while (*pattern != '}')
-                pattern++;
-        } else if (at == path.length || path.data[at] != (uint8_t)*pattern) {
+    for (;;) {
+        struct slice wanted = next_segment(&rest);
+        struct slice given = next_segment(&path);
+        if (wanted.length == 0 || given.length == 0)
+            return wanted.length == given.length;
+        if (wanted.data[0] == '{')
+            *ret_parameter = given;
+        else if (!slice_equal(wanted, given))
             return false;
-        } else {
-            at++;
-        }
     }
-    return at == path.length;
 }
 
 static void allow_add(struct router_match *match, const char *method)
@@ -74,8 +82,13 @@ enum router_verdict router_find(const struct route *routes, struct slice method,
                                 struct slice path,
                                 struct router_match *ret_match)
 {
-    if (path.length > 1 && path.data[path.length - 1] == '/')
-        path.length--;
+    /* A whole URL (RFC 9112, section 3.2.2) loses its authority: there is one host here. */
+    if (endpoint_take_scheme(&path) != 0) {
+        size_t authority = endpoint_authority_length(path);
+        path = slice_of(path.data + authority, path.length - authority);
+    } else if (path.length == 0 || path.data[0] != '/') {
+        return ROUTER_NONE;
+    }
     for (const struct route *route = routes; route->method != NULL; route++)
         if (pattern_fits(route->pattern, path, &ret_match->parameter))
             return choose_method(route, route->pattern, method, ret_match);

@@ -1,5 +1,6 @@
 #include "http/static_file.h"
 
+#include "http/entity_tag.h"
 #include "http/header_list.h"
 
 #include <inttypes.h>
@@ -24,16 +25,8 @@ const char *static_file_tag(struct static_file *file)
 static bool client_has(const struct request *request, const char *tag)
 {
     struct slice list;
-    if (!request_find_header(request, "if-none-match", &list))
-        return false;
-    while (list.length > 0) {
-        struct slice element = header_list_next(&list);
-        if (element.length > 2 && memcmp(element.data, "W/", 2) == 0)
-            element = slice_of(element.data + 2, element.length - 2);
-        if (slice_is(element, tag) || slice_is(element, "*"))
-            return true;
-    }
-    return false;
+    return request_find_header(request, "if-none-match", &list) &&
+           entity_tag_match(list, tag);
 }
 
 void static_file_send(struct request *request, struct static_file *file,

@@ -24,7 +24,7 @@ def assert_problem(answer, status):
 
 
 @pytest.mark.parametrize(
-    "path", ["/api/nothing", "/apix", "/api/topics/a/b/c", "/api//topics"]
+    "path", ["/api/nothing", "/apix", "/api/topics/a/b/c", "/api//nothing"]
 )
 def test_unknown_route_is_404(shared, path):
     assert_problem(shared.get(path), 404)

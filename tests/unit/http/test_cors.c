@@ -105,9 +105,8 @@ static void test_a_browser_asks_first(void **state)
     assert_non_null(strstr(
         answer, "access-control-allow-origin: https://shop.example\r\n"));
     assert_non_null(strstr(answer, "access-control-allow-methods: POST\r\n"));
-    assert_non_null(strstr(answer,
-                           "access-control-allow-headers: authorization, "
-                           "content-type, idempotency-key"));
+    assert_non_null(
+        strstr(answer, "access-control-allow-headers: content-type\r\n"));
     assert_non_null(strstr(answer, "vary: origin\r\n"));
     free(answer);
     expect(&house, "OPTIONS /api/topics",

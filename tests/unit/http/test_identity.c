@@ -167,7 +167,7 @@ static void test_forms_of_a_token(void **state)
         {"authorization: bearer   good\r\n", 200},
         {"Authorization: Basic YW55Omdvb2Q=\r\n", 200}, /* any:good */
         {"Authorization: basic Omdvb2Q=\r\n", 200},     /* :good */
-        {"Authorization: Basic Z29vZDo=\r\n", 401},     /* good: */
+        {"Authorization: Basic Z29vZDo=\r\n", 200},     /* good: */
         {"Authorization: Basic YW55Omdvb2Q6\r\n", 401}, /* any:good: */
         {"Authorization: Basic Z29vZA==\r\n", 401},     /* good */
         {"Authorization: Basic YW55Omdvb2Q!\r\n", 401},

@@ -138,7 +138,7 @@ static void test_option_errors(void **state)
         {"\"rate_limit_per_second\":0",
          "400 rate_limit_per_second: is invalid: an integer from 1 to 1000000 "
          "is expected"},
-        {"\"headers\":[]",
+        {"\"headers\":[1]",
          "400 headers: is invalid: an object of texts is expected"},
         {"\"headers\":{\"a\":1}",
          "400 headers/a: is invalid: a text is expected"},

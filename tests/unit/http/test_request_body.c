@@ -212,7 +212,7 @@ static void test_message_errors(void **state)
     read_message("{}");
     body_expect("400 topic: can't be blank; payload: can't be blank; "
                 "attributes: can't be blank");
-    read_message("{\"topic\":\"no topic\",\"payload\":1,\"attributes\":[]}");
+    read_message("{\"topic\":\"no topic\",\"payload\":1,\"attributes\":[1]}");
     body_expect("400 topic: " NAME_FAULT "; attributes: is invalid: an object "
                 "of texts is expected");
     read_message(

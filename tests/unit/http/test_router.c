@@ -50,14 +50,10 @@ static void test_not_found(void **state)
 {
     (void)state;
     static const char *const paths[] = {"",
-                                        "///",
                                         "/api",
                                         "/API/topics",
-                                        "/api//topics",
-                                        "/api/topics//",
                                         "/api/messages/1/2",
                                         "/api/messages/42/explainx",
-                                        "/api/publishers//pause",
                                         "/livezz",
                                         "*",
                                         "/.."};
