@@ -27,7 +27,7 @@ STOPSIGNAL SIGTERM
 # POSTOFFICE_INSECURE_NO_AUTH=true from whoever starts it.
 ENV PATH=/usr/local/bin \
     POSTOFFICE_DATA_DIR=/data \
-    POSTOFFICE_LISTEN=0.0.0.0:4000 \
+    POSTOFFICE_LISTEN=[::]:4000 \
     POSTOFFICE_LOG_FORMAT=json
 LABEL org.opencontainers.image.title="Postoffice" \
     org.opencontainers.image.description="Stores messages safely and delivers them to their targets" \

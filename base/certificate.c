@@ -41,12 +41,34 @@ int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file,
     return 0;
 }
 
-uint64_t certificate_expires_s(const struct ssl_ctx_st *tls)
+static uint64_t end_of(const X509 *certificate)
 {
     struct tm end = {0};
-    if (tls == NULL ||
-        ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(tls)),
-                        &end) != 1)
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1
+               ? (uint64_t)timegm(&end)
+               : 0;
+}
+
+uint64_t certificate_expires_s(const struct ssl_ctx_st *tls)
+{
+    X509 *own = tls == NULL ? NULL : SSL_CTX_get0_certificate(tls);
+    STACK_OF(X509) *sent = NULL;
+    if (own == NULL)
         return 0;
-    return (uint64_t)timegm(&end);
+    uint64_t earliest = end_of(own);
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    SSL_CTX_get0_chain_certs((SSL_CTX *)tls, &sent);
+    /* The chain is built as far as it is known, also if it is not valid. */
+    if (check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(tls),
+                                             own, sent) == 1) {
+        (void)X509_verify_cert(check);
+        STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
+        for (int i = 0; i < sk_X509_num(chain); i++) {
+            uint64_t end = end_of(sk_X509_value(chain, i));
+            earliest = end != 0 && end < earliest ? end : earliest;
+        }
+    }
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return earliest;
 }

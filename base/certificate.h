@@ -16,8 +16,8 @@ struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file,
                     const char *key_file, struct error *error);
 
-/* Returns when the context's own certificate expires, in seconds since the epoch.
- * NULL: 0. */
+/* Returns when the context's own certificate expires, or an authority above it if that is
+ * earlier, in seconds since the epoch. NULL: 0. */
 uint64_t certificate_expires_s(const struct ssl_ctx_st *tls);
 
 /* Sets the words for the first thing that went wrong in OpenSSL, which is the

@@ -101,13 +101,28 @@ static const char *use_fault(X509 *certificate, struct arena *arena)
     return fault;
 }
 
-static void describe(BIO *out, const X509 *certificate)
+/* Returns the earliest end among the certificates of a chain. */
+static uint64_t chain_expires_ms(struct slice text, struct arena *arena)
+{
+    uint64_t earliest = UINT64_MAX;
+    X509 *certificate;
+    BIO *in = open_text(text, arena);
+    while ((certificate = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL) {
+        if (expires_ms(certificate) < earliest)
+            earliest = expires_ms(certificate);
+        X509_free(certificate);
+    }
+    BIO_free(in);
+    return earliest;
+}
+
+static void describe(BIO *out, const X509 *certificate, uint64_t until_ms)
 {
     uint8_t digest[EVP_MAX_MD_SIZE];
     unsigned length = 0;
     X509_NAME_print_ex(out, X509_get_subject_name(certificate), 0,
                        XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB);
-    BIO_printf(out, "\n%llu\n", (unsigned long long)expires_ms(certificate));
+    BIO_printf(out, "\n%llu\n", (unsigned long long)until_ms);
     X509_digest(certificate, EVP_sha256(), digest, &length);
     for (unsigned i = 0; i < length; i++)
         BIO_printf(out, "%02x", digest[i]);
@@ -120,6 +135,7 @@ const char *client_certificate_read(struct slice text, uint64_t now_ms,
     const char *fault = NULL;
     uint32_t count = 0;
     X509 *certificate;
+    uint64_t until_ms = chain_expires_ms(text, arena);
     BIO *in = open_text(text, arena);
     BIO *out = BIO_new(BIO_s_mem());
     ERR_clear_error();
@@ -129,7 +145,7 @@ const char *client_certificate_read(struct slice text, uint64_t now_ms,
             fault = expiry_fault(certificate, now_ms, arena);
             if (fault == NULL)
                 fault = use_fault(certificate, arena);
-            describe(out, certificate);
+            describe(out, certificate, until_ms);
         }
         PEM_write_bio_X509(out, certificate);
         X509_free(certificate);

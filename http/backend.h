@@ -280,6 +280,8 @@ struct backend_status {
     const char *live_reason; /* Why not; NULL when it is. */
     const char *ready_reason;
     const char *writable_reason;
+    /* Why this node cannot go on without a person, as a label of a metric; NULL: it can. */
+    const char *halted;
     char cluster_id[BACKEND_CLUSTER_ID_SIZE]; /* Empty: not known yet. */
     uint32_t node_id;
     uint32_t leader_id;       /* 0: none known. */
@@ -293,6 +295,13 @@ struct backend_status {
     bool leader;
     struct backend_member members[BACKEND_MEMBERS_MAX];
     uint32_t member_count;
+};
+
+/* A publisher that Postoffice has paused, and that only a person resumes. */
+struct backend_halted {
+    uint32_t publisher_id;
+    struct slice topic;
+    const char *reason; /* A label of a metric. */
 };
 
 /* Counters and gauges for /metrics, by name; see http/metrics.c. */
@@ -347,6 +356,8 @@ struct backend_metrics {
     uint64_t log_warnings; /* Lines of the node's own log. */
     uint64_t log_errors;
     uint64_t log_silenced;
+    const struct backend_halted *halted; /* At most BOUND_METRICS_PUBLISHERS. */
+    uint32_t halted_count;
     struct process_figures process;
 };
 

@@ -41,6 +41,12 @@ void metrics_write_members(struct encoder *out,
 {
     const struct backend_member *members = status->members;
     tell_build(out, status);
+    say_family(
+        out, "node_halted",
+        "1 while this node cannot go on without a person, with the reason.");
+    if (status->halted != NULL)
+        encoder_print(out, "postoffice_node_halted{reason=\"%s\"} 1\n",
+                      status->halted);
     say_family(out, "member_up",
                "1 while this node hears of that member and it keeps up with "
                "the log.");

@@ -113,6 +113,22 @@ static void tell_state(const struct telling *telling)
     }
 }
 
+static void tell_halted(const struct telling *telling)
+{
+    const struct backend_metrics *metrics = telling->result->metrics;
+    say_family(
+        telling, "halted", "gauge",
+        "1 for a publisher that Postoffice has paused, with the reason.");
+    for (uint32_t i = 0; i < metrics->halted_count; i++) {
+        const struct backend_halted *each = &metrics->halted[i];
+        encoder_print(telling->out,
+                      "postoffice_publisher_halted{publisher=\"%" PRIu32
+                      "\",topic=\"%.*s\",reason=\"%s\"} 1\n",
+                      each->publisher_id, (int)each->topic.length,
+                      (const char *)each->topic.data, each->reason);
+    }
+}
+
 /* Publishers without a client certificate are left out. */
 static void tell_certificates(const struct telling *telling)
 {
@@ -254,6 +270,7 @@ void metrics_write_publishers(struct encoder *out,
         tell_gauge(&telling, &gauges[i]);
     tell_age(&telling);
     tell_state(&telling);
+    tell_halted(&telling);
     tell_certificates(&telling);
     tell_in_flight(&telling);
     tell_classes(&telling);

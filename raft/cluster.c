@@ -502,6 +502,9 @@ struct cluster_status cluster_status(const struct cluster *cluster)
     struct replica_status status = replica_status(cluster->replica);
     struct log_figures figures = log_figures(cluster->log);
     return (struct cluster_status){
+        .majority_lost = cluster->majority_lost.code != 0
+                             ? cluster->majority_lost.text
+                             : NULL,
         .role = role_of(status.state),
         .leading = cluster->leading_term != 0,
         .leaderships = cluster->leaderships,

@@ -293,6 +293,8 @@ struct cluster_status {
     const char *waits_for; /* Words, until the loop goes on; NULL: none yet. */
     bool joins;            /* It waits to be taken in. */
     bool removed;          /* It was a member. */
+    /* Which voters have lost their data, if the others are no majority, and what to do; else NULL. */
+    const char *majority_lost;
     const char *own_address; /* Where the others dial it. */
     enum cluster_role role;
     bool leading;         /* Leader with its barrier committed. */

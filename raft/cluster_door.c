@@ -17,8 +17,62 @@ enum {
     /* A cluster that has just begun learns within a second or two that all its
      * members know how membership changes. */
     LEVEL_MS = 3000,
+    /* An empty node asks every second, and waits in between for members that are away. */
+    EMPTY_MS = 30000,
     VERDICT_NONE = 0, /* Not yet. */
 };
+
+/* --- A majority without data -------------------------------------------- */
+
+/* An empty node at another address than the member's may only have a mistyped id. */
+static void note_empty(struct cluster *cluster,
+                       const struct door_request *request)
+{
+    struct member *member =
+        members_find(cluster, handshake_node(request->raft_id));
+    if (member != NULL && strcmp(member->address, request->address) == 0)
+        member->empty_ms = request->empty ? clock_ms() : 0;
+}
+
+/* Lists the voters that have lost their data; returns whether the others are a majority. */
+static bool has_majority(const struct cluster *cluster, uint64_t now_ms,
+                         struct encoder *ids)
+{
+    unsigned voters = 0;
+    unsigned empty = 0;
+    for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
+        struct replica_member each = replica_member(cluster->replica, i);
+        const struct member *member =
+            members_find(cluster, handshake_node(each.id));
+        voters += each.voter;
+        if (each.voter && member != NULL && member->empty_ms > each.heard_ms &&
+            now_ms - member->empty_ms < EMPTY_MS)
+            encoder_print(ids, "%s%u", empty++ == 0 ? "" : ", ",
+                          member->node_id);
+    }
+    return 2 * (voters - empty) > voters;
+}
+
+/* Only a leader can rebuild the empty voters, and without them none can be elected. */
+static void look_at_majority(struct cluster *cluster, uint64_t now_ms)
+{
+    struct encoder ids = {0};
+    struct error found = {0};
+    if (!cluster_is_idle(cluster) && cluster_leader_id(cluster) == 0 &&
+        !has_majority(cluster, now_ms, &ids))
+        error_set(
+            &found, ERR_UNAVAILABLE,
+            DOOR_MAJORITY_LOST
+            " (members %.40s), so no leader can be elected. Bring their data "
+            "back, or stop node %u and run "
+            "`postoffice recover --force-new-cluster` on its data directory",
+            encoder_text(&ids), cluster->options.node_id);
+    encoder_close(&ids);
+    if (found.code != 0 && strcmp(found.text, cluster->majority_lost.text) != 0)
+        LOG_ERROR("raft", "the cluster cannot go on by itself",
+                  FIELD_TEXT("reason", found.text));
+    cluster->majority_lost = found;
+}
 
 /* --- Visits ------------------------------------------------------------- */
 
@@ -134,7 +188,7 @@ static int judge(struct cluster *cluster, const struct visit *visit,
 {
     const struct door_request *request = &visit->request;
     if (cluster_is_idle(cluster)) {
-        error_set(error, ERR_UNAVAILABLE, "this cluster has yet to begin");
+        error_set(error, ERR_UNAVAILABLE, DOOR_NOT_BEGUN);
         return DOOR_LATER;
     }
     if (!request->empty && is_elsewhere(cluster, request, error))
@@ -143,9 +197,13 @@ static int judge(struct cluster *cluster, const struct visit *visit,
     if (status.state == RAFT_LEADER)
         return judge_by_leader(cluster, visit, error);
     follow_moved(cluster, request);
+    note_empty(cluster, request);
+    look_at_majority(cluster, clock_ms());
     const char *address = leader_address(cluster, status.leader_id);
     if (address != NULL)
         error_set(error, ERR_NOT_LEADER, "%s", address);
+    else if (cluster->majority_lost.code != 0)
+        *error = cluster->majority_lost;
     else
         error_set(error, ERR_UNAVAILABLE, "there is no leader now");
     return address != NULL ? DOOR_ELSEWHERE : DOOR_LATER;
@@ -204,7 +262,7 @@ static void take_invitation(struct cluster *cluster,
 static void answer_probe(const struct cluster *cluster, struct wire *wire)
 {
     if (cluster_is_idle(cluster))
-        answer(wire, DOOR_LATER, "this cluster has yet to begin");
+        answer(wire, DOOR_LATER, DOOR_NOT_BEGUN);
     else if (founders_was_always_alone(cluster))
         answer(wire, DOOR_REFUSED, "it has a cluster of its own");
     else
@@ -304,6 +362,8 @@ static bool remove_member(struct cluster *cluster, struct removal *removal,
 void door_run(struct cluster *cluster)
 {
     uint64_t now = clock_ms();
+    if (cluster->majority_lost.code != 0)
+        look_at_majority(cluster, now);
     for (unsigned i = cluster->visits_count; i-- > 0;) {
         if (serve(cluster, &cluster->visits[i], now))
             cluster->visits[i] = cluster->visits[--cluster->visits_count];

@@ -63,7 +63,9 @@ struct member {
     unsigned silent_looks; /* In a row at which it had long been silent. */
     struct sender sender;
     uint64_t told_behind_ms; /* That its entries are gone. */
-    uint64_t left_ms;        /* When it was removed; 0: it is a member. */
+    uint64_t
+        empty_ms; /* When it last asked for a state as an empty node; 0: never. */
+    uint64_t left_ms; /* When it was removed; 0: it is a member. */
     /* Its calls that were answered since the last line for calls was opened, as
      * many as can still wait: a ring. */
     uint64_t answered[BOUND_CALLS_WAITING];
@@ -131,6 +133,7 @@ struct cluster {
 
     struct visit visits[BOUND_VISITS];
     unsigned visits_count;
+    struct error majority_lost; /* Code 0: it is not. */
     struct removal removals[BOUND_VISITS];
     unsigned removals_count;
     uint64_t copied_index; /* The log behind it is needed; UINT64_MAX. */

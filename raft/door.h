@@ -26,6 +26,11 @@ enum {
     DOOR_TEXT = 256,
 };
 
+/* The texts of DOOR_LATER that a visitor tells apart: the whole answer of a node without a
+ * log, and the beginning of that of a member which can get no majority. */
+#define DOOR_NOT_BEGUN "this cluster has yet to begin"
+#define DOOR_MAJORITY_LOST "a majority has lost its data"
+
 enum door_wish {
     DOOR_WANTS_STATE = 1, /* To be a member, or to go on as one. */
     DOOR_INVITES,         /* A leader: be a member of my cluster. */

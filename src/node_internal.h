@@ -152,7 +152,7 @@ bool node_has_others(const struct node *node);
 bool node_give_up_state(struct node *node, const struct error *reason);
 /* The cluster goes on without this node. Returns whether it begins anew as an empty
  * one, since its state was damaged. */
-bool node_on_removed(void *node);
+bool node_on_removed(void *node, bool rejoin);
 /* Stops in order, and begins the process anew. */
 void node_restart(void *node);
 void node_on_state_wanted(void *node, const struct cluster_guest *guest);

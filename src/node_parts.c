@@ -1,5 +1,6 @@
 /* Creates the parts of a node and connects them. */
 #include "node_internal.h"
+#include "process_again.h"
 
 #include "src/state/watermarks.h"
 #include "storage/model/feature_level.h"
@@ -381,6 +382,7 @@ void node_make_service(struct node *node)
                                  setting_text_variable("POSTOFFICE_CA_FILE",
                                                        true)}},
         .keys = &node->session_keys,
+        .rejoin = settings->rejoin && !process_has_begun_anew(),
         .removed = node_on_removed,
         .restart = node_restart,
         .context = node,

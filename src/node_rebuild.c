@@ -139,10 +139,25 @@ void node_restart(void *context)
     node_stop(node, SIGINT);
 }
 
-bool node_on_removed(void *context)
+static bool rejoin_as_empty(struct node *node)
+{
+    const struct error reason = {
+        .code = ERR_STALE,
+        .text = "it was removed, and is started again with --rejoin"};
+    struct error error = {0};
+    if (mark_lost(node, &reason, &error) == 0)
+        return true;
+    LOG_ERROR("rebuild", "this node cannot join again",
+              FIELD_TEXT("error", error.text));
+    return false;
+}
+
+bool node_on_removed(void *context, bool rejoin)
 {
     struct node *node = context;
     struct error error = {0};
+    if (rejoin)
+        return rejoin_as_empty(node);
     error_set(&error, ERR_CORRUPT, "%s", node->damage);
     return node->damage[0] != '\0' && node->stopping_since_ms == 0 &&
            node_give_up_state(node, &error);

@@ -6,10 +6,12 @@
 
 #include <signal.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <ucontext.h>
 #include <unistd.h>
 
+static const char own_program[] = "/proc/self/exe";
 static char **arguments;
 
 void process_remember(int argc, char **argv)
@@ -44,6 +46,13 @@ void process_begin_anew(void)
 {
     logger_flush();
     thread_leave_signals();
-    execv("/proc/self/exe", arguments);
+    execv(own_program, arguments);
     LOG_ERROR("node", "the process cannot begin anew: start the node again");
+}
+
+bool process_has_begun_anew(void)
+{
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel gives an address. */
+    const char *program = (const char *)getauxval(AT_EXECFN);
+    return program != NULL && strcmp(program, own_program) == 0;
 }

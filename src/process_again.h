@@ -4,6 +4,8 @@
 #ifndef POSTOFFICE_PROCESS_AGAIN_H
 #define POSTOFFICE_PROCESS_AGAIN_H
 
+#include <stdbool.h>
+
 /* Keeps what main() was called with, before anybody changes it. */
 void process_remember(int argc, char **argv);
 /* Makes signals to stop or to read files again wait for the process that begins
@@ -11,5 +13,7 @@ void process_remember(int argc, char **argv);
 void process_hold_signals(void);
 /* Returns only if that fails. */
 void process_begin_anew(void);
+/* Returns whether this process has begun anew, and was not started by somebody else. */
+bool process_has_begun_anew(void);
 
 #endif

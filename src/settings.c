@@ -87,6 +87,9 @@ static const struct setting table[] = {
      "API of a running cluster that a new node joins; not needed if "
      "--initial-cluster names members of it",
      NULL},
+    {"rejoin", NULL, "false", KIND_SWITCH, AT(rejoin), 0, 0,
+     "a member that was removed, and is started again, joins as an empty one",
+     NULL},
     {"cluster-name", "NAME", NULL, KIND_TEXT, AT(cluster_name), 0, 64,
      "what the web admin calls this cluster, such as production", NULL},
     {"cluster-secret-file", "FILE", NULL, KIND_PATH, AT(cluster_secret_file), 0,

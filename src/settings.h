@@ -47,6 +47,7 @@ struct settings {
     struct settings_member members[SETTINGS_MEMBERS_MAX]; /* The first ones;
                                                            * none: alone. */
     uint32_t member_count;
+    bool rejoin;
     const char *join_url;     /* API of a member of a cluster; NULL: none. */
     const char *cluster_name; /* For people; NULL: none. */
     bool has_begun;           /* The data directory holds a cluster's log. */

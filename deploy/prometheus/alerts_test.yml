@@ -30,6 +30,77 @@ tests:
               summary: "n2 does not answer"
               description: "The cluster goes on while a majority of its voters is there."
 
+  # Clusters in three namespaces have one job. One has no leader, one has no pods left.
+  - interval: 1m
+    input_series:
+      - series: 'up{namespace="a",job="x-postoffice-nodes",instance="a1"}'
+        values: '1x20'
+      - series: 'up{namespace="b",job="x-postoffice-nodes",instance="b1"}'
+        values: '1x20'
+      - series: 'up{namespace="c",job="x-postoffice-nodes",instance="c1"}'
+        values: '1 1 stale'
+      - series: 'postoffice_raft_is_leader{namespace="a",job="x-postoffice-nodes",instance="a1"}'
+        values: '1x20'
+      - series: 'postoffice_raft_is_leader{namespace="b",job="x-postoffice-nodes",instance="b1"}'
+        values: '0x20'
+      - series: 'postoffice_node_halted{namespace="b",job="x-postoffice-nodes",instance="b1",reason="majority_lost"}'
+        values: '1x20'
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PostofficeClusterGone
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: PostofficeClusterGone
+        exp_alerts:
+          - exp_labels: {severity: page, namespace: c, job: x-postoffice-nodes}
+            exp_annotations:
+              summary: "all nodes of x-postoffice-nodes are gone"
+              description: "Prometheus finds nothing to scrape any more, so that no other alert can fire. In Kubernetes: `kubectl describe statefulset`."
+      - eval_time: 5m
+        alertname: PostofficeNoLeader
+        exp_alerts:
+          - exp_labels: {severity: page, namespace: b, job: x-postoffice-nodes}
+            exp_annotations:
+              summary: "no node of x-postoffice-nodes leads"
+              description: "Nothing is accepted and nothing is delivered until a majority of the voters is back."
+      - eval_time: 5m
+        alertname: PostofficeNodeHalted
+        exp_alerts:
+          - exp_labels: {severity: page, namespace: b, job: x-postoffice-nodes, instance: b1, reason: majority_lost}
+            exp_annotations:
+              summary: "b1 cannot go on without a person: majority_lost"
+              description: "`postoffice status` on this node says why, and names the next command."
+
+  # Publishers that no person has paused, as two nodes tell them.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_publisher_halted{job="postoffice",instance="n1",publisher="1",topic="a",reason="gone"}'
+        values: '1x70'
+      - series: 'postoffice_publisher_halted{job="postoffice",instance="n1",publisher="2",topic="a",reason="restored"}'
+        values: '1x70'
+      - series: 'postoffice_publisher_halted{job="postoffice",instance="n2",publisher="2",topic="a",reason="restored"}'
+        values: '1x70'
+      - series: 'postoffice_publisher_halted{job="postoffice",instance="n2",publisher="3",topic="b",reason="restored"}'
+        values: '1x70'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PostofficeTargetGone
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: postoffice, publisher: "1", topic: a}
+            exp_annotations:
+              summary: "publisher 1 (a) is paused, because its target answered 410"
+              description: "Its messages wait until you run `postoffice publisher resume 1`, or delete it."
+      - eval_time: 10m
+        alertname: PostofficeRestoredPaused
+        exp_alerts: []
+      - eval_time: 65m
+        alertname: PostofficeRestoredPaused
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: postoffice}
+            exp_annotations:
+              summary: "2 publishers of postoffice are still paused after a restore"
+              description: "`postoffice publisher list --state paused` shows them. Nothing is sent until you resume them."
+
   # The leader gives up and nobody follows.
   - interval: 1m
     input_series:
@@ -456,7 +527,7 @@ tests:
               instance: n1
             exp_annotations:
               summary: "the certificate of n1 for other nodes expires in 2d 22h 0m 0s"
-              description: "After that the others refuse each new connection of this node. Replace the file of --cluster-tls-cert: it is read again by itself."
+              description: "After that the others refuse each new connection of this node. Replace the file of --cluster-tls-cert, or of --cluster-tls-ca if the authority expires first: they are read again by themselves."
 
   # The certificates for clients, and that of a publisher, end in three days.
   - interval: 1m

@@ -4,6 +4,7 @@
 #include "base/bounds.h"
 #include "base/logger.h"
 #include "base/memory.h"
+#include "storage/restore.h"
 
 static void fill_metrics(struct service *service,
                          struct backend_metrics *ret_metrics)
@@ -98,6 +99,43 @@ static int run_metrics(struct service_read *read, struct view *view,
     return rc;
 }
 
+/* Returns why Postoffice itself has paused the publisher, or NULL. A person who pauses it
+ * again with a reason takes the pause over. */
+static const char *halt_reason(const struct publisher *publisher)
+{
+    static const char gone[] = "gone";
+    struct slice reason = publisher->pause_reason;
+    if (!publisher->paused || publisher->paused_by.length > 0)
+        return NULL;
+    if (slice_is(reason, RESTORED_REASON))
+        return RESTORED_REASON;
+    return reason.length >= strlen(gone) &&
+                   memcmp(reason.data, gone, strlen(gone)) == 0
+               ? gone
+               : NULL;
+}
+
+/* Looks at all publishers, also those that have no other series. */
+static void fill_halted(const struct catalog *catalog, struct arena *arena,
+                        struct backend_metrics *metrics)
+{
+    struct backend_halted *halted =
+        arena_take(arena, BOUND_METRICS_PUBLISHERS * sizeof *halted);
+    const struct catalog_publisher *each;
+    metrics->halted = halted;
+    for (uint32_t id = 0;
+         metrics->halted_count < BOUND_METRICS_PUBLISHERS &&
+         (each = catalog_next_publisher(catalog, &id)) != NULL;) {
+        const char *reason = halt_reason(&each->publisher);
+        if (reason != NULL)
+            halted[metrics->halted_count++] = (struct backend_halted){
+                .publisher_id = id,
+                .topic = catalog_topic(catalog, each->publisher.topic_id)
+                             ->options.name,
+                .reason = reason};
+    }
+}
+
 /* Leaves out what could not be read: the other figures are needed most when
  * something is wrong. Unlike a local read of the API, metrics are about this
  * node, so they include what its delivery knows. */
@@ -107,6 +145,7 @@ static bool metrics_then(struct service_read *read)
     struct backend_metrics metrics;
     const struct read_figures *figures = read->data;
     fill_metrics(read->service, &metrics);
+    fill_halted(read->service->parts.catalog, &read->job.arena, &metrics);
     metrics.process = figures->process;
     metrics.idempotency_keys = figures->idempotency_keys;
     if (result->code != 0) {

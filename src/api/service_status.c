@@ -1,6 +1,7 @@
 /* Health probes, whether messages are accepted now, and the cluster's members. */
 #include "service_internal.h"
 
+#include "raft/door.h"
 #include "src/leader/level_raise.h"
 
 #include "src/state/watermarks.h"
@@ -120,6 +121,32 @@ static const char removed_reason[] =
     "again, "
     "as an empty member";
 
+/* Finds out whether a node that takes no messages needs a person. If so, both probes give
+ * the reason, which names the next command. */
+static void find_halt(const struct cluster_status *cluster,
+                      const struct rebuild_status *rebuild,
+                      struct backend_status *status)
+{
+    const char *reason = rebuild->reason;
+    if (cluster->removed) {
+        status->halted = "removed";
+        reason = removed_reason;
+    } else if (cluster->majority_lost != NULL) {
+        status->halted = "majority_lost";
+        reason = cluster->majority_lost;
+    } else if (reason != NULL && strncmp(reason, DOOR_MAJORITY_LOST,
+                                         strlen(DOOR_MAJORITY_LOST)) == 0) {
+        status->halted = "majority_lost";
+    } else if (rebuild->refused) {
+        status->halted = "refused";
+    } else {
+        return;
+    }
+    status->ready = false;
+    status->ready_reason = reason;
+    status->writable_reason = reason;
+}
+
 void service_probe(struct service *service,
                    const struct cluster_status *cluster,
                    struct backend_status *status)
@@ -135,8 +162,6 @@ void service_probe(struct service *service,
         status->live && seen && service->caught_up && !service->shutting_down;
     if (service->shutting_down)
         status->ready_reason = "this node is shutting down";
-    else if (!status->ready && cluster->removed)
-        status->ready_reason = removed_reason;
     else if (!status->ready && cluster->waits_for != NULL)
         status->ready_reason = cluster->waits_for;
     else if (!status->ready && (cluster->joins || rebuild.active))
@@ -152,6 +177,8 @@ void service_probe(struct service *service,
                              ? leader_is_writable(service, cluster->leader_id,
                                                   &status->writable_reason)
                              : is_writable(service, &status->writable_reason));
+    if (status->live && !status->writable && !service->shutting_down)
+        find_halt(cluster, &rebuild, status);
 }
 
 void service_begin_shutdown(struct service *service)

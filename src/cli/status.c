@@ -87,6 +87,8 @@ static void show_deliveries(struct client *client)
         .path = "/api/publishers?sort=oldest_undelivered_at&limit=1"};
     struct client_request open = {
         .method = "GET", .path = "/api/publishers?state=circuit_open&limit=1"};
+    struct client_request paused = {
+        .method = "GET", .path = "/api/publishers?state=paused&limit=1"};
     struct answer answer = client_call(client, &open);
     if (answer.status != 200 || json_object_get(answer.json, "totals") == NULL)
         return;
@@ -94,6 +96,12 @@ static void show_deliveries(struct client *client)
         "open circuits",
         json_count_of(json_object_get(answer.json, "totals"), "publishers"),
         "postoffice publisher list --state circuit_open");
+    answer = client_call(client, &paused);
+    long long count =
+        json_count_of(json_object_get(answer.json, "totals"), "publishers");
+    if (count > 0)
+        print_count("paused", count,
+                    "postoffice publisher list --state paused");
     answer = client_call(client, &oldest);
     if (answer.status != 200)
         return;

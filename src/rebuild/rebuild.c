@@ -127,7 +127,8 @@ static void note_reason(struct rebuild *rebuild, int code, const char *text,
 
 static void take_removal(struct rebuild *rebuild)
 {
-    if (!rebuild->parts.removed(rebuild->parts.context)) {
+    if (!rebuild->parts.removed(rebuild->parts.context,
+                                rebuild->parts.rejoin)) {
         LOG_WARN("rebuild",
                  "this node was removed from its cluster: it takes no "
                  "part any more, until the cluster adds it again",
@@ -160,7 +161,8 @@ static void take_answer(struct rebuild *rebuild)
         wait_ms = AGAIN_MEMBER_MS;
     } else {
         bool refused = answer->verdict == DOOR_REFUSED;
-        note_reason(rebuild, ERR_UNAVAILABLE, answer->text, refused);
+        note_reason(rebuild, refused ? ERR_LOCKED : ERR_UNAVAILABLE,
+                    answer->text, refused);
         wait_ms = refused ? AGAIN_REFUSED_MS : AGAIN_MS;
     }
     rebuild->next_ms = clock_ms() + wait_ms;
@@ -213,7 +215,11 @@ static void on_timer(uv_timer_t *timer)
     if (rebuild->stopping || rebuild->restarting || rebuild->visiting)
         return;
     keep_members(rebuild);
-    if (!cluster_seeks(rebuild->parts.cluster, &request))
+    /* A node that has met a leader was a member when it started. */
+    rebuild->parts.rejoin &= cluster_leader_id(rebuild->parts.cluster) == 0;
+    if (rebuild->parts.rejoin && cluster_status(rebuild->parts.cluster).removed)
+        take_removal(rebuild);
+    else if (!cluster_seeks(rebuild->parts.cluster, &request))
         rebuild->reason = (struct error){0};
     else if (clock_ms() >= rebuild->next_ms)
         start_visit(rebuild, &request);
@@ -233,6 +239,7 @@ struct rebuild_status rebuild_status(const struct rebuild *rebuild)
     struct rebuild_status status = {
         .active = rebuild->visiting || rebuild->restarting ||
                   rebuild->reason.code != 0,
+        .refused = rebuild->reason.code == ERR_LOCKED,
         .reason = rebuild->reason.code != 0 ? rebuild->reason.text : NULL,
     };
     if (rebuild->visiting || rebuild->restarting) {

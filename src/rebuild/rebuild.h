@@ -30,9 +30,11 @@ struct rebuild_parts {
     const struct address_file *known;
     struct join_url join;
     const struct session_keys *keys; /* For the API behind that URL. */
-    /* The cluster goes on without this node. Returns whether that was for damage, so
-     * that the node begins anew as an empty one. */
-    bool (*removed)(void *context);
+    bool
+        rejoin; /* A node that was removed before this start joins as an empty one. */
+    /* The cluster goes on without this node. Returns whether the node begins anew as an
+     * empty one: because of damage, or since it shall `rejoin`. */
+    bool (*removed)(void *context, bool rejoin);
     /* The process has to begin anew: with another state, or since this node is a
      * member no more. Called once. */
     void (*restart)(void *context);
@@ -43,6 +45,7 @@ struct rebuild *rebuild_new(const struct rebuild_parts *parts);
 
 struct rebuild_status {
     bool active;        /* This node waits for a state, or to be taken in. */
+    bool refused;       /* The cluster does not take it in. */
     const char *reason; /* Words, until the loop goes on; NULL: none. */
     struct state_progress progress; /* about 0: nothing comes yet. */
 };

@@ -134,6 +134,25 @@ static bool ask_at(struct visit_thread *visit, const char *address)
     return false;
 }
 
+/* Keeps the answer that tells most. A node without a log speaks of itself, not of the cluster. */
+static void keep_best(struct door_answer *best,
+                      const struct door_answer *answer, const char *address)
+{
+    if (answer->verdict != DOOR_LATER ||
+        strncmp(best->text, DOOR_MAJORITY_LOST, strlen(DOOR_MAJORITY_LOST)) ==
+            0)
+        return;
+    if (strcmp(answer->text, DOOR_NOT_BEGUN) != 0) {
+        *best = *answer;
+    } else if (best->verdict == 0) {
+        best->verdict = DOOR_LATER;
+        snprintf(best->text, sizeof best->text,
+                 "no member with a leader answers, and the node at %.150s has "
+                 "no data",
+                 address);
+    }
+}
+
 static void *run(void *argument)
 {
     struct visit_thread *visit = argument;
@@ -145,10 +164,18 @@ static void *run(void *argument)
     if (options->join.url != NULL)
         (void)join_url_ask(&options->join, options->pass, &options->known,
                            &visit->error);
+    struct door_answer best = {0};
     for (unsigned i = 0;
          i < options->known.count && !decided && !atomic_load(&visit->stopping);
-         i++)
+         i++) {
         decided = ask_at(visit, options->known.addresses[i]);
+        if (!decided && visit->rc == 0)
+            keep_best(&best, &visit->answer, options->known.addresses[i]);
+    }
+    if (!decided && best.verdict != 0) {
+        visit->rc = 0;
+        visit->answer = best;
+    }
     options->ended(options->context);
     return NULL;
 }

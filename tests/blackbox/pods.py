@@ -26,11 +26,12 @@ from network import HERE, Network, run
 from node import BINARY, ROOT, Node, run_program, wait_until
 
 ENTER = 'hostname "$0" && mount --bind "$1" /etc/resolv.conf && shift && exec "$@"'
+KUBECTL = os.environ.get("POSTOFFICE_KUBECTL") or shutil.which("kubectl")
 # What every pod gets from Kubernetes.
 GIVEN = {"KUBERNETES_SERVICE_HOST": "10.96.0.1", "KUBERNETES_SERVICE_PORT": "443"}
 
 
-def render(overlay, folder):
+def render(overlay, folder, prefix=""):
     """What `kubectl apply -k` would send, with secrets made as the manual says."""
     copy = Path(folder) / "kubernetes"
     shutil.copytree(
@@ -43,7 +44,12 @@ def render(overlay, folder):
         "token", "create", "--name=me", "--role=admin", f"--file={secrets / 'tokens'}"
     )
     assert made.returncode == 0, made.stderr
-    text = run(os.environ["POSTOFFICE_KUBECTL"], "kustomize", str(copy / overlay))
+    own = copy / "own"
+    own.mkdir()
+    (own / "kustomization.yaml").write_text(
+        yaml.safe_dump({"resources": [f"../{overlay}"], "namePrefix": prefix})
+    )
+    text = run(KUBECTL, "kustomize", str(own))
     objects = {
         (each["kind"], each["metadata"]["name"]): each
         for each in yaml.safe_load_all(text)
@@ -131,9 +137,11 @@ class Pod(Node):
 class Pods:
     """The StatefulSet, with `most` pods at one time."""
 
-    def __init__(self, overlay, folder, most=5):
-        objects, self._secrets, self.token = render(overlay, folder)
-        self.stateful_set = objects["StatefulSet", "postoffice"]
+    def __init__(self, overlay, folder, prefix="", most=5):
+        objects, self._secrets, self.token = render(overlay, folder, prefix)
+        self.stateful_set = objects["StatefulSet", f"{prefix}postoffice"]
+        scaler = objects.get(("HorizontalPodAutoscaler", f"{prefix}postoffice"))
+        self.minimum = 1 if scaler is None else scaler["spec"]["minReplicas"]
         self.spec = self.stateful_set["spec"]
         volumes = self.spec["template"]["spec"]["volumes"]
         if any(volume["name"] == "cluster-tls" for volume in volumes):
@@ -147,13 +155,16 @@ class Pods:
     def start(self):
         """All at once, as podManagementPolicy says."""
         assert self.spec["podManagementPolicy"] == "Parallel"
-        self.scale(self.spec["replicas"])
+        self.scale(self.minimum)
         return self
 
     def scale(self, count):
-        """As `kubectl scale` does: the highest go first, with their volumes."""
-        for pod in reversed(self.nodes[count:]):
-            pod.stop()
+        """As `kubectl scale` does: the highest go first."""
+        leaving = [pod for pod in reversed(self.nodes[count:]) if pod.process is not None]
+        for pod in leaving:
+            pod.terminate()
+        for pod in leaving:
+            pod.wait_exit()
             policy = self.spec["persistentVolumeClaimRetentionPolicy"]["whenScaled"]
             if policy == "Delete":
                 shutil.rmtree(pod.directory)

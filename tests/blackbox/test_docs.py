@@ -326,20 +326,24 @@ def test_cluster(machine):
 
 
 def test_kubernetes(machine):
-    install, monitor, shrink = blocks("docs/kubernetes.md")
+    install, monitor, upgrade, shrink, offline = blocks("docs/kubernetes.md")
     shutil.copytree(ROOT / "deploy", machine.home / "deploy")
     # The files that a kustomization names must be there.
-    machine.stand_in("kustomize", "test -f kustomization.yaml")
     machine.stand_in(
         "kubectl",
         """case "$*" in
         "apply -k .") grep -o 'secrets/[a-z-]*' kustomization.yaml | xargs ls ;;
-        "create secret "* | "scale statefulset postoffice --replicas 3") ;;
+        "create secret "* | "scale statefulset postoffice --replicas "* | "wait "*) ;;
+        "apply view-last-applied "*) printf 'spec:\\n  replicas: 3\\n' ;;
+        "apply set-last-applied -f -") test "$(cat)" = spec: ;;
+        "run "*) for last; do :; done; echo "${last#--overrides=}" | python3 -m json.tool ;;
         *) exit 1 ;;
         esac""",
     )
     machine.run(install)
     machine.run(f"cd deploy/kubernetes\n{monitor}")
+    machine.run(upgrade)
+    machine.run(f"{offline}\noffline data-postoffice-0 '[\"recover\"]'")
     # Not a cluster of five: test_kubernetes.py plays that.
     machine.stand_in("postoffice", 'test "$1 $2" = "cluster remove"')
     machine.run(shrink)

@@ -18,7 +18,8 @@ pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 @pytest.fixture
 def pods(request, tmp_path, new_receiver):
-    made = Pods(getattr(request, "param", "base"), tmp_path)
+    overlay, _, prefix = getattr(request, "param", "base").partition(" ")
+    made = Pods(overlay, tmp_path, prefix)
     request.addfinalizer(lambda: [pod.remove() for pod in made.nodes])
     try:
         made.start()
@@ -88,11 +89,21 @@ def test_three_become_five_and_three_again(pods):
         wait_voters(pods, 1, 2, 3)
         client.wait_count(20)
     client.history.check(pods.receiver, doubts=1, in_flight=100)
+    # The volumes of the removed members are still there.
+    pods.scale(5)
+    wait_voters(pods, 1, 2, 3, 4, 5)
+
+
+def test_scaled_to_none_and_back(pods):
+    message = pods.nodes[0].publish(1)["id"]
+    pods.scale(0)
+    pods.scale(3)
+    assert pods.nodes[0].message(message)["payload"] == 1
 
 
 @pytest.mark.parametrize(
     ("pods", "count"),
-    [("overlays/single", 1), ("overlays/five", 5)],
+    [("overlays/single", 1), ("overlays/five", 5), ("base billing-", 3)],
     indirect=["pods"],
 )
 def test_overlays(pods, count):

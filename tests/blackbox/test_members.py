@@ -5,7 +5,7 @@ import time
 
 from cluster import ClusterWriters
 from marks import release_only
-from node import Node, wait_until
+from node import Node, run_program, wait_until
 
 TIMES = ["--election-timeout-ms=600", "--heartbeat-ms=60"]
 
@@ -309,3 +309,42 @@ def test_whatever_happens_to_members_they_find_each_other(cluster, receiver, see
     cluster.wait_agreement()
     # Who was killed may have led.
     history.check(receiver, doubts=lost, in_flight=16)
+
+
+def test_a_removed_member_joins_at_its_next_start_with_rejoin(new_cluster):
+    """One has learnt of its removal before it stops, the other learns when it starts."""
+    cluster = new_cluster("--rejoin")
+    leader = cluster.wait_leader()
+    leader.topic()
+    for learns in (True, False):
+        gone = cluster.followers()[0]
+        leader, number = cluster.wait_leader(), cluster.id_of(gone)
+        if not learns:
+            assert gone.stop() == 0
+        wait_until(
+            lambda: leader.delete(f"/api/cluster/members/{number}").status == 200, "it is removed"
+        )
+        if learns:
+            wait_until(lambda: "removed" in reason_of(gone, number), "it says so")
+            assert 'postoffice_node_halted{reason="removed"} 1' in gone.get("/metrics").body.decode()
+            assert gone.stop() == 0
+            assert number not in members_of(leader)
+        gone.start(wait=False)
+        wait_until(lambda: len(voters(leader)) == 3, "it votes again")
+        wait_until(gone.ready, "it is ready again")
+
+
+def test_all_say_when_a_majority_has_lost_its_data(cluster):
+    cluster.wait_leader().topic()
+    for node in cluster.nodes[1:]:
+        node.kill()
+        shutil.rmtree(node.directory)
+    for node in cluster.nodes[1:]:
+        node.start(wait=False)
+    words = "lost its data (members 2, 3)"
+    for node in cluster.nodes:
+        wait_until(lambda: words in node.log(), "the log says so")
+        assert words in node.get("/readyz?verbose").body.decode()
+        told = run_program("status", f"--url={node.url}").stdout
+        assert words in told and "stop node 1 and run `postoffice recover" in told
+        assert 'node_halted{reason="majority_lost"} 1' in node.get("/metrics").body.decode()

@@ -5,11 +5,13 @@ import json
 import re
 import subprocess
 import textwrap
+import time
 
 import pytest
 
-from node import ROOT, wait_until
+from node import ROOT, run_program, wait_until
 from receiver import fail
+from test_feature_level import wait_level
 
 RULES = ROOT / "deploy" / "prometheus" / "alerts.yml"
 OPERATOR_RULES = ROOT / "deploy/kubernetes/overlays/monitoring/alerts.yaml"
@@ -137,6 +139,45 @@ def test_members_are_told(cluster):
     wait_until(lambda: value(scrape(leader), series) == 0, "it is told to be away")
     away.start()
     wait_until(lambda: value(scrape(leader), series) == 1, "it is told to be back")
+
+
+def test_a_publisher_that_no_person_has_paused(node, new_receiver):
+    node.topic()
+    target = new_receiver(fail(410)).url
+    node.publisher(target + "/paused", active=False)
+    node.publisher(target)
+    node.publish(1)
+
+    def halted():
+        return re.findall("^postoffice_publisher_halted(.*)$", scrape(node), re.MULTILINE)
+
+    assert wait_until(halted, "it is told") == ['{publisher="2",topic="orders",reason="gone"} 1']
+    assert re.search("^paused +2 ", run_program("status", f"--url={node.url}").stdout, re.MULTILINE)
+    node.post("/api/publishers/2/pause", {"reason": "gone for good, as agreed"})
+    assert halted() == []
+
+
+def test_an_authority_that_expires_first_counts(new_node, tmp_path):
+    def openssl(words):
+        subprocess.run(["openssl", *words.split()], cwd=tmp_path, capture_output=True, check=True)
+
+    key = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+    openssl(f"req -x509 {key} -keyout ca.key -out ca.pem -days 2 -subj /CN=ca")
+    openssl(
+        f"req -x509 {key} -keyout own.key -out own.pem -days 365 -subj /CN=own"
+        " -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1"
+    )
+    own, own_key, ca = (tmp_path / name for name in ("own.pem", "own.key", "ca.pem"))
+    node = new_node(
+        f"--cluster-tls-cert={own}", f"--cluster-tls-key={own_key}", f"--cluster-tls-ca={ca}"
+    )
+    wait_level(node)
+    node.topic()
+    chain = {"client_certificate": own.read_text() + ca.read_text()}
+    node.publisher("https://127.0.0.1:9/", active=False, client_key=own_key.read_text(), **chain)
+    pattern = r"^postoffice_(?:cluster|publisher)_certificate_expiry\S* (\d+)$"
+    ends = re.findall(pattern, scrape(node), re.MULTILINE)
+    assert [round((int(end) - time.time()) / 86400) for end in ends] == [2, 2]
 
 
 def test_alert_rules():

@@ -6,4 +6,5 @@ metadata:
   name: postoffice
 spec:
   maxUnavailable: 1
-  selector: {}
+  selector:
+    matchLabels: {app.kubernetes.io/name: postoffice}

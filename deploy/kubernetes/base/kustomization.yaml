@@ -4,13 +4,15 @@ kind: Kustomization
 resources:
   - service.yaml
   - statefulset.yaml
+  - minimum.yaml
   - budget.yaml
   - network.yaml
+configurations: [names.yaml]
 labels:
   - pairs: {app.kubernetes.io/name: postoffice}
     includeSelectors: true
 images:
-  - {name: postoffice, newTag: 0.3.0}
+  - {name: postoffice, newName: postoffice, newTag: 0.3.0}
 secretGenerator:
   # Nodes read changed files by themselves: no new name, and so no restart.
   - name: postoffice

@@ -5,7 +5,8 @@ kind: NetworkPolicy
 metadata:
   name: postoffice
 spec:
-  podSelector: {}
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: postoffice}
   policyTypes: [Ingress]
   ingress:
     - ports: [{port: http}]

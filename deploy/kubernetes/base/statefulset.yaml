@@ -4,7 +4,7 @@ metadata:
   name: postoffice
 spec:
   serviceName: postoffice-nodes
-  replicas: 3
+  # There is no `replicas`: each apply would undo `kubectl scale`. See minimum.yaml.
   # A node alone is never ready, so that one by one none would start. It cannot be changed
   # later.
   podManagementPolicy: Parallel
@@ -12,8 +12,7 @@ spec:
   minReadySeconds: 10
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
-    # A member that was removed comes back empty, or not at all.
-    whenScaled: Delete
+    whenScaled: Retain
   selector: {}
   template:
     spec:
@@ -46,13 +45,18 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # kustomize keeps these two in step with namePrefix and nameSuffix: names.yaml.
+            - {name: SET_NAME, value: postoffice}
+            - {name: SERVICE_NAME, value: postoffice-nodes}
             # Names, not the pods' addresses: these change.
-            - {name: POSTOFFICE_RAFT_ADVERTISE, value: "$(POD_NAME).postoffice-nodes:4001"}
-            - {name: POSTOFFICE_ADVERTISE_URL, value: "http://$(POD_NAME).postoffice-nodes:4000"}
-            - {name: POSTOFFICE_RAFT_LISTEN, value: "0.0.0.0:4001"}
+            - {name: POSTOFFICE_RAFT_ADVERTISE, value: "$(POD_NAME).$(SERVICE_NAME):4001"}
+            - {name: POSTOFFICE_ADVERTISE_URL, value: "http://$(POD_NAME).$(SERVICE_NAME):4000"}
+            - {name: POSTOFFICE_RAFT_LISTEN, value: "[::]:4001"}
+            # A pod that is scaled up again finds the volume of a member that was removed.
+            - {name: POSTOFFICE_REJOIN, value: "true"}
             # The first members, always these three. Pods that it does not name join them.
             - name: POSTOFFICE_INITIAL_CLUSTER
-              value: "1=postoffice-0.postoffice-nodes:4001,2=postoffice-1.postoffice-nodes:4001,3=postoffice-2.postoffice-nodes:4001"
+              value: "1=$(SET_NAME)-0.$(SERVICE_NAME):4001,2=$(SET_NAME)-1.$(SERVICE_NAME):4001,3=$(SET_NAME)-2.$(SERVICE_NAME):4001"
             - {name: POSTOFFICE_CLUSTER_SECRET_FILE, value: /secrets/cluster-secret}
             - {name: POSTOFFICE_API_TOKENS_FILE, value: /secrets/tokens}
           ports:

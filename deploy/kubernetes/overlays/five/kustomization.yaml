@@ -2,5 +2,7 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../base]
-replicas:
-  - {name: postoffice, count: 5}
+patches:
+  - target: {kind: HorizontalPodAutoscaler, name: postoffice}
+    patch: |
+      - {op: replace, path: /spec/minReplicas, value: 5}

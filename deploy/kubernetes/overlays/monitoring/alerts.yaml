@@ -8,7 +8,7 @@ spec:
     - name: postoffice
       rules:
         - alert: PostofficeNodeDown
-          expr: up{job=~"postoffice.*"} == 0
+          expr: up{job=~".*postoffice.*"} == 0
           for: 1m
           labels:
             severity: page
@@ -16,8 +16,26 @@ spec:
             summary: "{{ $labels.instance }} does not answer"
             description: "The cluster goes on while a majority of its voters is there."
 
+        - alert: PostofficeClusterGone
+          expr: max by (namespace, job) (max_over_time(up{job=~".*postoffice.*"}[1d])) unless on (namespace, job) up
+          for: 2m
+          labels:
+            severity: page
+          annotations:
+            summary: "all nodes of {{ $labels.job }} are gone"
+            description: "Prometheus finds nothing to scrape any more, so that no other alert can fire. In Kubernetes: `kubectl describe statefulset`."
+
+        - alert: PostofficeNodeHalted
+          expr: postoffice_node_halted == 1
+          for: 2m
+          labels:
+            severity: page
+          annotations:
+            summary: "{{ $labels.instance }} cannot go on without a person: {{ $labels.reason }}"
+            description: "`postoffice status` on this node says why, and names the next command."
+
         - alert: PostofficeNoLeader
-          expr: sum by (job) (postoffice_raft_is_leader) == 0
+          expr: sum by (namespace, job) (postoffice_raft_is_leader) == 0
           for: 30s
           labels:
             severity: page
@@ -26,7 +44,7 @@ spec:
             description: "Nothing is accepted and nothing is delivered until a majority of the voters is back."
 
         - alert: PostofficeLeaderChanges
-          expr: sum by (job) (increase(postoffice_raft_leaderships_total[15m])) > 4
+          expr: sum by (namespace, job) (increase(postoffice_raft_leaderships_total[15m])) > 4
           labels:
             severity: ticket
           annotations:
@@ -34,7 +52,7 @@ spec:
             description: "{{ $value | humanize }} times in 15 minutes: look for a slow disk, a bad line or a node that is starved of processor time."
 
         - alert: PostofficeMemberMissing
-          expr: min by (job, member) (postoffice_member_up and on (job, instance) postoffice_raft_is_leader == 1) == 0
+          expr: min by (namespace, job, member) (postoffice_member_up and on (namespace, job, instance) postoffice_raft_is_leader == 1) == 0
           for: 2m
           labels:
             severity: page
@@ -43,7 +61,7 @@ spec:
             description: "It is unreachable or quarantined: GET /api/cluster says which, with the reason."
 
         - alert: PostofficeMemberBehind
-          expr: max by (job, member) (postoffice_member_lag_entries and on (job, instance) postoffice_raft_is_leader == 1) > 10000
+          expr: max by (namespace, job, member) (postoffice_member_lag_entries and on (namespace, job, instance) postoffice_raft_is_leader == 1) > 10000
           for: 5m
           labels:
             severity: ticket
@@ -52,7 +70,7 @@ spec:
             description: "If it stays so, entries that it lacks leave the log, and it is rebuilt from a copy of the state."
 
         - alert: PostofficeNotWritable
-          expr: max by (job) (postoffice_writable) == 0
+          expr: max by (namespace, job) (postoffice_writable) == 0
           for: 1m
           labels:
             severity: page
@@ -94,7 +112,7 @@ spec:
             severity: ticket
           annotations:
             summary: "the certificate of {{ $labels.instance }} for other nodes expires in {{ $value | humanizeDuration }}"
-            description: "After that the others refuse each new connection of this node. Replace the file of --cluster-tls-cert: it is read again by itself."
+            description: "After that the others refuse each new connection of this node. Replace the file of --cluster-tls-cert, or of --cluster-tls-ca if the authority expires first: they are read again by themselves."
 
         - alert: PostofficeCertificateExpires
           expr: (postoffice_http_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
@@ -106,7 +124,7 @@ spec:
             description: "After that clients refuse to connect. Replace the files of --tls-cert and --tls-key: they are read again by themselves."
 
         - alert: PostofficeClientCertificateExpires
-          expr: min by (job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+          expr: min by (namespace, job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
           for: 1h
           labels:
             severity: ticket
@@ -124,7 +142,7 @@ spec:
             description: "It was not rebuilt from the other members: there are none, or no majority without it."
 
         - alert: PostofficeBacklogOld
-          expr: max by (job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600
+          expr: max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600
           for: 5m
           labels:
             severity: ticket
@@ -133,7 +151,7 @@ spec:
             description: "GET /api/publishers/{{ $labels.publisher }} shows its state and last error."
 
         - alert: PostofficeCircuitOpen
-          expr: max by (job, publisher, topic) (postoffice_publisher_state{state="circuit_open"} and on (job, instance) postoffice_raft_is_leader == 1) == 1
+          expr: max by (namespace, job, publisher, topic) (postoffice_publisher_state{state="circuit_open"} and on (namespace, job, instance) postoffice_raft_is_leader == 1) == 1
           for: 15m
           labels:
             severity: ticket
@@ -141,8 +159,26 @@ spec:
             summary: "the target of publisher {{ $labels.publisher }} ({{ $labels.topic }}) has been down for a quarter of an hour"
             description: "Its messages wait and are delivered when a probe succeeds."
 
+        - alert: PostofficeTargetGone
+          expr: max by (namespace, job, publisher, topic) (postoffice_publisher_halted{reason="gone"})
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) is paused, because its target answered 410"
+            description: "Its messages wait until you run `postoffice publisher resume {{ $labels.publisher }}`, or delete it."
+
+        - alert: PostofficeRestoredPaused
+          expr: count by (namespace, job) (max by (namespace, job, publisher) (postoffice_publisher_halted{reason="restored"}))
+          for: 1h
+          labels:
+            severity: ticket
+          annotations:
+            summary: "{{ $value }} publishers of {{ $labels.job }} are still paused after a restore"
+            description: "`postoffice publisher list --state paused` shows them. Nothing is sent until you resume them."
+
         - alert: PostofficeDeadLetters
-          expr: max by (job, publisher, topic) (delta(postoffice_publisher_dead_messages[1h])) > 0
+          expr: max by (namespace, job, publisher, topic) (delta(postoffice_publisher_dead_messages[1h])) > 0
           labels:
             severity: ticket
           annotations:
@@ -150,7 +186,7 @@ spec:
             description: "GET /api/messages?publisher={{ $labels.publisher }}&state=dead lists them; retry or discard decides."
 
         - alert: PostofficeAmbiguous
-          expr: max by (job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
+          expr: max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
           labels:
             severity: ticket
           annotations:
@@ -186,8 +222,8 @@ spec:
 
         - alert: PostofficeClientsNearLimit
           expr: >
-            postoffice_http_connections{job=~"postoffice.*"} / postoffice_http_connections_limit > 0.8
-            or increase(postoffice_http_refused_total{job=~"postoffice.*"}[5m]) > 0
+            postoffice_http_connections{job=~".*postoffice.*"} / postoffice_http_connections_limit > 0.8
+            or increase(postoffice_http_refused_total{job=~".*postoffice.*"}[5m]) > 0
           for: 5m
           labels:
             severity: ticket
@@ -196,7 +232,7 @@ spec:
             description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is half of that."
 
         - alert: PostofficeDescriptorsNearLimit
-          expr: process_open_fds{job=~"postoffice.*"} / process_max_fds > 0.8
+          expr: process_open_fds{job=~".*postoffice.*"} / process_max_fds > 0.8
           for: 5m
           labels:
             severity: ticket

@@ -3,10 +3,10 @@ kind: ServiceMonitor
 metadata:
   name: postoffice
 spec:
-  # Only the headless Service has this label: with both, each pod would count twice. It also
+  # Only the headless Service has the second label: with both, each pod would count twice. It also
   # names pods that are not ready.
   selector:
-    matchLabels: {postoffice/scrape: "true"}
+    matchLabels: {app.kubernetes.io/name: postoffice, postoffice/scrape: "true"}
   endpoints:
     - port: http
       authorization:
