@@ -78,7 +78,10 @@ bool cors_preflight(struct request *request)
 void cors_add_headers(const struct request *request, struct exchange *exchange)
 {
     struct slice origin;
-    if (request->server->options.cors_count == 0 || !is_open(request->route))
+    bool refused_preflight =
+        request->route == NULL && slice_is(request->method, "OPTIONS");
+    if (request->server->options.cors_count == 0 || !is_open(request->route) ||
+        refused_preflight)
         return;
     /* Caches must not give one origin's answer to another. */
     exchange_header(exchange, "vary", slice_text("origin"));
