@@ -229,3 +229,15 @@ bool endpoint_is_wildcard(const struct endpoint *endpoint)
     return endpoint_address(endpoint, &address) &&
            ip_address_is_wildcard(&address);
 }
+
+bool endpoint_any_ipv4(const struct sockaddr *address,
+                       struct sockaddr_storage *ret)
+{
+    const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)address;
+    if (address->sa_family != AF_INET6 ||
+        !IN6_IS_ADDR_UNSPECIFIED(&six->sin6_addr))
+        return false;
+    *(struct sockaddr_in *)ret =
+        (struct sockaddr_in){.sin_family = AF_INET, .sin_port = six->sin6_port};
+    return true;
+}

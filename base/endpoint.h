@@ -66,4 +66,9 @@ bool endpoint_address(const struct endpoint *endpoint, struct ip_address *ret);
 /* Returns whether one listens there on all interfaces: 0.0.0.0 or ::. */
 bool endpoint_is_wildcard(const struct endpoint *endpoint);
 
+/* If the address is [::], writes 0.0.0.0 with its port: the one to listen on where the
+ * kernel has no IPv6. */
+bool endpoint_any_ipv4(const struct sockaddr *address,
+                       struct sockaddr_storage *ret);
+
 #endif

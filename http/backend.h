@@ -277,6 +277,7 @@ struct backend_status {
     bool live;
     bool ready;
     bool writable;
+    bool removed;            /* This node is no member any more. */
     const char *live_reason; /* Why not; NULL when it is. */
     const char *ready_reason;
     const char *writable_reason;

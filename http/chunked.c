@@ -12,6 +12,7 @@ enum {
 enum state {
     FIRST_DIGIT,
     DIGITS,
+    BLANKS, /* Only an extension may follow them. */
     EXTENSION,
     SIZE_LF,
     DATA,
@@ -46,14 +47,20 @@ static enum state take_digit(struct chunked *chunked, char byte)
     return DIGITS;
 }
 
+static enum state before_extension(struct chunked *chunked, char byte)
+{
+    if (byte == ' ' || byte == '\t')
+        return chunked->length++ < LINE_BYTES_MAX ? BLANKS : BROKEN;
+    chunked->length = 0;
+    return byte == ';' ? EXTENSION : BROKEN;
+}
+
 static enum state behind_digits(struct chunked *chunked, char byte)
 {
     if (byte == '\r')
         return SIZE_LF;
-    if (byte != ';')
-        return take_digit(chunked, byte);
-    chunked->length = 0;
-    return EXTENSION;
+    return digit_of(byte) < 0 ? before_extension(chunked, byte)
+                              : take_digit(chunked, byte);
 }
 
 /* Of an extension or a trailer, whose words are of no interest. */
@@ -83,6 +90,8 @@ static enum state step(struct chunked *chunked, char byte)
         return take_digit(chunked, byte);
     case DIGITS:
         return behind_digits(chunked, byte);
+    case BLANKS:
+        return before_extension(chunked, byte);
     case EXTENSION:
         return within_line(chunked, byte, EXTENSION, SIZE_LF);
     case SIZE_LF:

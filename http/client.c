@@ -172,9 +172,9 @@ static bool id_is_sane(struct slice id)
     return true;
 }
 
-/* One that is given more than once counts as a list (RFC 9110, section 5.3): "a, b". It is
- * made at once with the first of them: made longer one by one, it would take many times the
- * memory of the header. */
+/* One that is given more than once counts as a list (RFC 9110, section 5.3): "a, b", or
+ * "a; b" for cookies. A repetition of the first value is left out. The list is made at once:
+ * made longer one by one, it would take many times the memory of the header. */
 static void add_field(struct client_request *client, uint32_t at)
 {
     const struct exchange *exchange = client->exchange;
@@ -184,12 +184,15 @@ static void add_field(struct client_request *client, uint32_t at)
     for (uint32_t i = 0; i < request->field_count; i++)
         if (head_same_name(client->fields[i].name, field.name))
             return;
+    const char *between =
+        head_same_name(field.name, slice_text("cookie")) ? "; " : ", ";
     for (uint32_t i = at + 1; i < exchange->field_count; i++) {
-        if (!head_same_name(exchange->fields[i].name, field.name))
+        if (!head_same_name(exchange->fields[i].name, field.name) ||
+            slice_equal(exchange->fields[i].value, field.value))
             continue;
         if (list.length == 0)
             encoder_bytes(&list, field.value);
-        encoder_bytes(&list, slice_text(", "));
+        encoder_bytes(&list, slice_text(between));
         encoder_bytes(&list, exchange->fields[i].value);
     }
     if (list.length > 0)

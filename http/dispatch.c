@@ -84,6 +84,7 @@ static bool is_encoded(const struct request *request)
            !head_same_name(coding, slice_text("identity"));
 }
 
+/* RFC 9110, section 12.5.3: by this header a client learns what to send instead. */
 static void refuse_encoding(struct request *request)
 {
     request_header(request, "accept-encoding", slice_text("identity"));

@@ -169,6 +169,18 @@ struct framing {
     bool closes;
 };
 
+/* RFC 9112, section 6.1: 400 if the end of the body cannot be found, 501 if the body has
+ * another coding besides. */
+static int status_of_codings(struct slice list)
+{
+    struct slice last = list;
+    if (is_word(list, "chunked"))
+        return 0;
+    while (list.length > 0)
+        last = header_list_next(&list);
+    return is_word(last, "chunked") ? 501 : 400;
+}
+
 /* Returns the status to refuse it with, or 0. */
 static int look_at(const struct head_field *field, struct head *head,
                    struct framing *framing, const char **ret_fault)
@@ -178,7 +190,8 @@ static int look_at(const struct head_field *field, struct head *head,
         framing->hosts += is_word(field->name, "host");
         return 0;
     case sizeof "expect" - 1:
-        if (head->old || !is_word(field->name, "expect"))
+        if (head->old || field->value.length == 0 ||
+            !is_word(field->name, "expect"))
             return 0;
         head->continues = true;
         *ret_fault = "The only known value of Expect is 100-continue.";
@@ -199,7 +212,7 @@ static int look_at(const struct head_field *field, struct head *head,
         framing->encodings++;
         head->chunked = true;
         *ret_fault = "The only known Transfer-Encoding is chunked.";
-        return is_word(field->value, "chunked") ? 0 : 400;
+        return status_of_codings(field->value);
     default:
         return 0;
     }

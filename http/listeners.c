@@ -88,18 +88,17 @@ static void set_port(struct sockaddr *name, uint16_t port)
 }
 
 /* Returns the descriptor, or -1 with errno. */
-static int open_socket(const struct addrinfo *name)
+static int open_socket(const struct sockaddr *address, socklen_t length)
 {
     int on = 1, off = 0;
-    int fd =
-        socket(name->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket(address->sa_family,
+                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (name->ai_family == AF_INET6) /* [::] takes clients of IPv4, too. */
+    if (address->sa_family == AF_INET6) /* [::] takes clients of IPv4, too. */
         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    if (bind(fd, name->ai_addr, name->ai_addrlen) == 0 &&
-        listen(fd, LISTEN_BACKLOG) == 0)
+    if (bind(fd, address, length) == 0 && listen(fd, LISTEN_BACKLOG) == 0)
         return fd;
     int cause = errno;
     close(fd);
@@ -111,7 +110,11 @@ static int listener_open(struct listeners *listeners, const char *address,
                          const struct addrinfo *name, uint16_t *ret_port,
                          struct error *error)
 {
-    int fd = open_socket(name);
+    struct sockaddr_storage other;
+    int fd = open_socket(name->ai_addr, name->ai_addrlen);
+    if (fd < 0 && errno == EAFNOSUPPORT &&
+        endpoint_any_ipv4(name->ai_addr, &other))
+        fd = open_socket((struct sockaddr *)&other, sizeof(struct sockaddr_in));
     if (fd < 0) {
         int cause = errno;
         bool absent = cause == EADDRNOTAVAIL || cause == EAFNOSUPPORT;

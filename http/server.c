@@ -28,6 +28,24 @@ enum {
     DEFAULT_THREADS_MAX = 4, /* So many bring more than the loop can take. */
 };
 
+/* A node that was removed waits for no leader. It ends the connection, so that the client
+ * tries another node. */
+static bool turn_away(struct request *request)
+{
+    const struct backend *backend = request_backend(request);
+    struct backend_status status = {0};
+    struct problem problem = {0};
+    backend->status(backend->context, &status);
+    if (!status.removed)
+        return false;
+    problem_from_code(
+        &problem, ERR_UNAVAILABLE, NULL,
+        "This node was removed from the cluster: ask another one.");
+    problem.close = true;
+    request_fail(request, &problem);
+    return true;
+}
+
 void http_server_done(void *context, const struct backend_result *given)
 {
     struct http_server *server = context;
@@ -35,7 +53,8 @@ void http_server_done(void *context, const struct backend_result *given)
     struct backend_result result = *given;
     if (request == NULL || request_finish_with(request, &result))
         return;
-    if (result.code == ERR_UNAVAILABLE && park_request(request))
+    if (result.code == ERR_UNAVAILABLE &&
+        (turn_away(request) || park_request(request)))
         return;
     (request->fail != NULL ? request->fail : request_fail_result)(request,
                                                                   &result);

@@ -9,6 +9,7 @@
 #include "http/problem.h"
 #include "http/tls.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <h2o.h>
@@ -340,6 +341,19 @@ void threads_prepare_tls(struct ssl_ctx_st *tls, bool http2)
     SSL_CTX_set_info_callback(tls, on_tls_event);
 }
 
+/* A client that speaks plain HTTP to a port with TLS is told so in plain. */
+static void on_first_bytes(h2o_socket_t *socket, const char *error)
+{
+    struct connection *connection = socket->on_close.data;
+    if (error != NULL)
+        h2o_socket_close(socket);
+    else if (socket->input->size > 0 &&
+             isupper((uint8_t)socket->input->bytes[0]))
+        speak(connection, &protocol_http1);
+    else
+        h2o_socket_ssl_handshake(socket, connection->tls, NULL, on_handshake);
+}
+
 static void open_connection(struct connection *connection)
 {
     int on = 1;
@@ -350,8 +364,7 @@ static void open_connection(struct connection *connection)
     if (connection->tls == NULL)
         speak(connection, &protocol_http1);
     else
-        h2o_socket_ssl_handshake(connection->socket, connection->tls, NULL,
-                                 on_handshake);
+        h2o_socket_read_start(connection->socket, on_first_bytes);
 }
 
 /* ---- The thread ---- */

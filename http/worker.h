@@ -131,6 +131,8 @@ struct connection {
     enum activity activity;
     uint64_t since_ms;
     uint64_t steps_seen;
+    size_t progress_bytes; /* So much of a request had come at this time: */
+    uint64_t progress_ms;
 
     union {
         struct {

@@ -149,7 +149,10 @@ int phr_parse_request(const char *bytes, size_t length, const char **method,
     if (socket->input->size > 0)
         h2o_buffer_consume(&socket->input, head_skip(input_of(connection)));
     struct slice input = input_of(connection);
-    const char *fault = head_refuses(input);
+    const char *fault =
+        connection->tls != NULL && socket->ssl == NULL
+            ? "This port speaks HTTPS: the URL must begin with https://."
+            : head_refuses(input);
     size_t head_bytes = head_length(input, &connection->http1.seen);
     if (fault == NULL && head_bytes == 0 && length < HEAD_BYTES_MAX)
         return PARSE_MORE;

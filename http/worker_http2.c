@@ -119,11 +119,6 @@ static ssize_t read_frame(h2o_http2_conn_t *conn, const uint8_t *bytes,
 
 /* ---- Requests ---- */
 
-static bool is_cookie(const h2o_header_t *header)
-{
-    return header->name == &H2O_TOKEN_COOKIE->buf;
-}
-
 /* Returns how many fields are left when the cookies are one, and the bytes of all. */
 static size_t count_fields(const h2o_headers_t *headers, size_t *ret_bytes)
 {
@@ -132,7 +127,7 @@ static size_t count_fields(const h2o_headers_t *headers, size_t *ret_bytes)
     for (size_t i = 0; i < headers->size; i++) {
         const h2o_header_t *header = &headers->entries[i];
         *ret_bytes += header->name->len + header->value.len + 2;
-        others += !is_cookie(header);
+        others += header->name != &H2O_TOKEN_COOKIE->buf;
     }
     return others + (others < headers->size);
 }
@@ -146,42 +141,17 @@ static struct slice append(uint8_t **to, struct slice text)
     return copy;
 }
 
-/* RFC 9113, section 8.2.3: the cookies are joined as HTTP/1.1 sends them. */
-static uint32_t copy_fields(const h2o_headers_t *headers,
-                            struct head_field *fields, uint8_t **to)
-{
-    uint32_t count = 0;
-    for (size_t i = 0; i < headers->size; i++) {
-        const h2o_header_t *header = &headers->entries[i];
-        if (is_cookie(header))
-            continue;
-        fields[count].name = append(to, text_of(*header->name));
-        fields[count++].value = append(to, text_of(header->value));
-    }
-    const uint8_t *cookies = *to;
-    for (size_t i = 0; i < headers->size; i++) {
-        if (!is_cookie(&headers->entries[i]))
-            continue;
-        if (*to != cookies)
-            append(to, slice_text("; "));
-        append(to, text_of(headers->entries[i].value));
-    }
-    if (*to != cookies)
-        fields[count++] = (struct head_field){
-            slice_text("cookie"), slice_of(cookies, (size_t)(*to - cookies))};
-    return count;
-}
-
 /* All is copied, the body too, since a reset frees the stream at any time. */
 static struct transfer *read_request(struct connection *connection,
                                      h2o_req_t *request)
 {
     size_t bytes;
-    size_t count = count_fields(&request->headers, &bytes);
-    if (count > HEAD_FIELDS_MAX || bytes > HEAD_BYTES_MAX) {
+    size_t count = request->headers.size;
+    bool many = count_fields(&request->headers, &bytes) > HEAD_FIELDS_MAX ||
+                count > RAW_FIELDS_MAX;
+    if (many || bytes > HEAD_BYTES_MAX) {
         request->res.status = 400;
-        request->res.reason =
-            count > HEAD_FIELDS_MAX ? HEAD_TOO_MANY_FIELDS : FAULT_HEAD;
+        request->res.reason = many ? HEAD_TOO_MANY_FIELDS : FAULT_HEAD;
         count = bytes = 0;
     }
     struct slice body =
@@ -194,8 +164,12 @@ static struct transfer *read_request(struct connection *connection,
     struct head_field *fields = (struct head_field *)(transfer + 1);
     uint8_t *to = (uint8_t *)fields + fields_bytes;
     exchange->fields = fields;
-    if (count > 0)
-        exchange->field_count = copy_fields(&request->headers, fields, &to);
+    for (size_t i = 0; i < count; i++) {
+        const h2o_header_t *header = &request->headers.entries[i];
+        fields[i].name = append(&to, text_of(*header->name));
+        fields[i].value = append(&to, text_of(header->value));
+    }
+    exchange->field_count = (uint32_t)count;
     /* h2o puts in its own name where the client gives none. */
     if (request->input.authority.base !=
         request->hostconf->authority.hostport.base)
@@ -275,7 +249,9 @@ static void send_goaway(h2o_http2_conn_t *conn, uint32_t last_stream_id)
 static void answer(struct transfer *transfer, bool persists)
 {
     struct connection *connection = transfer->connection;
-    if (persists || connection->leaving)
+    /* A refusal spoils only its own stream. */
+    bool closes = transfer->exchange.closes && transfer->exchange.refusal == 0;
+    if ((persists && !closes) || connection->leaving)
         return;
     connection->leaving = true;
     send_goaway(conn_of(connection), INT32_MAX);

@@ -13,6 +13,8 @@ enum {
     /* The patience with clients while most connections are taken. */
     SCARCE_IDLE_MS = 1000,
     SCARCE_GRACE_MS = 3000,
+    /* Otherwise a request may be as slow as it likes while so much arrives in each grace. */
+    PROGRESS_BYTES = 4096,
     /* What the requests of all clients may occupy, or four of the largest body. Beyond it
      * large ones are refused. */
     INPUT_BYTES_MAX = 512 * 1024 * 1024,
@@ -29,6 +31,7 @@ enum {
 struct sweep {
     uint64_t now_ms;
     struct patience patience;
+    bool scarce;
     bool closes;
     bool over;
     /* Connections that hold so much are given up; SIZE_MAX: there is enough memory. */
@@ -82,7 +85,20 @@ static void observe(struct connection *connection, enum activity activity,
         return;
     connection->activity = activity;
     connection->steps_seen = connection->steps;
-    connection->since_ms = now_ms;
+    connection->since_ms = connection->progress_ms = now_ms;
+    connection->progress_bytes = 0;
+}
+
+/* Returns whether a slow request goes on steadily, while there is room for it. */
+static bool is_steady(struct connection *connection, size_t bytes,
+                      const struct sweep *sweep)
+{
+    if (bytes >= connection->progress_bytes + PROGRESS_BYTES) {
+        connection->progress_bytes = bytes;
+        connection->progress_ms = sweep->now_ms;
+    }
+    return !sweep->scarce &&
+           sweep->now_ms - connection->progress_ms < sweep->patience.grace_ms;
 }
 
 /* Returns whether the connection must be cut. */
@@ -107,7 +123,8 @@ static bool judge(struct connection *connection, struct sweep *sweep)
                               sweep->now_ms, input.bytes);
     if (connection->ended && input.reads)
         return true;
-    if (activity == RECEIVING && late)
+    if (activity == RECEIVING && !is_steady(connection, input.bytes, sweep) &&
+        late)
         return !protocol->refuse(connection, 408,
                                  "The request did not arrive fast enough.");
     if (activity == RECEIVING && input.capacity >= sweep->input_share)
@@ -141,7 +158,9 @@ static struct sweep sweep_begin(const struct worker_common *common)
             share_of(common->answer_bytes, options->answers_bytes_max, count)};
     sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + LAST_WORDS_MS;
     /* Where few places are left, those that are held for nothing are wanted back. */
-    if (count <= options->connections_max - options->connections_max / 8)
+    sweep.scarce =
+        count > options->connections_max - options->connections_max / 8;
+    if (!sweep.scarce)
         return sweep;
     if (sweep.patience.idle_ms > SCARCE_IDLE_MS)
         sweep.patience.idle_ms = SCARCE_IDLE_MS;

@@ -218,6 +218,9 @@ static int listen_on(struct transport *transport,
     int length = sizeof bound;
     int rc =
         uv_tcp_bind(&transport->listener, (const struct sockaddr *)address, 0);
+    if (rc == UV_EAFNOSUPPORT &&
+        endpoint_any_ipv4((const struct sockaddr *)address, &bound))
+        rc = uv_tcp_bind(&transport->listener, (struct sockaddr *)&bound, 0);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)&transport->listener, LISTEN_BACKLOG,
                        on_connection);

@@ -315,11 +315,15 @@ static void note_instance(struct guest *guest)
         peer_restart(peer);
 }
 
-static void hurry_peers(struct transport *transport, uint64_t raft_id)
+static void hurry_peers(const struct guest *guest)
 {
+    struct transport *transport = guest->transport;
+    uint64_t raft_id = guest->handshake.peer.raft_id;
+    struct ip_address from = {0};
+    (void)ip_address_parse(guest->source, &from);
     for (unsigned i = 0; i < transport->peers_count; i++)
         if (handshake_means(transport->peers[i]->id, raft_id))
-            peer_hurry(transport->peers[i]);
+            peer_hurry(transport->peers[i], &from);
 }
 
 static void on_look(uv_timer_t *timer)
@@ -359,7 +363,7 @@ static void come_in(struct guest *guest)
     if (is_visitor(guest))
         return;
     note_instance(guest);
-    hurry_peers(transport, guest->handshake.peer.raft_id);
+    hurry_peers(guest);
 }
 
 /* It shows a certificate for where its member is to be found. Of a node that is

@@ -9,6 +9,7 @@
 
 #include "base/bounds.h"
 #include "base/endpoint.h"
+#include "base/ip_address.h"
 #include "base/log_throttle.h"
 #include "raft/identity.h"
 #include "raft/secure.h"
@@ -113,6 +114,16 @@ struct lane {
     unsigned stuck_looks;
 };
 
+/* Where a peer has last dialed this node from. */
+struct peer_caller {
+    struct ip_address address;
+    uint64_t since_ms; /* 0: it has not dialed. */
+    uint64_t asked_ms;
+    uv_getnameinfo_t lookup;
+    bool asking;
+    bool confirmed; /* The name of the address is the peer's. */
+};
+
 struct peer {
     struct transport *transport;
     uint64_t id;
@@ -127,6 +138,7 @@ struct peer {
     struct sockaddr_storage found[PEER_ADDRESSES];
     unsigned found_count;
     uv_getaddrinfo_t lookup;
+    struct peer_caller caller;
     bool looking;
     bool moved; /* The look-up under way is for an address of before. */
     bool told;  /* Of its being reached, since it last was not. */
@@ -166,8 +178,8 @@ struct peer *peer_new(struct transport *transport, uint64_t id,
                       const char *address, struct error *error);
 int peer_move(struct peer *peer, const char *address, struct error *error);
 void peer_leave(struct peer *peer);
-/* It has just dialed this node, so that it can be reached. */
-void peer_hurry(struct peer *peer);
+/* It has just dialed this node from this address, so that it can be reached. */
+void peer_hurry(struct peer *peer, const struct ip_address *from);
 /* Lanes begin afresh, since what they said of this node is over. */
 void peer_restart(struct peer *peer);
 /* For a lane that is RESOLVING: lane_connect() or lane_unresolved() follows,

@@ -8,6 +8,13 @@
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
+
+enum {
+    CALLER_MS = 60000, /* No cache keeps a name for longer, in Kubernetes. */
+    /* The name server needs a moment to learn of a new pod, and would cache its absence. */
+    CALLER_ASK_MS = 2000,
+};
 
 /* --- Coming, moving and leaving ----------------------------------------- */
 
@@ -46,6 +53,7 @@ int peer_move(struct peer *peer, const char *address, struct error *error)
     if (rc != 0)
         return rc;
     peer->moved = peer->looking;
+    peer->caller.since_ms = 0;
     peer_restart(peer);
     return 0;
 }
@@ -58,8 +66,14 @@ void peer_restart(struct peer *peer)
             lane_restart(&peer->lanes[i]);
 }
 
-void peer_hurry(struct peer *peer)
+void peer_hurry(struct peer *peer, const struct ip_address *from)
 {
+    struct peer_caller *caller = &peer->caller;
+    if (!caller->asking && !ip_address_equal(&caller->address, from)) {
+        caller->address = *from;
+        caller->since_ms = caller->asked_ms = clock_ms();
+        caller->confirmed = false;
+    }
     if (!peer->leaving)
         for (unsigned i = 0; i < LANES; i++)
             lane_hurry(&peer->lanes[i]);
@@ -72,6 +86,8 @@ void peer_leave(struct peer *peer)
     peer->leaving = true;
     if (peer->looking)
         uv_cancel((uv_req_t *)&peer->lookup);
+    if (peer->caller.asking)
+        uv_cancel((uv_req_t *)&peer->caller.lookup);
     for (unsigned i = 0; i < LANES; i++)
         lane_end(&peer->lanes[i]);
 }
@@ -94,9 +110,67 @@ void peer_release(struct peer *peer)
 
 static void look_up(struct peer *peer);
 
+/* The peer's name may lack the domain that the resolver adds. */
+static void on_caller_named(uv_getnameinfo_t *lookup, int status,
+                            const char *name, const char *service)
+{
+    struct peer *peer = lookup->data;
+    size_t length = strlen(peer->endpoint.host);
+    (void)service;
+    peer->caller.asking = false;
+    peer->caller.confirmed =
+        status == 0 && strncasecmp(name, peer->endpoint.host, length) == 0 &&
+        (name[length] == '\0' || name[length] == '.');
+    if (peer->caller.confirmed)
+        peer_hurry(peer, &peer->caller.address);
+    peer_release(peer);
+}
+
+static bool was_found(const struct ip_address *wanted,
+                      const struct addrinfo *found)
+{
+    struct ip_address address;
+    for (; found != NULL; found = found->ai_next)
+        if (ip_address_of_socket(found->ai_addr, &address, NULL) &&
+            ip_address_equal(&address, wanted))
+            return true;
+    return false;
+}
+
+/* A peer that has restarted at another address dials this node at once, while a cache
+ * may give its name the old address for half a minute. The caller's address is dialed only
+ * if the name server gives it the peer's name: the process at a member's name is the
+ * member, and a copy of it elsewhere is none (identity.h). */
+static void take_caller(struct peer *peer, const struct addrinfo *found)
+{
+    struct peer_caller *caller = &peer->caller;
+    struct endpoint endpoint = {.port = peer->endpoint.port};
+    struct sockaddr_storage socket;
+    uint64_t now_ms = clock_ms();
+    if (caller->since_ms == 0 || now_ms - caller->since_ms > CALLER_MS ||
+        was_found(&caller->address, found))
+        return;
+    ip_address_format(&caller->address, endpoint.host);
+    if (!endpoint_socket(&endpoint, &socket))
+        return;
+    if (caller->confirmed) {
+        peer->found[peer->found_count++] = socket;
+    } else if (!caller->asking && now_ms - caller->asked_ms >= CALLER_ASK_MS &&
+               uv_getnameinfo(peer->transport->loop, &caller->lookup,
+                              on_caller_named, (struct sockaddr *)&socket,
+                              NI_NAMEREQD) == 0) {
+        caller->lookup.data = peer;
+        caller->asking = true;
+        caller->asked_ms = now_ms;
+        peer->holds++;
+    }
+}
+
 static void take_found(struct peer *peer, const struct addrinfo *found)
 {
     peer->found_count = 0;
+    if (!peer->leaving && !peer->moved)
+        take_caller(peer, found);
     for (; found != NULL && peer->found_count < PEER_ADDRESSES;
          found = found->ai_next)
         memcpy(&peer->found[peer->found_count++], found->ai_addr,

@@ -100,6 +100,37 @@ static void on_map_fault(void *context, const struct error *fault)
     node_die(context, "store", fault);
 }
 
+/* A pod that was deleted by force may still be ending when its successor starts. */
+static int open_data_dir(struct node *node, struct error *error)
+{
+    enum { WAIT_MS = 10000, PAUSE_MS = 100 };
+    uint64_t until_ms = clock_ms() + (settings_in_kubernetes() ? WAIT_MS : 0);
+    for (;;) {
+        int rc = data_dir_open(node->settings->data_dir, &node->dir, error);
+        if (rc != ERR_LOCKED || clock_ms() >= until_ms)
+            return rc;
+        *error = (struct error){0};
+        uv_sleep(PAUSE_MS);
+    }
+}
+
+/* A member starts in spite of a wrong file, as it would have gone on running: otherwise
+ * one typing error and two restarts would stop the cluster. */
+static int check_definitions(const struct node *node, struct error *error)
+{
+    struct members_file members;
+    int rc = node_check_definitions(node->settings, error);
+    bool is_member = members_file_read(&node->dir, &members) &&
+                     (members.others.count > 0 || settings_in_kubernetes());
+    if (rc == 0 || !(is_member || node->lost))
+        return rc;
+    LOG_ERROR("definitions",
+              "the file cannot be used: the node starts without it",
+              FIELD_TEXT("error", error->text));
+    *error = (struct error){0};
+    return 0;
+}
+
 /* Frees nothing on failure: the process ends soon after. */
 static int start(struct node *node, struct error *error)
 {
@@ -118,11 +149,11 @@ static int start(struct node *node, struct error *error)
     if (rc == 0)
         rc = node_load_tokens(node, error);
     if (rc == 0)
-        rc = node_check_definitions(node->settings, error);
-    if (rc == 0)
-        rc = data_dir_open(node->settings->data_dir, &node->dir, error);
+        rc = open_data_dir(node, error);
     if (rc == 0)
         rc = node_find_state(node, error);
+    if (rc == 0)
+        rc = check_definitions(node, error);
     if (rc == 0)
         rc = map_fault_watch(on_map_fault, node, error);
     if (rc == 0)

@@ -42,18 +42,17 @@ uint32_t node_id_choose(const char *host, const struct settings_member *members,
     struct slice other_set;
     unsigned long ordinal;
     unsigned long other;
-    if (count == 1)
-        return members[0].id;
+    uint32_t usual = count == 1 ? members[0].id : 1;
     if (host == NULL || count == 0)
-        return 1;
+        return usual;
     for (uint32_t i = 0; i < count; i++)
         if (is_same(label_of(host), label_of(members[i].address)))
             return members[i].id;
     if (!split(label_of(host), &set, &ordinal))
-        return 1;
+        return usual;
     for (uint32_t i = 0; i < count; i++)
         if (split(label_of(members[i].address), &other_set, &other) &&
             is_same(set, other_set) && ordinal < NODE_ID_MAX)
             return (uint32_t)ordinal + 1;
-    return 0;
+    return count == 1 ? usual : 0;
 }

@@ -119,7 +119,7 @@ int node_open_cluster(struct node *node, struct error *error)
         .credentials = credentials,
         .members = members,
         .members_count = node->settings->member_count,
-        .needs_members = getenv("KUBERNETES_SERVICE_HOST") != NULL,
+        .needs_members = settings_in_kubernetes(),
         .joins = node->settings->join_url != NULL,
         .lost = node->lost,
         .election_timeout_ms = node->settings->election_timeout_ms,

@@ -187,8 +187,9 @@ static uint32_t shutdown_delay(const struct node *node, int signal_number)
         return 0;
     if (node->settings->shutdown_delay_seconds != SETTINGS_BY_CLUSTER)
         return node->settings->shutdown_delay_seconds;
-    return cluster_members(node->cluster, members, 2) > 1 ? SHUTDOWN_DELAY_S
-                                                          : 0;
+    bool is_balanced = settings_in_kubernetes() ||
+                       cluster_members(node->cluster, members, 2) > 1;
+    return is_balanced ? SHUTDOWN_DELAY_S : 0;
 }
 
 void node_stop(struct node *node, int signal_number)

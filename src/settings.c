@@ -459,8 +459,8 @@ static uint32_t id_without_state(const struct settings *settings,
     snprintf(dir.root, sizeof dir.root, "%s", settings->data_dir);
     if (members_file_read(&dir, &members) && members.node_id != 0)
         return members.node_id;
-    bool is_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL &&
-                  gethostname(host, sizeof host - 1) == 0;
+    bool is_pod =
+        settings_in_kubernetes() && gethostname(host, sizeof host - 1) == 0;
     /* A new node follows a corrected list that says which member it is. */
     bool list_tells = (settings->member_count == 1 ||
                        (is_pod && settings->member_count > 1)) &&
@@ -813,4 +813,9 @@ int settings_check_paths(const struct settings *settings, struct error *error)
                              setting->name);
     }
     return 0;
+}
+
+bool settings_in_kubernetes(void)
+{
+    return getenv("KUBERNETES_SERVICE_HOST") != NULL;
 }

@@ -121,4 +121,7 @@ bool settings_is_local(const struct settings *settings);
 /* Refuses a missing file whose name may be a secret, before its reader would repeat it. */
 int settings_check_paths(const struct settings *settings, struct error *error);
 
+/* Whether this process runs in a pod. */
+bool settings_in_kubernetes(void);
+
 #endif

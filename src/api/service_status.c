@@ -156,6 +156,7 @@ void service_probe(struct service *service,
     status->live = writer_failure(service->parts.writer, &failure) == 0;
     if (!status->live)
         status->live_reason = "the store has failed";
+    status->removed = cluster->removed;
     note_leader(service, cluster);
     bool seen = sees_leader(service, clock_ms());
     status->ready =

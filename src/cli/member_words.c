@@ -36,5 +36,9 @@ void member_words_print(const json_t *members)
             print_progress(member, progress);
         if (reason != NULL)
             printf("node %.0f: %s\n", number_in(member, "id"), reason);
+        if (json_is_string(json_object_get(member, "unreachable_since")))
+            printf("node %.0f is missing: start it, or if it is gone for good, "
+                   "`postoffice cluster remove %.0f'\n",
+                   number_in(member, "id"), number_in(member, "id"));
     }
 }

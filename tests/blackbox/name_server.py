@@ -18,6 +18,7 @@ from place import PLACE
 
 OVERLAY = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
 TYPE_A = 1
+TYPE_PTR = 12
 _hosts = itertools.count(2)
 
 
@@ -30,6 +31,7 @@ class NameServer:
 
     def __init__(self, addresses=None, ttl=1, options="", host=None):
         self.addresses = dict(addresses or {})
+        self.names = {}  # {IPv4 address: name}, for reverse look-ups.
         self.ttl = ttl
         self.silent = False
         self.unanswered = ()
@@ -87,6 +89,10 @@ class NameServer:
             for each in (found or [])
             if kind == TYPE_A
         ]
+        if kind == TYPE_PTR and (found := self.names.get(".".join(labels[3::-1]))):
+            parts = [*found.encode().split(b"."), b""]
+            text = b"".join(bytes([len(part)]) + part for part in parts)
+            records = [struct.pack(">HHHIH", 0xC00C, TYPE_PTR, 1, self.ttl, len(text)) + text]
         flags = 0x8180 if found is not None else 0x8183  # NXDOMAIN
         if name.endswith(tuple(self.failing)):
             flags = 0x8182  # SERVFAIL

@@ -1,7 +1,7 @@
 """Every command of README.md and the pages under docs, as it stands there.
 
 What is a person's to fill in is replaced, and programs that this machine may lack have
-stand-ins. The real ones meet the same commands in test_kubernetes.py, test_package.py,
+stand-ins. The real ones meet the same commands in tests/kubernetes, test_package.py,
 test_image.py and test_fresh_machine.py."""
 
 import json
@@ -75,6 +75,7 @@ def node(machine):
 
 def test_all_pages_are_here():
     tested = re.findall(r'blocks\("(.*?)"\)', Path(__file__).read_text())
+    tested.append("docs/kubernetes.md")  # By tests/kubernetes/test_life.py.
     pages = [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]
     with_commands = [page for page in pages if "```sh\n" in page.read_text()]
     assert {str(page.relative_to(ROOT)) for page in with_commands} == set(tested)
@@ -323,30 +324,6 @@ def test_cluster(machine):
     options = "--data-dir new --node-id 1 --initial-cluster 1=node1.example:4001"
     machine.start(replace(encrypt, **{"...": options}))
     wait_ready(machine)
-
-
-def test_kubernetes(machine):
-    install, monitor, upgrade, shrink, offline = blocks("docs/kubernetes.md")
-    shutil.copytree(ROOT / "deploy", machine.home / "deploy")
-    # The files that a kustomization names must be there.
-    machine.stand_in(
-        "kubectl",
-        """case "$*" in
-        "apply -k .") grep -o 'secrets/[a-z-]*' kustomization.yaml | xargs ls ;;
-        "create secret "* | "scale statefulset postoffice --replicas "* | "wait "*) ;;
-        "apply view-last-applied "*) printf 'spec:\\n  replicas: 3\\n' ;;
-        "apply set-last-applied -f -") test "$(cat)" = spec: ;;
-        "run "*) for last; do :; done; echo "${last#--overrides=}" | python3 -m json.tool ;;
-        *) exit 1 ;;
-        esac""",
-    )
-    machine.run(install)
-    machine.run(f"cd deploy/kubernetes\n{monitor}")
-    machine.run(upgrade)
-    machine.run(f"{offline}\noffline data-postoffice-0 '[\"recover\"]'")
-    # Not a cluster of five: test_kubernetes.py plays that.
-    machine.stand_in("postoffice", 'test "$1 $2" = "cluster remove"')
-    machine.run(shrink)
 
 
 def test_benchmarks(machine):

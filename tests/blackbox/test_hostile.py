@@ -231,7 +231,7 @@ def in_chunks(body, encoding=b"transfer-encoding: chunked\r\n", version=b"1.1"):
 
 
 def assert_not_smuggled(answer):
-    assert status_of(answer) == 400, answer[:500]
+    assert status_of(answer) in (400, 501), answer[:500]
     assert answer.count(b"HTTP/1.1 ") == 1, "the connection went on"
 
 

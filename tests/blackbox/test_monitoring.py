@@ -14,7 +14,7 @@ from receiver import fail
 from test_feature_level import wait_level
 
 RULES = ROOT / "deploy" / "prometheus" / "alerts.yml"
-OPERATOR_RULES = ROOT / "deploy/kubernetes/overlays/monitoring/alerts.yaml"
+OPERATOR_RULES = ROOT / "deploy/kubernetes/components/monitoring/alerts.yaml"
 RULE_TESTS = ROOT / "deploy" / "prometheus" / "alerts_test.yml"
 DASHBOARD = ROOT / "deploy" / "grafana" / "postoffice.json"
 NAME = re.compile(r"\b(?:postoffice|process)_[a-z_]+\b")
@@ -209,6 +209,7 @@ def test_the_operator_gets_the_same_rules():
         for path in (RULES, OPERATOR_RULES)
     )
     assert copy == textwrap.indent(rules, "  ").lstrip()
+    assert (ROOT / "deploy/helm/alerts.yml").read_text() == RULES.read_text()
 
 
 def test_what_is_named_is_told(shared):

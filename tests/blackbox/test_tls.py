@@ -105,8 +105,8 @@ def test_a_long_answer_ends_with_the_connection(sealed):
 def test_plain_http_is_refused(sealed):
     with socket.create_connection(("127.0.0.1", sealed.port), timeout=60) as plain:
         plain.sendall(b"GET /livez HTTP/1.1\r\nhost: a\r\n\r\n")
-        got = plain.recv(100)
-    assert not got.startswith(b"HTTP")
+        got = b"".join(iter(lambda: plain.recv(1000), b""))
+    assert got.startswith(b"HTTP/1.1 400") and b"https://" in got
 
 
 @pytest.mark.parametrize(

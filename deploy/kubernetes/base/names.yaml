@@ -1,29 +1,16 @@
-# Tells kustomize where else names stand. With a namePrefix or nameSuffix the pods then find
-# each other, and no selector matches the pods of another cluster in the same namespace.
-nameReference:
-  - kind: StatefulSet
-    fieldSpecs:
-      - kind: StatefulSet
-        path: spec/template/spec/containers/env/value
-      - kind: StatefulSet
-        path: spec/selector/matchLabels/app.kubernetes.io\/name
-      - kind: StatefulSet
-        path: spec/template/metadata/labels/app.kubernetes.io\/name
-      - kind: StatefulSet
-        path: spec/template/spec/topologySpreadConstraints/labelSelector/matchLabels/app.kubernetes.io\/name
-      - kind: Service
-        path: metadata/labels/app.kubernetes.io\/name
-      - kind: Service
-        path: spec/selector/app.kubernetes.io\/name
-      - kind: PodDisruptionBudget
-        path: spec/selector/matchLabels/app.kubernetes.io\/name
-      - kind: NetworkPolicy
-        path: spec/podSelector/matchLabels/app.kubernetes.io\/name
-      - kind: NetworkPolicy
-        path: spec/ingress/from/podSelector/matchLabels/app.kubernetes.io\/name
-      - kind: ServiceMonitor
-        path: spec/selector/matchLabels/app.kubernetes.io\/name
-  - kind: Service
-    fieldSpecs:
-      - kind: StatefulSet
-        path: spec/template/spec/containers/env/value
+# Names that follow a namePrefix (references.yaml). kustomize does not send these objects.
+apiVersion: postoffice.invalid/v1
+kind: Name
+metadata: {name: postoffice, annotations: {config.kubernetes.io/local-config: "true"}}
+---
+apiVersion: postoffice.invalid/v1
+kind: Name
+metadata: {name: postoffice-nodes, annotations: {config.kubernetes.io/local-config: "true"}}
+---
+apiVersion: postoffice.invalid/v1
+kind: Name
+metadata: {name: postoffice-cluster-tls, annotations: {config.kubernetes.io/local-config: "true"}}
+---
+apiVersion: postoffice.invalid/v1
+kind: Name
+metadata: {name: postoffice-scrape, annotations: {config.kubernetes.io/local-config: "true"}}

@@ -4,16 +4,17 @@ metadata:
   name: postoffice
 spec:
   serviceName: postoffice-nodes
-  # There is no `replicas`: each apply would undo `kubectl scale`. See minimum.yaml.
+  # Set another number in your kustomization: the next apply would undo `kubectl scale`.
+  replicas: 3
   # A node alone is never ready, so that one by one none would start. It cannot be changed
   # later.
   podManagementPolicy: Parallel
   # A node that has just caught up proves itself before the next one is replaced.
   minReadySeconds: 10
-  persistentVolumeClaimRetentionPolicy:
-    whenDeleted: Retain
-    whenScaled: Retain
-  selector: {}
+  # Only a person deletes a volume.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels: {app.kubernetes.io/name: postoffice}
   template:
     spec:
       automountServiceAccountToken: false
@@ -45,18 +46,19 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # kustomize keeps these two in step with namePrefix and nameSuffix: names.yaml.
-            - {name: SET_NAME, value: postoffice}
-            - {name: SERVICE_NAME, value: postoffice-nodes}
+            # The names of the StatefulSet and of its headless Service.
+            - {name: SET, value: postoffice}
+            - {name: NODES, value: postoffice-nodes}
             # Names, not the pods' addresses: these change.
-            - {name: POSTOFFICE_RAFT_ADVERTISE, value: "$(POD_NAME).$(SERVICE_NAME):4001"}
-            - {name: POSTOFFICE_ADVERTISE_URL, value: "http://$(POD_NAME).$(SERVICE_NAME):4000"}
+            - {name: POSTOFFICE_RAFT_ADVERTISE, value: "$(POD_NAME).$(NODES):4001"}
+            - {name: POSTOFFICE_ADVERTISE_URL, value: "http://$(POD_NAME).$(NODES):4000"}
+            # IPv6 and IPv4.
             - {name: POSTOFFICE_RAFT_LISTEN, value: "[::]:4001"}
             # A pod that is scaled up again finds the volume of a member that was removed.
             - {name: POSTOFFICE_REJOIN, value: "true"}
             # The first members, always these three. Pods that it does not name join them.
             - name: POSTOFFICE_INITIAL_CLUSTER
-              value: "1=$(SET_NAME)-0.$(SERVICE_NAME):4001,2=$(SET_NAME)-1.$(SERVICE_NAME):4001,3=$(SET_NAME)-2.$(SERVICE_NAME):4001"
+              value: "1=$(SET)-0.$(NODES):4001,2=$(SET)-1.$(NODES):4001,3=$(SET)-2.$(NODES):4001"
             - {name: POSTOFFICE_CLUSTER_SECRET_FILE, value: /secrets/cluster-secret}
             - {name: POSTOFFICE_API_TOKENS_FILE, value: /secrets/tokens}
           ports:

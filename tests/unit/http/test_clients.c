@@ -239,14 +239,17 @@ static void test_repeated_header(void **state)
 {
     (void)state;
     enum { COUNT = 90, LENGTH = 1000 };
-    static char text[COUNT * (LENGTH + 10) + 100];
+    static char text[COUNT * (LENGTH + 10) + 200];
     size_t length = (size_t)snprintf(text, sizeof text,
                                      "GET /api/topics HTTP/1.1\r\nHost: h\r\n");
     for (int i = 0; i < COUNT; i++)
         length += (size_t)snprintf(text + length, sizeof text - length,
                                    "%s: %0*d\r\n", i % 2 == 0 ? "X-A" : "x-a",
                                    LENGTH, i);
-    length += (size_t)snprintf(text + length, sizeof text - length, "\r\n");
+    length += (size_t)snprintf(text + length, sizeof text - length,
+                               "Cookie: a=1\r\ncookie: b=2\r\n"
+                               "Content-Type: text/json\r\n"
+                               "content-type: text/json\r\n\r\n");
     house.fake.hold = true;
     int client = client_connect(&house);
     assert_true(client_send(&house, client, text, length));
@@ -259,6 +262,9 @@ static void test_repeated_header(void **state)
     assert_memory_equal(list.data + LENGTH - 1, "0, 0", 4);
     assert_memory_equal(list.data + list.length - 2, "89", 2);
     assert_true(request->kept.total < 2 * length);
+    assert_true(request_find_header(request, "cookie", &list));
+    assert_true(slice_is(list, "a=1; b=2"));
+    assert_true(slice_is(request->content_type, "text/json"));
     close(client);
 }
 
@@ -355,6 +361,33 @@ static void test_slow_but_steady(void **state)
     assert_int_equal(answer_status(answer), 201);
     free(answer);
     free(text);
+    close(client);
+}
+
+/* While there is room, a body may come at less than the least rate. */
+static void test_slower_but_steady(void **state)
+{
+    (void)state;
+    enum { STEP = 4096, STEPS = 5 };
+    struct http_options options = impatient;
+    char text[STEP + 1];
+    house_close(&house, 0);
+    options.slow_ms = 1000; /* At the least rate each step earns 250 ms more. */
+    house_open(&house, &options);
+    int client = client_connect(&house);
+    snprintf(text, sizeof text,
+             "POST /api/messages HTTP/1.1\r\nHost: h\r\n"
+             "Content-Length: %zu\r\n\r\n" MESSAGE,
+             strlen(MESSAGE) + STEP * STEPS);
+    client_send(&house, client, text, strlen(text));
+    memset(text, ' ', STEP);
+    for (int i = 0; i < STEPS; i++) {
+        let_pass(500);
+        client_send(&house, client, text, STEP);
+    }
+    char *answer = client_answer(&house, client, false);
+    assert_int_equal(answer_status(answer), 201);
+    free(answer);
     close(client);
 }
 
@@ -645,6 +678,7 @@ int main(void)
         TEST(test_half_requests),
         HASTY(test_slow_clients),
         HASTY(test_slow_but_steady),
+        HASTY(test_slower_but_steady),
         HASTY(test_idle_clients),
         HASTY(test_busy_is_not_slow),
         HASTY(test_unread_answers),

@@ -47,6 +47,24 @@ static void test_doubts(void **state)
     expect_status("GET /livez HTTP/1.1\r\nHost: h\r\nA: b\r\n c\r\n\r\n", 400);
 }
 
+static void test_habits_of_clients(void **state)
+{
+    (void)state;
+    expect_status(POST "Expect:\r\nTransfer-Encoding: chunked\r\n\r\n"
+                       "30 \t;a=b\r\n" MESSAGE "\r\n0\r\n\r\n",
+                  201);
+    expect_status(POST "Transfer-Encoding: gzip, chunked\r\n\r\n", 501);
+    expect_status(POST "Transfer-Encoding: chunked, gzip\r\n\r\n", 400);
+    int client = client_connect(&house);
+    char *answer = client_exchange(
+        &house, client,
+        POST "Content-Encoding: gzip\r\nContent-Length: 1\r\n\r\nx");
+    assert_int_equal(answer_status(answer), 415);
+    assert_non_null(strstr(answer, "\r\naccept-encoding: identity\r\n"));
+    free(answer);
+    close(client);
+}
+
 /* A body of exactly the limit is taken, however it is framed. */
 static void test_largest_body(void **state)
 {
@@ -107,8 +125,12 @@ int main(void)
 {
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
     const struct CMUnitTest tests[] = {
-        TEST(test_chunk_sizes), TEST(test_doubts), TEST(test_largest_body),
-        TEST(test_blanks),      TEST(test_host),
+        TEST(test_chunk_sizes),
+        TEST(test_doubts),
+        TEST(test_habits_of_clients),
+        TEST(test_largest_body),
+        TEST(test_blanks),
+        TEST(test_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

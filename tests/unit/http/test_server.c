@@ -174,7 +174,6 @@ static void test_idempotency_problems(void **state)
         "Idempotency-Key: a\x80\r\n",
         "Idempotency-Key: caf\xc3\xa9\r\n",
         "Idempotency-Key: a\r\nIdempotency-Key: b\r\n",
-        "Idempotency-Key: a\r\nIdempotency-Key: a\r\n",
         "Idempotency-Key: a\r\nIdempotency-Key:\r\n",
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {

@@ -28,6 +28,9 @@ static void test_pods_find_themselves(void **state)
     assert_int_equal(node_id_choose("postoffice-2", pods, 3), 3);
     /* Of the set, and to join. */
     assert_int_equal(node_id_choose("postoffice-3", pods, 3), 4);
+    /* A cluster of one grows. */
+    assert_int_equal(node_id_choose("postoffice-0", pods, 1), 1);
+    assert_int_equal(node_id_choose("postoffice-1", pods, 1), 2);
 }
 
 static void test_machines_are_no_pods(void **state)

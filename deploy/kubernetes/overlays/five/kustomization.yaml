@@ -1,8 +1,5 @@
-# Five nodes survive the loss of two. `kubectl scale` does the same to a running cluster.
+# The base with one component, as it is.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../../base]
-patches:
-  - target: {kind: HorizontalPodAutoscaler, name: postoffice}
-    patch: |
-      - {op: replace, path: /spec/minReplicas, value: 5}
+components: [../../components/five]

@@ -3,8 +3,8 @@ kind: ServiceMonitor
 metadata:
   name: postoffice
 spec:
-  # Only the headless Service has the second label: with both, each pod would count twice. It also
-  # names pods that are not ready.
+  # Only the headless Service has the second label: with both, each pod would count twice. It
+  # also names pods that are not ready.
   selector:
     matchLabels: {app.kubernetes.io/name: postoffice, postoffice/scrape: "true"}
   endpoints:

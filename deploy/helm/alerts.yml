@@ -1,0 +1,246 @@
+# Alert rules for Postoffice. Scrape every node under one job:
+#
+#     scrape_configs:
+#       - job_name: postoffice
+#         static_configs:
+#           - targets: [node1:4000, node2:4000, node3:4000]
+#     rule_files: [alerts.yml]
+#
+# Several clusters: one job or namespace each, with "postoffice" in the name of the job.
+# docs/monitoring.md says what to do about each alert.
+# `page`: now; `ticket`: today.
+groups:
+  - name: postoffice
+    rules:
+      - alert: PostofficeNodeDown
+        expr: up{job=~".*postoffice.*"} == 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: "The cluster goes on while a majority of its voters is there."
+
+      - alert: PostofficeClusterGone
+        expr: max by (namespace, job) (max_over_time(up{job=~".*postoffice.*"}[1d])) unless on (namespace, job) up
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: "all nodes of {{ $labels.job }} are gone"
+          description: "Prometheus finds nothing to scrape any more, so that no other alert can fire. In Kubernetes: `kubectl describe statefulset`."
+
+      - alert: PostofficeNodeHalted
+        expr: postoffice_node_halted == 1
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: "{{ $labels.instance }} cannot go on without a person: {{ $labels.reason }}"
+          description: "`postoffice status` on this node says why, and names the next command."
+
+      - alert: PostofficeNoLeader
+        expr: sum by (namespace, job) (postoffice_raft_is_leader) == 0
+        for: 30s
+        labels:
+          severity: page
+        annotations:
+          summary: "no node of {{ $labels.job }} leads"
+          description: "Nothing is accepted and nothing is delivered until a majority of the voters is back."
+
+      - alert: PostofficeLeaderChanges
+        expr: sum by (namespace, job) (increase(postoffice_raft_leaderships_total[15m])) > 4
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the leader of {{ $labels.job }} changes again and again"
+          description: "{{ $value | humanize }} times in 15 minutes: look for a slow disk, a bad line or a node that is starved of processor time."
+
+      - alert: PostofficeMemberMissing
+        expr: min by (namespace, job, member) (postoffice_member_up and on (namespace, job, instance) postoffice_raft_is_leader == 1) == 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: "the leader of {{ $labels.job }} misses member {{ $labels.member }}"
+          description: "It is unreachable or quarantined: GET /api/cluster says which, with the reason."
+
+      - alert: PostofficeMemberBehind
+        expr: max by (namespace, job, member) (postoffice_member_lag_entries and on (namespace, job, instance) postoffice_raft_is_leader == 1) > 10000
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "member {{ $labels.member }} of {{ $labels.job }} is {{ $value | humanize }} entries behind"
+          description: "If it stays so, entries that it lacks leave the log, and it is rebuilt from a copy of the state."
+
+      - alert: PostofficeNotWritable
+        expr: max by (namespace, job) (postoffice_writable) == 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: "no node of {{ $labels.job }} takes messages"
+          description: "/readyz/write?verbose on each node says why."
+
+      - alert: PostofficeStoreNearLimit
+        expr: (postoffice_store_file_bytes - postoffice_store_reusable_bytes) / postoffice_store_limit_bytes > 0.8
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the store of {{ $labels.instance }} holds {{ $value | humanizePercentage }} of --max-store-bytes"
+          description: "From 90 % on messages are refused with 507. Shorten the retention, or let a target that is down take its backlog."
+
+      - alert: PostofficeDiskNearlyFull
+        expr: postoffice_disk_free_bytes < 2 * postoffice_disk_reserve_bytes
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
+          description: "Below --min-free-bytes messages are refused with 507."
+
+      - alert: PostofficeDiskSlow
+        expr: rate(postoffice_log_sync_seconds_total[5m]) / rate(postoffice_log_syncs_total[5m]) > 0.1
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "a synced write takes {{ $value | humanizeDuration }} on {{ $labels.instance }}"
+          description: "Every message waits for one on a majority of the nodes."
+
+      - alert: PostofficeClusterCertificateExpires
+        expr: (postoffice_cluster_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} for other nodes expires in {{ $value | humanizeDuration }}"
+          description: "After that the others refuse each new connection of this node. Replace the file of --cluster-tls-cert, or of --cluster-tls-ca if the authority expires first: they are read again by themselves."
+
+      - alert: PostofficeCertificateExpires
+        expr: (postoffice_http_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} for clients expires in {{ $value | humanizeDuration }}"
+          description: "After that clients refuse to connect. Replace the files of --tls-cert and --tls-key: they are read again by themselves."
+
+      - alert: PostofficeClientCertificateExpires
+        expr: min by (namespace, job, publisher, topic) (postoffice_publisher_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the client certificate of publisher {{ $labels.publisher }} expires in {{ $value | humanizeDuration }}"
+          description: "After that its target refuses the messages of topic {{ $labels.topic }}. Give the publisher a new client_certificate."
+
+      - alert: PostofficeStoreDamaged
+        expr: postoffice_scrub_errors_total > 0
+        for: 10m
+        labels:
+          severity: page
+        annotations:
+          summary: "the store of {{ $labels.instance }} has {{ $value }} damaged records"
+          description: "It was not rebuilt from the other members: there are none, or no majority without it."
+
+      - alert: PostofficeBacklogOld
+        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_oldest_undelivered_age_seconds unless on (namespace, job, publisher) postoffice_publisher_state{state="paused"} == 1) > 3600
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) is {{ $value | humanizeDuration }} behind"
+          description: "GET /api/publishers/{{ $labels.publisher }} shows its state and last error."
+
+      - alert: PostofficeCircuitOpen
+        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_state{state="circuit_open"} and on (namespace, job, instance) postoffice_raft_is_leader == 1) == 1
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the target of publisher {{ $labels.publisher }} ({{ $labels.topic }}) has been down for a quarter of an hour"
+          description: "Its messages wait and are delivered when a probe succeeds."
+
+      - alert: PostofficeTargetGone
+        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_halted{reason="gone"})
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) is paused, because its target answered 410"
+          description: "Its messages wait until you run `postoffice publisher resume {{ $labels.publisher }}`, or delete it."
+
+      - alert: PostofficeRestoredPaused
+        expr: count by (namespace, job) (max by (namespace, job, publisher) (postoffice_publisher_halted{reason="restored"}))
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $value }} publishers of {{ $labels.job }} are still paused after a restore"
+          description: "`postoffice publisher list --state paused` shows them. Nothing is sent until you resume them."
+
+      - alert: PostofficeDeadLetters
+        expr: max by (namespace, job, publisher, topic) (delta(postoffice_publisher_dead_messages[1h])) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) has new dead letters"
+          description: "GET /api/messages?publisher={{ $labels.publisher }}&state=dead lists them; retry or discard decides."
+
+      - alert: PostofficeAmbiguous
+        expr: max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $value | humanize }} deliveries of publisher {{ $labels.publisher }} ({{ $labels.topic }}) wait for a decision"
+          description: "Nobody knows whether the target has them: ask it, then retry or discard (state=ambiguous)."
+
+      - alert: PostofficeIdempotencyKeysNearLimit
+        expr: postoffice_idempotency_keys / postoffice_idempotency_keys_limit > 0.8
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} remembers {{ $value | humanizePercentage }} of as many idempotency keys as it may"
+          description: "Beyond the limit requests with a new key get 429 until old ones expire, 24 hours after they came."
+
+      - alert: PostofficeDefinitionsNotApplied
+        expr: postoffice_definitions_unapplied > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} cannot apply all of its file of definitions"
+          description: "`postoffice status` says why. Topics or publishers of the file may be missing."
+
+      - alert: PostofficeRecoveryFails
+        expr: postoffice_recovery_hosts_failing > 0 or postoffice_recovery_entries_waiting > 0
+        for: 30m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "messages may wait at applications that could not publish them"
+          description: "`recovery` of the topics (GET /api/topics) says which origin host fails, or which entry cannot be published, and why."
+
+      - alert: PostofficeClientsNearLimit
+        expr: >
+          postoffice_http_connections{job=~".*postoffice.*"} / postoffice_http_connections_limit > 0.8
+          or increase(postoffice_http_refused_total{job=~".*postoffice.*"}[5m]) > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} is nearly full of clients, or refuses some"
+          description: "Look for clients that keep connections they do not use, or raise the limit of open files (ulimit -n, LimitNOFILE): up to 4,096 connections it is half of that."
+
+      - alert: PostofficeDescriptorsNearLimit
+        expr: process_open_fds{job=~".*postoffice.*"} / process_max_fds > 0.8
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its descriptors open"
+          description: "Raise the limit of open files (ulimit -n, LimitNOFILE)."
