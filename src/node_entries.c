@@ -73,6 +73,10 @@ static void notify_applied(struct node *node, struct applying *applying)
         if (node->leading) {
             maintenance_applied(node->maintenance, &applied);
             recovery_applied(node->recovery, &applied);
+            if (applied.type == COMMAND_PUBLISHER_PAUSE ||
+                applied.type == COMMAND_PUBLISHER_DELETE ||
+                applied.type == COMMAND_TOPIC_DELETE)
+                definitions_leading_released(&node->definitions);
         }
     }
     catalog_set_applied_index(node->catalog, item->index);

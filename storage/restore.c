@@ -27,7 +27,8 @@ static int journal_flush(struct journal *journal, struct error *error)
                      encoder_slice(&journal->entry), &arena, &results, &count,
                      error);
     for (uint32_t i = 0; rc == 0 && i < count; i++)
-        if (results[i].code != 0 && results[i].code != ERR_STALE)
+        if (results[i].code != 0 && results[i].code != ERR_STALE &&
+            results[i].code != ERR_EXISTS)
             rc = error_set(error, results[i].code, "change %u was refused", i);
     arena_close(&arena);
     journal->entry.length = 0;
@@ -195,6 +196,22 @@ static int stop_all_recovery(struct journal *journal, struct restored *restored,
     return rc == 0 ? journal_flush(journal, error) : rc;
 }
 
+/* A backup of a restored cluster may have the topic already. */
+static int mark_hold(struct journal *journal, struct restored *restored,
+                     struct error *error)
+{
+    const struct topic_options topic = {.name = slice_text(RESTORED_TOPIC),
+                                        .origin_host =
+                                            slice_text("postoffice")};
+    if (restored->publishers_paused > 0 && restored->recoveries_stopped == 0)
+        return 0;
+    restored->marked = true;
+    size_t begun = journal->entry.length;
+    command_topic_create_encode(&journal->entry, journal->now_ms, &topic);
+    int rc = journal_sign(journal, begun, error);
+    return rc == 0 ? journal_flush(journal, error) : rc;
+}
+
 /* ---- All of it ---- */
 
 static void count(const struct store *store, struct restored *restored)
@@ -221,6 +238,8 @@ int store_restore(struct store *store, const struct restoration *restoration,
         rc = pause_all(&journal, ret_restored, error);
     if (rc == 0 && restoration->hold)
         rc = stop_all_recovery(&journal, ret_restored, error);
+    if (rc == 0 && restoration->hold)
+        rc = mark_hold(&journal, ret_restored, error);
     if (rc == 0)
         rc = store_commit(store, error);
     if (rc == 0)

@@ -11,6 +11,10 @@
 #include "storage/store.h"
 
 #define RESTORED_REASON "restored" /* Of the publishers' pauses. */
+/* A followed file of definitions starts no delivery and no recovery while a publisher has
+ * that reason, or while this topic exists. The topic is only made where the pauses do not
+ * show the whole hold: recovery was switched off, or there was nothing to pause. */
+#define RESTORED_TOPIC "postoffice.restored"
 
 struct restoration {
     uint8_t cluster_id[16]; /* Random, as the next one. */
@@ -26,6 +30,7 @@ struct restored {
     uint32_t
         publishers_paused; /* Of them now; the others were paused before. */
     uint32_t recoveries_stopped;
+    bool marked; /* With RESTORED_TOPIC. */
 };
 
 /* Raises the feature level to FEATURE_LEVEL_RESTORE at least, and makes all of it

@@ -129,6 +129,21 @@ static void print_plan(const struct plan *plan)
     encoder_close(&out);
 }
 
+static void warn_of_others(const struct plan *plan)
+{
+    const char *subject;
+    json_t *replaced;
+    unsigned told = 0;
+    json_object_foreach(plan->others, subject, replaced)
+    {
+        if (json_is_true(replaced) && told++ < DEFINITIONS_TOLD)
+            fprintf(stderr,
+                    "The file lacks %s, which goes on delivering. If its "
+                    "target has moved, name the old one in \"moved_from\".\n",
+                    subject);
+    }
+}
+
 static void print_json(const struct plan *plan)
 {
     json_t *list = json_array();
@@ -211,6 +226,7 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         print_json(plan);
     else
         print_plan(plan);
+    warn_of_others(plan);
     if (plan->unseen > 0)
         fprintf(stderr, "The values of headers cannot be read and compared: "
                         "applying the file sets them again.\n");

@@ -56,6 +56,9 @@ static void advise(const struct restore_options *options,
         puts("recovery from origin hosts is off, so that the original cluster "
              "keeps its messages:\npostoffice topic change NAME "
              "--recovery-enabled true");
+    if (summary->changes.marked)
+        puts("--definitions adds no active publisher and no recovery until you "
+             "say:\npostoffice topic delete " RESTORED_TOPIC);
 }
 
 static const char *address_of(const struct invocation *invocation)

@@ -4,6 +4,8 @@
 #include "base/utf8.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
+#include <xxhash.h>
 
 /* A certificate with its chain, and the text around it. */
 enum { CREDENTIAL_BYTES_MAX = 2 * BOUND_CLIENT_CERTIFICATE };
@@ -25,4 +27,17 @@ json_t *credential_read(const char *path)
                         : NULL;
     explicit_bzero(text, sizeof text);
     return found;
+}
+
+struct credential_stamp credential_stamp(const char *path)
+{
+    struct stat file;
+    if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
+        return (struct credential_stamp){0};
+    const uint64_t facts[] = {file.st_ino, (uint64_t)file.st_size,
+                              (uint64_t)file.st_ctim.tv_sec,
+                              (uint64_t)file.st_ctim.tv_nsec};
+    return (struct credential_stamp){
+        .mark = XXH3_64bits(facts, sizeof facts) | 1,
+        .changed_ms = facts[2] * 1000 + facts[3] / 1000000};
 }

@@ -11,6 +11,7 @@
 #include "src/targets/publisher_rule.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/target_place.h"
+#include "storage/restore.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,8 +23,8 @@ const char *const definition_topic_fields[] = {
 const char *const definition_publisher_fields[] = {PUBLISHER_OPTION_NAMES,
                                                    NULL};
 static const char *const topic_identity[] = {"name", NULL};
-static const char *const publisher_identity[] = {"topic", "type", "active",
-                                                 "from_now", NULL};
+static const char *const publisher_identity[] = {
+    "topic", "type", "active", "from_now", "moved_from", NULL};
 
 static const char *const credentials[] = {"secret",
                                           "basic_auth",
@@ -48,7 +49,8 @@ bool definition_is_credential(const char *field)
 bool definition_is_internal(const json_t *topic)
 {
     const char *name = json_string_value(json_object_get(topic, "name"));
-    return name != NULL && strcmp(name, FEATURE_LEVEL_HOLD_TOPIC) == 0;
+    return name != NULL && (strcmp(name, FEATURE_LEVEL_HOLD_TOPIC) == 0 ||
+                            strcmp(name, RESTORED_TOPIC) == 0);
 }
 
 /* ---- Credentials ---- */
@@ -64,8 +66,22 @@ static const char *shown_variable(const char *name)
                : "such variable (not shown: it may be a secret)";
 }
 
+/* Looks at the file before it is read, so that no later change is missed. */
+static void note_file(struct definition *definition, const char *field,
+                      const char *path)
+{
+    struct credential_stamp stamp = credential_stamp(path);
+    if (definition->files == NULL)
+        definition->files = json_array();
+    json_array_append_new(definition->files,
+                          json_pack("{s:s?, s:s?, s:I, s:I}", "field", field,
+                                    "path", path, "mark",
+                                    (json_int_t)stamp.mark, "changed_ms",
+                                    (json_int_t)stamp.changed_ms));
+}
+
 /* The value that {"env": NAME} or {"file": PATH} stands for; NULL: it is not there. */
-static int find_credential(const json_t *reference,
+static int find_credential(const json_t *reference, const char *field,
                            struct definition *definition, json_t **ret)
 {
     const char *name = json_string_value(json_object_get(reference, "env"));
@@ -73,6 +89,8 @@ static int find_credential(const json_t *reference,
     if (json_object_size(reference) != 1 || (name == NULL) == (path == NULL))
         return ERR_INVALID;
     const char *value = name != NULL ? getenv(name) : NULL;
+    if (path != NULL)
+        note_file(definition, field, path);
     *ret = path != NULL                        ? credential_read(path)
            : value != NULL && value[0] != '\0' ? json_string(value)
                                                : NULL;
@@ -140,7 +158,8 @@ static int resolve(json_t *object, bool headers, const char *where,
         if (credential && is_blank(value))
             continue;
         if (!json_is_object(value) ||
-            find_credential(value, definition, &found) != 0)
+            find_credential(value, headers ? "headers" : name, definition,
+                            &found) != 0)
             return error_set(error, ERR_INVALID, "%s.%s: %s", where, name,
                              credential_words);
         if (found != NULL)
@@ -329,15 +348,27 @@ int definition_publisher(const json_t *entry, const char *where,
         json_object_set_new(ret->body, "type", json_string("http"));
     if (json_object_get(ret->body, "active") == NULL)
         json_object_set_new(ret->body, "active", json_true());
+    const json_t *earlier = json_object_get(entry, "moved_from");
+    if (earlier != NULL && json_string_length(earlier) == 0)
+        return error_set(error, ERR_INVALID,
+                         "%s.moved_from: the earlier target is expected",
+                         where);
+    json_object_del(ret->body, "moved_from");
     char *text = json_tree_text(ret->body);
     rc = check_publisher(text, where, ret, error);
     free(text);
+    if (rc == 0 && earlier != NULL)
+        ret->earlier_key = publisher_key(text_of(ret->state, "topic"),
+                                         text_of(ret->state, "type"),
+                                         json_string_value(earlier));
     return rc;
 }
 
 void definition_close(struct definition *definition)
 {
     free(definition->key);
+    free(definition->earlier_key);
+    json_decref(definition->files);
     free(definition->refusal);
     free(definition->missing);
     json_decref(definition->body);

@@ -21,9 +21,21 @@ static int parse(struct slice text, json_t **ret, struct error *error)
 typedef int read_entry(const json_t *entry, const char *where,
                        struct definition *ret, struct error *error);
 
+static void add_files(json_t *files, const struct definition *definition)
+{
+    size_t i;
+    json_t *file;
+    json_array_foreach(definition->files, i, file)
+    {
+        const char *path = json_string_value(json_object_get(file, "path"));
+        if (path != NULL && json_object_get(files, path) == NULL)
+            json_object_set(files, path, json_object_get(file, "mark"));
+    }
+}
+
 static int read_list(const json_t *root, const char *name, read_entry *read,
-                     struct definition **ret_list, size_t *ret_count,
-                     struct error *error)
+                     json_t *files, struct definition **ret_list,
+                     size_t *ret_count, struct error *error)
 {
     const json_t *list = json_object_get(root, name);
     size_t count = json_array_size(list);
@@ -38,6 +50,7 @@ static int read_list(const json_t *root, const char *name, read_entry *read,
         snprintf(where, sizeof where, "%s[%zu]", name, i);
         *ret_count = i + 1;
         rc = read(json_array_get(list, i), where, definition, error);
+        add_files(files, definition);
         const json_t *earlier =
             rc == 0 ? json_object_get(known, definition->key) : NULL;
         if (earlier != NULL)
@@ -48,6 +61,27 @@ static int read_list(const json_t *root, const char *name, read_entry *read,
                                 json_integer((json_int_t)i));
     }
     json_decref(known);
+    return rc;
+}
+
+/* Two entries would take the same publisher. */
+static int check_moves(const struct definitions *definitions,
+                       struct error *error)
+{
+    json_t *keys = json_object();
+    int rc = 0;
+    for (size_t i = 0; i < definitions->publisher_count; i++)
+        json_object_set_new(keys, definitions->publishers[i].key, json_true());
+    for (size_t i = 0; i < definitions->publisher_count && rc == 0; i++) {
+        const char *key = definitions->publishers[i].earlier_key;
+        if (json_object_get(keys, key) != NULL)
+            rc = error_set(
+                error, ERR_INVALID,
+                "publishers[%zu].moved_from: the file names this target twice",
+                i);
+        json_object_set_new(keys, key, json_true());
+    }
+    json_decref(keys);
     return rc;
 }
 
@@ -68,12 +102,12 @@ static int read_root(const json_t *root, struct definitions *ret,
                 "expected",
                 name);
     }
-    int rc = read_list(root, "topics", definition_topic, &ret->topics,
-                       &ret->topic_count, error);
+    int rc = read_list(root, "topics", definition_topic, ret->files,
+                       &ret->topics, &ret->topic_count, error);
     if (rc == 0)
-        rc = read_list(root, "publishers", definition_publisher,
+        rc = read_list(root, "publishers", definition_publisher, ret->files,
                        &ret->publishers, &ret->publisher_count, error);
-    return rc;
+    return rc == 0 ? check_moves(ret, error) : rc;
 }
 
 int definitions_read(const char *path, struct definitions *ret,
@@ -81,7 +115,7 @@ int definitions_read(const char *path, struct definitions *ret,
 {
     struct encoder text = {0};
     json_t *root = NULL;
-    *ret = (struct definitions){0};
+    *ret = (struct definitions){.files = json_object()};
     int rc = text_file_read(path, FILE_BYTES_MAX, &text, error);
     if (rc == 0)
         rc = parse(encoder_slice(&text), &root, error);
@@ -89,11 +123,7 @@ int definitions_read(const char *path, struct definitions *ret,
         rc = read_root(root, ret, error);
     json_decref(root);
     encoder_close(&text);
-    if (rc != 0) {
-        definitions_close(ret);
-        return error_wrap(error, rc, "definitions %s", path);
-    }
-    return 0;
+    return error_wrap(error, rc, "definitions %s", path);
 }
 
 int definitions_check(const struct definitions *definitions,
@@ -117,5 +147,6 @@ void definitions_close(struct definitions *definitions)
 {
     close_list(definitions->topics, definitions->topic_count);
     close_list(definitions->publishers, definitions->publisher_count);
+    json_decref(definitions->files);
     *definitions = (struct definitions){0};
 }

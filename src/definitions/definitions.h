@@ -21,6 +21,9 @@ struct definition {
      * already keeps it. */
     char *missing;
     const char *missing_field;
+    char *earlier_key; /* Of "moved_from"; NULL: none. */
+    /* Those that it names, as {"field", "path", "mark", "changed_ms"}; NULL: none. */
+    json_t *files;
     char *
         refusal; /* Why every node would refuse it; NULL: it is not known to. */
 };
@@ -30,10 +33,13 @@ struct definitions {
     size_t topic_count;
     struct definition *publishers;
     size_t publisher_count;
+    /* The files that entries name, with their marks (credential.h) by path. After a failure
+     * those up to the wrong entry: a file may be the reason. */
+    json_t *files;
 };
 
 /* Reads and checks the whole file; "-" is standard input. Errors name the entry and the
- * field. */
+ * field. Close *ret in any case. */
 int definitions_read(const char *path, struct definitions *ret,
                      struct error *error);
 /* Fails if a node would refuse one of the publishers. `postoffice apply` then changes

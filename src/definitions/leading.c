@@ -1,5 +1,6 @@
 #include "leading.h"
 
+#include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
 #include "http/own_request.h"
@@ -7,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { AGAIN_MS = 5000 };
+enum { AGAIN_MS = 5000, RELEASED_MS = 500 };
 
 static void on_timer(uv_timer_t *timer);
 
@@ -77,6 +78,7 @@ static void read_file(uv_work_t *work)
 {
     struct definitions_leading *leading = work->data;
     leading->error = (struct error){0};
+    leading->read_ms = clock_wall_ms();
     definitions_read(leading->path, &leading->read, &leading->error);
 }
 
@@ -85,11 +87,15 @@ static void on_read(uv_work_t *work, int status)
     struct definitions_leading *leading = work->data;
     (void)status;
     leading->works = false;
+    if (leading->leads)
+        named_files_watch(&leading->named, leading->read.files);
     if (leading->error.code != 0)
         tell_error(leading);
     else if (leading->leads)
-        leading->run =
-            definitions_run_new(&leading->read, (struct plan_choice){0});
+        leading->run = definitions_run_new(
+            &leading->read,
+            (struct plan_choice){.automatic = true,
+                                 .applied_ms = leading->applied_ms});
     definitions_close(&leading->read);
     go_on_soon(leading);
 }
@@ -121,11 +127,59 @@ static void tell_refusals(struct definitions_leading *leading,
     encoder_close(&reason);
 }
 
+static void tell_hold(struct definitions_leading *leading,
+                      const struct plan *plan)
+{
+    struct encoder reason = {0};
+    encoder_print(&reason,
+                  "this cluster was restored, so that %zu changes that would "
+                  "start deliveries or recovery wait for %s",
+                  plan->held, plan->release);
+    LOG_WARN("definitions", "a part of the file is held back",
+             FIELD_TEXT("reason", encoder_text(&reason)));
+    tell(leading, "held", encoder_text(&reason));
+    encoder_close(&reason);
+}
+
+/* Logs what a person who has edited the file may not expect. */
+static void tell_plan(const struct plan *plan)
+{
+    const char *subject;
+    json_t *replaced;
+    unsigned told[3] = {0};
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->changes[i].gets_old && told[2]++ < DEFINITIONS_TOLD)
+            LOG_INFO("definitions",
+                     "a new publisher begins with stored messages",
+                     FIELD_TEXT("change", plan->changes[i].subject));
+    json_object_foreach(plan->others, subject, replaced)
+    {
+        if (told[json_is_true(replaced)]++ >= DEFINITIONS_TOLD)
+            continue;
+        if (json_is_true(replaced))
+            LOG_WARN(
+                "definitions",
+                "the file lacks a publisher, which goes on beside a new one; "
+                "moved_from moves a publisher instead",
+                FIELD_TEXT("subject", subject));
+        else
+            LOG_INFO("definitions", "the file lacks a publisher, which goes on",
+                     FIELD_TEXT("subject", subject));
+    }
+}
+
 static void on_done(struct definitions_leading *leading)
 {
     const json_t *refusals = definitions_run_refusals(leading->run);
+    const struct plan *plan = definitions_run_plan(leading->run);
+    leading->held = plan->held > 0;
     if (json_array_size(refusals) > 0) {
         tell_refusals(leading, refusals);
+        return;
+    }
+    leading->applied_ms = leading->read_ms;
+    if (leading->held) {
+        tell_hold(leading, plan);
         return;
     }
     tell(leading, "applied", "");
@@ -159,6 +213,8 @@ static void on_taken(uv_work_t *work, int status)
     leading->failed = leading->error.code != 0;
     if (leading->failed)
         tell_error(leading);
+    else /* It is empty before the last list. */
+        tell_plan(definitions_run_plan(leading->run));
     go_on_soon(leading);
 }
 
@@ -247,6 +303,8 @@ static void on_timer(uv_timer_t *timer)
     if (leading->asked > 0)
         return;
     end_run(leading);
+    leading->again |= leading->released && leading->held;
+    leading->released = false;
     if (!leading->again)
         return;
     leading->again = false;
@@ -262,6 +320,8 @@ void definitions_leading_open(struct definitions_leading *leading,
     uv_timer_init(loop, &leading->timer);
     leading->timer.data = leading;
     leading->work.data = leading;
+    named_files_open(&leading->named, loop, definitions_leading_reload,
+                     leading);
 }
 
 void definitions_leading_begin(struct definitions_leading *leading)
@@ -275,6 +335,9 @@ void definitions_leading_stop(struct definitions_leading *leading)
 {
     leading->leads = false;
     leading->told = (struct backend_definitions){0};
+    leading->applied_ms = 0;
+    if (leading->timer.data != NULL)
+        named_files_watch(&leading->named, NULL);
 }
 
 void definitions_leading_reload(void *context)
@@ -285,11 +348,24 @@ void definitions_leading_reload(void *context)
         uv_timer_start(&leading->timer, on_timer, 0, 0);
 }
 
+void definitions_leading_released(struct definitions_leading *leading)
+{
+    /* A run that is under way may have read the lists before. */
+    bool may_hold = leading->held || leading->works || leading->run != NULL;
+    if (!leading->leads || !may_hold)
+        return;
+    leading->released = true;
+    if (leading->run == NULL && !leading->works)
+        uv_timer_start(&leading->timer, on_timer, RELEASED_MS, 0);
+}
+
 void definitions_leading_close(struct definitions_leading *leading)
 {
     leading->leads = false;
     if (!leading->works)
         end_run(leading);
-    if (leading->timer.data != NULL)
-        uv_close((uv_handle_t *)&leading->timer, NULL);
+    if (leading->timer.data == NULL)
+        return;
+    named_files_close(&leading->named);
+    uv_close((uv_handle_t *)&leading->timer, NULL);
 }

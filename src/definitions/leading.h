@@ -1,5 +1,5 @@
 /* leading.h - the file of `serve --definitions`: applied whenever this node begins to
- * lead, and when the file changes while it leads.
+ * lead, and when the file, or one that it names, changes while it leads.
  *
  * What the file lacks is left alone. A change that fails for want of room or of a majority
  * is tried again. One that stays refused (run.h) is logged and shown in `told`, and waits
@@ -8,6 +8,7 @@
 #define POSTOFFICE_DEFINITIONS_LEADING_H
 
 #include "http/server.h"
+#include "named_files.h"
 #include "run.h"
 
 struct definitions_leading {
@@ -17,6 +18,8 @@ struct definitions_leading {
     uv_work_t work;   /* Reads the file, or compares it with what is there. */
     bool works; /* On another thread; `run` and the last members are its. */
     bool leads;
+    bool released; /* The hold may have ended since the lists were read. */
+    bool held;     /* The last plan has left changes out. */
     bool
         again; /* Something has changed: begin anew once nothing is under way. */
     bool
@@ -28,6 +31,10 @@ struct definitions_leading {
     struct encoder list; /* An answer that has a part of a list. */
     struct error error;
     struct backend_definitions told;
+    uint64_t read_ms; /* When the file was read last, by the wall clock. */
+    uint64_t
+        applied_ms; /* The same for the last time that all of it was applied. */
+    struct named_files named;
     size_t changes; /* That this run has made. */
 };
 
@@ -39,6 +46,9 @@ void definitions_leading_begin(struct definitions_leading *leading);
 void definitions_leading_stop(struct definitions_leading *leading);
 /* The file has changed. */
 void definitions_leading_reload(void *leading);
+/* A publisher was resumed or deleted, or a topic deleted: the hold of a restored cluster
+ * may have ended. */
+void definitions_leading_released(struct definitions_leading *leading);
 /* Call it once the server is closed. Its memory must stay until the loop ends. */
 void definitions_leading_close(struct definitions_leading *leading);
 

@@ -1,11 +1,16 @@
 #include "plan.h"
 
 #include "base/codec.h"
+#include "base/json_write.h"
 #include "base/memory.h"
 #include "http/publisher_secrets.h"
+#include "storage/restore.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+/* The times of files lag behind the clock by up to a tick of the kernel. */
+enum { CLOCK_STEP_MS = 20 };
 
 struct planning {
     struct plan *plan;
@@ -13,6 +18,7 @@ struct planning {
     struct error *error;
     size_t room;
     unsigned step;
+    json_t *grown; /* The names of topics that get a publisher. */
 };
 
 static struct change *add(struct planning *planning, enum change_kind kind)
@@ -53,6 +59,39 @@ static const char *text_of(const json_t *object, const char *name)
 static long long number_of(const json_t *object, const char *name)
 {
     return json_integer_value(json_object_get(object, name));
+}
+
+/* ---- The hold of a restored cluster ---- */
+
+#define RESUME "`postoffice publisher resume --reason " RESTORED_REASON "'"
+#define UNMARK "`postoffice topic delete " RESTORED_TOPIC "'"
+
+/* Returns the commands that end it; NULL: there is none. */
+static const char *find_hold(const json_t *topics, const json_t *publishers)
+{
+    bool paused = false, marked = false;
+    size_t i;
+    json_t *shown;
+    json_array_foreach(publishers, i, shown) paused |=
+        strcmp(text_of(shown, "state_reason"), RESTORED_REASON) == 0;
+    json_array_foreach(topics, i, shown) marked |=
+        strcmp(text_of(shown, "name"), RESTORED_TOPIC) == 0;
+    if (paused)
+        return marked ? RESUME " and " UNMARK : RESUME;
+    return marked ? UNMARK : NULL;
+}
+
+/* Returns whether the definition would switch this on during a hold, and counts that. */
+static bool is_held(const struct planning *planning, const json_t *wanted,
+                    const json_t *shown, const char *field)
+{
+    const json_t *value = json_object_get(wanted, field);
+    bool held =
+        planning->plan->release != NULL &&
+        (json_is_true(value) || strcmp(text_of(wanted, field), "true") == 0) &&
+        !json_is_true(json_object_get(shown, field));
+    planning->plan->held += held;
+    return held;
 }
 
 /* ---- Changes of options ---- */
@@ -106,6 +145,53 @@ static bool has_header_values(const struct definition *wanted)
     return false;
 }
 
+/* A person may have rotated the secret. Only a file that has changed since replaces it. */
+static bool is_newer(const struct planning *planning, const json_t *file,
+                     const json_t *shown)
+{
+    char text[TIME_TEXT_SIZE];
+    uint64_t changed_ms = (uint64_t)number_of(file, "changed_ms");
+    return (planning->choice.applied_ms != 0 &&
+            changed_ms + CLOCK_STEP_MS >= planning->choice.applied_ms) ||
+           strcmp(time_text(changed_ms, text), text_of(shown, "updated_at")) >
+               0;
+}
+
+/* Adds the credentials that cannot be compared and may be new. Those that are sent to
+ * another target must all be given again. */
+static void add_credentials(const struct planning *planning,
+                            const struct definition *wanted,
+                            const json_t *shown, json_t *body)
+{
+    const char *field;
+    json_t *value;
+    size_t i;
+    bool moves = json_object_get(body, "target") != NULL ||
+                 json_object_get(body, "oauth_token_url") != NULL;
+    json_object_foreach(wanted->body, field, value)
+    {
+        if (moves && definition_is_credential(field) &&
+            strcmp(field, "secret") != 0)
+            json_object_set(body, field, value);
+    }
+    json_array_foreach(planning->choice.automatic ? wanted->files : NULL, i,
+                       value)
+    {
+        field = text_of(value, "field");
+        if (definition_is_credential(field) &&
+            (strcmp(field, "secret") != 0 || is_newer(planning, value, shown)))
+            json_object_set(body, field, json_object_get(wanted->body, field));
+    }
+    /* The API takes a certificate and its key together. */
+    if (json_object_get(body, "client_key") != NULL ||
+        json_object_get(body, "client_certificate") != NULL) {
+        json_object_set(body, "client_key",
+                        json_object_get(wanted->body, "client_key"));
+        json_object_set(body, "client_certificate",
+                        json_object_get(wanted->body, "client_certificate"));
+    }
+}
+
 static void add_options(struct planning *planning,
                         const struct definition *wanted, const json_t *shown,
                         const char *const *fields, char *subject, char *path)
@@ -114,7 +200,9 @@ static void add_options(struct planning *planning,
     json_t *from = json_object();
     json_t *to = json_object();
     for (; *fields != NULL; fields++) {
-        if (is_settled(planning, wanted, shown, *fields))
+        if (is_settled(planning, wanted, shown, *fields) ||
+            (strcmp(*fields, "recovery_enabled") == 0 &&
+             is_held(planning, wanted->state, shown, *fields)))
             continue;
         json_t *given = json_object_get(wanted->body, *fields);
         json_object_set(body, *fields, given != NULL ? given : json_null());
@@ -124,6 +212,7 @@ static void add_options(struct planning *planning,
             to, *fields,
             masked(*fields, json_object_get(wanted->state, *fields)));
     }
+    add_credentials(planning, wanted, shown, body);
     if (has_header_values(wanted))
         json_object_set(body, "headers",
                         json_object_get(wanted->body, "headers"));
@@ -167,7 +256,9 @@ static void plan_topic(struct planning *planning,
     change->subject = print("topic %s", wanted->key);
     change->method = "POST";
     change->path = strdup("/api/topics");
-    change->body = json_incref(wanted->body);
+    change->body = json_copy(wanted->body);
+    if (is_held(planning, wanted->state, NULL, "recovery_enabled"))
+        json_object_del(change->body, "recovery_enabled");
 }
 
 static int prune_topic(struct planning *planning, const json_t *shown)
@@ -212,6 +303,9 @@ static int plan_publisher(struct planning *planning,
                     print("/api/publishers/%lld", id));
         return 0;
     }
+    if (is_held(planning, wanted->body, NULL, "active"))
+        return 0;
+    json_object_set_new(planning->grown, topic, json_true());
     struct change *change = add(planning, CHANGE_CREATE);
     const char *from_now =
         text_of(wanted->body, "from_now"); /* It may be a text, too. */
@@ -224,6 +318,7 @@ static int plan_publisher(struct planning *planning,
                   topic, target, messages)
             : print("publisher %s -> %s", topic, target);
     change->method = "POST";
+    change->gets_old = old;
     change->path = strdup("/api/publishers");
     change->body = json_incref(wanted->body);
     return 0;
@@ -302,10 +397,13 @@ static json_t *take_publisher(const struct definition *wanted,
     json_t *shown = json_object_get(publishers, wanted->key);
     if (shown == NULL)
         shown = find_by_short_name(wanted, publishers, short_names);
+    bool moves = shown == NULL && wanted->earlier_key != NULL;
+    if (moves)
+        shown = json_object_get(publishers, wanted->earlier_key);
     if (shown == NULL)
         return NULL;
     json_incref(shown);
-    if (strcmp(text_of(shown, "type"), "pubsub") == 0)
+    if (!moves && strcmp(text_of(shown, "type"), "pubsub") == 0)
         json_object_set(wanted->state, "target",
                         json_object_get(shown, "target"));
     char *key = definition_key_publisher(shown);
@@ -383,17 +481,40 @@ static int plan_rest(struct planning *planning, json_t *topics,
     return rc;
 }
 
+static void note_others(struct planning *planning, json_t *publishers)
+{
+    const char *key;
+    json_t *shown;
+    json_object_foreach(publishers, key, shown)
+    {
+        const char *topic = text_of(shown, "topic");
+        char *subject =
+            print("publisher %lld: %s -> %s", number_of(shown, "id"), topic,
+                  text_of(shown, "target"));
+        json_object_set_new(
+            planning->plan->others, subject,
+            json_boolean(json_object_get(planning->grown, topic) != NULL));
+        free(subject);
+    }
+}
+
 int plan_make(const struct definitions *wanted, const json_t *topics,
               const json_t *publishers, struct plan_choice choice,
               struct plan *ret, struct error *error)
 {
-    struct planning planning = {.plan = ret, .choice = choice, .error = error};
+    struct planning planning = {
+        .plan = ret, .choice = choice, .error = error, .grown = json_object()};
     json_t *topics_left = index_of(topics, definition_key_topic);
     json_t *publishers_left = index_of(publishers, definition_key_publisher);
-    *ret = (struct plan){0};
+    *ret = (struct plan){
+        .others = json_object(),
+        .release = choice.automatic ? find_hold(topics, publishers) : NULL};
     int rc = plan_wanted(&planning, wanted, topics_left, publishers_left);
     if (rc == 0 && choice.prune)
         rc = plan_rest(&planning, topics_left, publishers_left);
+    else
+        note_others(&planning, publishers_left);
+    json_decref(planning.grown);
     json_decref(topics_left);
     json_decref(publishers_left);
     if (rc != 0)
@@ -411,6 +532,7 @@ void plan_close(struct plan *plan)
         json_decref(change->to);
         json_decref(change->body);
     }
+    json_decref(plan->others);
     free(plan->changes);
     *plan = (struct plan){0};
 }

@@ -13,6 +13,11 @@ struct plan_choice {
     bool discard_backlog;   /* ... even what still has messages to deliver. */
     bool no_conditions;     /* The cluster does not know ?if_settled yet. */
     bool renew_credentials; /* Sends those of existing publishers again. */
+    /* No person has asked: it respects the hold of a restored cluster (storage/restore.h), and
+     * sends the credentials that come from files again. */
+    bool automatic;
+    uint64_t
+        applied_ms; /* When the file was read that was applied last; 0: not known. */
 };
 
 enum change_kind { CHANGE_CREATE, CHANGE_OPTIONS, CHANGE_DELETE };
@@ -29,13 +34,21 @@ struct change {
     const char *method;
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
-    bool unseen;  /* Only sends secrets again, which may be the stored ones. */
+    bool
+        gets_old; /* A new publisher, which gets the messages that its topic has. */
+    bool unseen; /* Only sends secrets again, which may be the stored ones. */
 };
 
 struct plan {
     struct change *changes;
     size_t count;
     size_t unseen; /* Of them. */
+    size_t
+        held; /* Changes that are left out, since the cluster was restored. */
+    const char *release; /* The commands that end that hold; static. */
+    /* Subjects of publishers that the file lacks and that stay, each with whether a new one
+     * of its topic may be meant to replace it. */
+    json_t *others;
 };
 
 /* `topics` and `publishers`: what the lists of the API have as data. Errors: ERR_INVALID

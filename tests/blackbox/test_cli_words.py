@@ -14,7 +14,7 @@ from node import BINARY, environment, run_program
 from terminal import run_on_terminal
 from test_program import settings
 
-FLAG = re.compile(r"^  (?:-(\w), |    )--([a-z-]+)(?:=(\S+))?", re.MULTILINE)
+FLAG = re.compile(r"^  (?:-(\w), |    )--([a-z0-9-]+)(?:=(\S+))?", re.MULTILINE)
 COMMAND = re.compile(r"^  ([a-z-]+) ", re.MULTILINE)
 COMMON = {"url", "token", "ca-file", "json"}
 
@@ -116,7 +116,7 @@ def test_help_has_the_defaults_of_the_node(node):
     ).json()["data"]
     words = {"never": None, "no limit": None, "all": None, "30s": 30, "1h": 3600}
     text = " ".join(help_of("publisher", "create").split())
-    told = dict(re.findall(r" --([a-z-]+)=\S+ (?:(?! --).)*?\(default: ([^)]+)\)", text))
+    told = dict(re.findall(r" --([a-z0-9-]+)=\S+ (?:(?! --).)*?\(default: ([^)]+)\)", text))
     told = {name: default for name, default in told.items() if name.replace("-", "_") in made}
     assert len(told) > 12
     for name, default in told.items():
@@ -149,7 +149,7 @@ def manual():
 def flags_of_manual(text):
     """The same as flags(), of one section."""
     text = text.replace("\\-", "-")
-    pattern = re.compile(r"^(?:\\fB-(\w)\\fR, )?\\fB--([a-z-]+)\\fR(?:=\\fI(\S+)\\fR)?$", re.M)
+    pattern = re.compile(r"^(?:\\fB-(\w)\\fR, )?\\fB--([a-z0-9-]+)\\fR(?:=\\fI(\S+)\\fR)?$", re.M)
     return {name: (letter, value) for letter, name, value in pattern.findall(text)}
 
 
@@ -266,7 +266,7 @@ def test_zsh_completes_every_command_and_flag(scripts):
         if children(*path):
             assert [line.split(":")[0] for line in offered] == children(*path)
             continue
-        names = {m[1] for line in offered if (m := re.match(r"\*?--([a-z-]+)=?\[", line))}
+        names = {m[1] for line in offered if (m := re.match(r"\*?--([a-z0-9-]+)=?\[", line))}
         letters = {m[1] for line in offered if (m := re.match(r"\*?-(\w)\[", line))}
         assert names == set(flags(*path)), path
         assert letters == {flag[0] for flag in flags(*path).values() if flag[0]} - {"h"}, path

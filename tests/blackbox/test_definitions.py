@@ -1,11 +1,15 @@
 """`postoffice export` and `apply`: topics and publishers as a file in git."""
 
+import base64
+import hmac
 import json
+import re
 import signal
 
 import pytest
 
 from node import run_program, wait_until
+from origin_host import OriginHost
 from terminal import Terminal
 from test_feature_level import wait_level
 
@@ -275,6 +279,8 @@ def test_prune_loses_no_backlog_unasked(node, tmp_path):
         ("[]", "topics and publishers"),
         ({"topic": []}, "'topic'"),
         ({"topics": [{"name": "a b", "origin_host": "x"}]}, "topics[0].name"),
+        ({"publishers": [{"topic": "a", "target": "http://x/", "moved_from": 1}]}, "moved_from"),
+        ({"publishers": [{"topic": "a", "target": "http://x/", "moved_from": "http://x/"}]}, "twice"),
         ({"topics": [ORDERS, ORDERS]}, "topics[1] is the same as topics[0]"),
         ({"publishers": [{"topic": "a", "target": "http://x/", "retries": 1}]}, "'retries'"),
         ({"publishers": [{"topic": "a", "target": "http://x/", "secret": "s"}]}, "secret"),
@@ -389,6 +395,107 @@ def test_what_stays_refused_is_shown_by_every_node(new_cluster, tmp_path):
     cluster.wait_leader().process.send_signal(signal.SIGHUP)
     wait_until(lambda: state_of_file(follower)["state"] == "applied", "it is repaired")
     assert b"\npostoffice_definitions_unapplied 0\n" in cluster.wait_leader().get("/metrics").body
+
+
+def test_files_that_the_file_names_are_followed(new_node, tmp_path, receiver, authority):
+    token, secret = tmp_path / "token", tmp_path / "secret"
+    token.write_text("old\n")
+    secret.write_text("whsec_" + "A" * 32)
+    pair = {field: tmp_path / field for field in ("client_certificate", "client_key")}
+
+    def issue(name):
+        for file, issued in zip(pair.values(), authority.issue(name)):
+            file.write_bytes(issued.read_bytes())
+
+    def sent():
+        assert node.post("/api/publishers/1/test").status == 200
+        headers = receiver.arrived()[-1].headers
+        return headers["authorization"], len(headers["webhook-signature"].split())
+
+    issue("first")
+    publishers = [
+        {"topic": "orders", "target": target, **{name: {"file": str(files[name])} for name in files}}
+        for target, files in (
+            (receiver.url, {"bearer_token": token, "secret": secret}),
+            ("https://127.0.0.1:1/", pair),
+        )
+    ]
+    node = new_node(write(tmp_path / "file.json", {"topics": [ORDERS], "publishers": publishers}))
+    wait_until(lambda: node.get("/api/publishers/2").status == 200, "they are there")
+    token.write_text("new\n")
+    secret.write_text("whsec_" + "B" * 32)
+    issue("second")
+    wait_until(lambda: sent() == ("Bearer new", 2), "they are renewed", 20)
+    wait_until(lambda: "CN=second" in str(node.publisher_state(2)), "the certificate is, too", 20)
+
+    wait_until(lambda: state_of_file(node)["state"] == "applied", "all is applied")
+
+    # A token is renewed while no node runs. A rotation by a person stays.
+    rotated = node.post("/api/publishers/1/rotate-secret").json()["data"]["secret"]
+    assert node.stop() == 0
+    token.write_text("newer\n")
+    node.start()
+    wait_until(lambda: sent()[0] == "Bearer newer", "it is renewed", 20)
+    request = receiver.arrived()[-1]
+    signed = "{webhook-id}.{webhook-timestamp}.".format_map(request.headers).encode() + request.body
+    digest = hmac.digest(base64.b64decode(rotated.removeprefix("whsec_")), signed, "sha256")
+    assert request.headers["webhook-signature"].split()[0] == f"v1,{base64.b64encode(digest).decode()}"
+
+
+def test_a_target_moves(new_node, tmp_path, receiver):
+    path, token = tmp_path / "definitions.json", tmp_path / "token"
+    token.write_text("kept")
+
+    def define(target, **more):
+        publisher = {"topic": "orders", "target": target, "bearer_token": {"file": str(token)}}
+        return write(path, {"topics": [ORDERS], "publishers": [{**publisher, **more}]})
+
+    old = "http://127.0.0.1:1/"
+    node = new_node(define(old, seconds_retry=1))
+    wait_until(lambda: node.get("/api/publishers/1").status == 200, "it is there")
+    ids = node.publish_many(range(3))
+    define(receiver.url, moved_from=old)
+    receiver.wait_messages(ids)
+    assert node.get("/api/publishers").json()["totals"]["publishers"] == 1
+    assert receiver.arrived()[0].headers["authorization"] == "Bearer kept"
+    assert "nothing to change" in good(run_at(node, "apply", path))
+
+    define(f"{receiver.url}/v2")
+    wait_until(lambda: node.get("/api/publishers/2").status == 200, "a second one is made")
+    wait_until(lambda: "goes on beside a new one" in node.log(), "the log says so")
+    assert f"publisher 1: orders -> {receiver.url}" in node.log()
+    assert "also gets the 3 messages" in node.log()
+
+
+@pytest.mark.parametrize("had", ["publisher", "recovery"])
+def test_the_file_respects_the_hold_of_a_restored_cluster(new_node, tmp_path, receiver, request, had):
+    host = OriginHost().up()
+    request.addfinalizer(host.down)
+    original, copy = new_node(), new_node(start=False)
+    wait_level(original)
+    original.topic(origin_host=host.url, recovery_enabled=had == "recovery")
+    if had == "publisher":
+        original.publisher("http://127.0.0.1:1/")
+    message = original.publish(1)["id"]
+    good(run_at(original, "backup", tmp_path / "backup"))
+    assert original.stop() == 0
+    good(run_program("restore", tmp_path / "backup", f"--data-dir={copy.directory}"))
+    host.keep("orders", "kept by the shop", {})
+    topics = [
+        {"name": name, "origin_host": host.url, "recovery_enabled": True} for name in ("orders", "new")
+    ]
+    publishers = [{"topic": "orders", "target": receiver.url}]
+    copy.flags.append(write(tmp_path / "file.json", {"topics": topics, "publishers": publishers}))
+    copy.start()
+    wait_until(lambda: copy.get("/api/topics/new").status == 200, "the harmless part is applied")
+    assert not any(each["recovery_enabled"] for each in copy.get("/api/topics").json()["data"])
+    wait_until(lambda: state_of_file(copy)["state"] == "held", "it says so")
+    assert host.kept and not receiver.arrived()
+    (command,) = re.findall("`postoffice (.*?)'", state_of_file(copy)["reason"])
+    good(run_at(copy, *command.split()))
+    receiver.wait_messages([message])
+    wait_until(lambda: not host.kept, "recovery runs")
+    wait_until(lambda: state_of_file(copy)["state"] == "applied", "all is applied")
 
 
 def test_a_file_with_what_a_new_cluster_does_not_know_yet(new_node, tmp_path, authority):

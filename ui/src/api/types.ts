@@ -3702,7 +3702,7 @@ export interface operations {
                     "application/json": {
                         data: {
                             /** @enum {string} */
-                            state: "none" | "applying" | "applied" | "failed";
+                            state: "none" | "applying" | "applied" | "held" | "failed";
                             /** @description Why a part of the file is not applied. */
                             reason: string | null;
                         };
