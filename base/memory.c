@@ -7,7 +7,7 @@
 
 /* Many arenas hold a few texts for long: the first blocks are small. */
 enum {
-    ARENA_SMALL_SIZE = 256,
+    ARENA_SMALL_SIZE = 128,
     ARENA_SMALL_TOTAL = 1024,
     ARENA_BLOCK_SIZE = 8192,
     CAPACITY_MIN = 16
@@ -65,8 +65,9 @@ void *arena_try(struct arena *arena, size_t size)
     size_t rounded = (size + 15) & ~(size_t)15;
     struct arena_block *block = arena->block;
     if (block == NULL || block->size - block->used < rounded) {
-        size_t room = arena->total < ARENA_SMALL_TOTAL ? ARENA_SMALL_SIZE
-                                                       : ARENA_BLOCK_SIZE;
+        size_t room = arena->total < ARENA_SMALL_TOTAL
+                          ? ARENA_SMALL_SIZE + arena->total
+                          : ARENA_BLOCK_SIZE;
         if (room < rounded)
             room = rounded;
         struct arena_block *fresh = malloc(sizeof *fresh + room);

@@ -21,6 +21,8 @@ enum open_flag {
 void hot_close(struct hot *hot)
 {
     free(hot->open);
+    free(hot->last_error_text);
+    free(hot->circuit_text);
     *hot = (struct hot){0};
 }
 
@@ -161,7 +163,7 @@ void hot_open(struct hot *hot, struct open_position position)
 {
     assert(hot->open_count < BOUND_OPEN_POSITIONS);
     if (hot->open_count == hot->open_capacity) {
-        uint32_t capacity = hot->open_capacity == 0 ? 16 : 2 * hot->open_count;
+        uint32_t capacity = hot->open_capacity == 0 ? 2 : 2 * hot->open_count;
         hot->open = memory_resize(hot->open, capacity * sizeof *hot->open);
         hot->open_capacity = capacity;
     }
@@ -180,28 +182,30 @@ void hot_shut(struct hot *hot, struct open_position *open)
 }
 
 /* What is set may be what was there: the texts may overlap. */
-static void take_response(struct attempt *attempt, uint8_t *text,
+static void take_response(struct attempt *attempt, uint8_t **text,
                           struct slice response)
 {
     size_t length = response.length;
     if (length > BOUND_RESPONSE_KEPT_OLD)
         length = BOUND_RESPONSE_KEPT_OLD;
+    if (length > 0 && *text == NULL)
+        *text = memory_new(BOUND_RESPONSE_KEPT_OLD);
     if (length > 0)
-        memmove(text, response.data, length);
-    attempt->response = slice_of(text, length);
+        memmove(*text, response.data, length);
+    attempt->response = length > 0 ? slice_of(*text, length) : slice_of("", 0);
 }
 
 void hot_set_error(struct hot *hot, uint64_t time_ms,
                    const struct attempt *attempt)
 {
     hot->last_error = *attempt;
-    take_response(&hot->last_error, hot->last_error_text, attempt->response);
+    take_response(&hot->last_error, &hot->last_error_text, attempt->response);
     hot->last_error_ms = time_ms;
 }
 
 void hot_set_circuit(struct hot *hot, const struct circuit *circuit)
 {
     hot->circuit = *circuit;
-    take_response(&hot->circuit.error, hot->circuit_text,
+    take_response(&hot->circuit.error, &hot->circuit_text,
                   circuit->error.response);
 }

@@ -41,16 +41,14 @@ struct hot {
     uint64_t last_delivered_ms;
     uint64_t last_error_ms; /* 0: none yet. */
     struct attempt last_error;
-    uint8_t last_error_text[BOUND_RESPONSE_KEPT_OLD]; /* Its response. */
+    uint8_t *last_error_text; /* Its response. Owned; NULL: none. */
     struct circuit circuit;
-    uint8_t circuit_text[BOUND_RESPONSE_KEPT_OLD]; /* Its error's response. */
+    uint8_t *circuit_text;      /* The same of its error. */
     struct open_position *open; /* Owned; ascending by position. */
     uint32_t open_count;
     uint32_t open_capacity;
 };
 
-/* A struct hot must not be copied by value while an error is set: its response
- * points into the struct itself. */
 void hot_close(struct hot *hot);
 void hot_encode(struct encoder *out, const struct hot *hot);
 /* Fills an unused struct, to be closed. 0, ERR_CORRUPT or ERR_VERSION; then

@@ -43,11 +43,19 @@ static void set_counts(struct pipeline *pipeline,
     pending_invalidate(&pipeline->reload.keys);
 }
 
+struct slot *pipeline_take_slot(struct pipeline *pipeline,
+                                enum slot_state state, uint64_t position)
+{
+    if (pipeline->metrics == NULL)
+        pipeline->metrics = memory_new_zeroed(1, sizeof *pipeline->metrics);
+    return slots_take(&pipeline->slots, state, position);
+}
+
 static void load_open(struct pipeline *pipeline,
                       const struct open_position *open)
 {
     struct slot *slot =
-        slots_take(&pipeline->slots, SLOT_LOADING, open->position);
+        pipeline_take_slot(pipeline, SLOT_LOADING, open->position);
     slot->attempt = open->attempt;
     slot->doubt = open->doubt;
     slot->ordered = open->ordered;
@@ -125,6 +133,7 @@ void pipeline_free(struct pipeline *pipeline)
     unpark_close(pipeline);
     filter_unref(pipeline->filter);
     arena_close(&pipeline->texts);
+    free(pipeline->metrics);
     free(pipeline->memory.outcomes);
     free(pipeline->memory.positions);
     free(pipeline->memory.parked);
@@ -377,7 +386,7 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
     slot->old_target = false;
     slot->options_version = pipeline->options_version;
     slot->dispatched_ms = now_ms;
-    pipeline->metrics.doubtful += slot->doubt;
+    pipeline->metrics->doubtful += slot->doubt;
     *ret_send = (struct delivery_send){.publisher_id = pipeline->id,
                                        .token = slots_token(slots, slot),
                                        .options = &pipeline->options,
@@ -435,13 +444,14 @@ uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline,
 struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline,
                                                uint64_t now_ms)
 {
+    static const struct delivery_metrics none;
     struct pipeline_statistics statistics = {
         .in_flight = pipeline->slots.by_state[SLOT_SENDING],
         .slots = pipeline->slots.used,
         .next_attempt_ms = pipeline->retries.first_due_ms,
         .rate_per_second = delivery_rate_per_second(&pipeline->rate, now_ms),
         .circuit = pipeline->breaker.circuit,
-        .metrics = &pipeline->metrics,
+        .metrics = pipeline->metrics != NULL ? pipeline->metrics : &none,
     };
     if (pipeline->throttle.until_ms > now_ms)
         statistics.throttled_until_ms = pipeline->throttle.until_ms;

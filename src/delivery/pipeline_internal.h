@@ -104,6 +104,14 @@ struct parked_key {
     uint64_t open[PARKED_READ]; /* ... and opens these. */
 };
 
+/* The keys that are being unparked, and the memory of their effects. */
+struct unparking {
+    struct parked_key *keys[PARKED_KEYS]; /* Allocated when first used. */
+    struct command_unpark unparks[PARKED_KEYS];
+    uint32_t unpark_batches[PARKED_KEYS];
+    struct parked_read parked_reads[PARKED_KEYS];
+};
+
 struct pipeline {
     uint32_t id;
     struct publisher_options options;
@@ -122,8 +130,8 @@ struct pipeline {
     struct feed feed;
     struct retries retries;
     struct {
-        struct parked_key *keys[PARKED_KEYS]; /* Allocated when first used. */
-        uint32_t count;                       /* Not PARKED_KEY_UNUSED. */
+        struct unparking *work; /* Allocated when first used. */
+        uint32_t count;         /* Keys that are not PARKED_KEY_UNUSED. */
         struct parked_cache cache;
     } parked;
     struct slots slots;
@@ -155,7 +163,7 @@ struct pipeline {
     } probes;
     uint64_t key_wait_until_ms; /* A new message waits for its key; 0: none. */
 
-    struct delivery_metrics metrics;
+    struct delivery_metrics *metrics; /* Allocated with the first slot. */
     struct delivery_rate rate;
     uint64_t random;
     uint32_t batch; /* Of the next command. */
@@ -165,9 +173,6 @@ struct pipeline {
         struct outcome *outcomes;
         uint32_t outcomes_capacity;
         struct command_circuit circuit;
-        struct command_unpark unparks[PARKED_KEYS];
-        uint32_t unpark_batches[PARKED_KEYS];
-        struct parked_read parked_reads[PARKED_KEYS];
         uint64_t *positions; /* Parts: see pipeline_positions(). */
         uint32_t positions_capacity;
         uint64_t *parked; /* Positions, then keys, of a grant. */
@@ -234,6 +239,9 @@ static inline void pipeline_back_off(struct pipeline *pipeline, uint64_t now_ms)
 
 /* ---- pipeline.c ---- */
 
+/* As slots_take(). */
+struct slot *pipeline_take_slot(struct pipeline *pipeline,
+                                enum slot_state state, uint64_t position);
 /* Drops the new messages in memory, or does so after the grant in flight: they
  * were selected by old options, or the store knows better. */
 void pipeline_restart_feed(struct pipeline *pipeline);

@@ -64,7 +64,7 @@ static void delivered(struct pipeline *pipeline, const struct slot *slot,
     if (!slot->old_target)
         breaker_succeeded(&pipeline->breaker, &options, now_ms);
     if (slot->replay_id == 0)
-        histogram_add(&pipeline->metrics.end_to_end,
+        histogram_add(&pipeline->metrics->end_to_end,
                       now_ms > since_ms ? now_ms - since_ms : 0);
     delivery_rate_add(&pipeline->rate, now_ms);
 }
@@ -84,7 +84,7 @@ static void blame_target(struct pipeline *pipeline, const struct slot *slot,
     struct breaker_options options = pipeline_breaker_options(pipeline);
     if (breaker_failed(&pipeline->breaker, &options, slot->position, attempt,
                        slot->probe, random_next(&pipeline->random), now_ms)) {
-        pipeline->metrics.circuits++;
+        pipeline->metrics->circuits++;
         pipeline->probes.new_count = 0;
         pipeline->probes.new_next = false;
     }
@@ -160,8 +160,8 @@ static void decide(struct pipeline *pipeline, struct slot *slot,
         failed(pipeline, slot, outcome, stale_connection, fault, now_ms);
         outcome->held = held; /* The next ones in the row use attempts, too. */
     }
-    pipeline->metrics.dead += outcome->state == DELIVERY_DEAD;
-    pipeline->metrics.ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
+    pipeline->metrics->dead += outcome->state == DELIVERY_DEAD;
+    pipeline->metrics->ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
 }
 
@@ -205,8 +205,8 @@ bool pipeline_report(struct pipeline *pipeline,
         return false;
     }
     if ((int)attempt->class < (int)METRICS_CLASSES)
-        pipeline->metrics.outcomes[attempt->class]++;
-    histogram_add(&pipeline->metrics.delivery, attempt->duration_ms);
+        pipeline->metrics->outcomes[attempt->class]++;
+    histogram_add(&pipeline->metrics->delivery, attempt->duration_ms);
     uint64_t latest_ms = now_ms + THROTTLE_MS_MAX;
     decide(pipeline, slot,
            result->hold_until_ms < latest_ms ? result->hold_until_ms
@@ -225,7 +225,7 @@ void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms)
     while ((slot = slots_next(&pipeline->slots, SLOT_READY, &at)) != NULL) {
         if (!slot->repeated)
             continue;
-        pipeline->metrics.outcomes[slot->outcome.attempt.class]++;
+        pipeline->metrics->outcomes[slot->outcome.attempt.class]++;
         decide(pipeline, slot, 0, true, FAULT_UNKNOWN, now_ms);
     }
 }
@@ -243,8 +243,8 @@ static void settle(struct pipeline *pipeline, struct slot *slot,
                                      .maybe_duplicate = slot->doubt}};
     copy_response(slot, slice_text(words));
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
-    pipeline->metrics.dead += state == DELIVERY_DEAD;
-    pipeline->metrics.ambiguous += state == DELIVERY_AMBIGUOUS;
+    pipeline->metrics->dead += state == DELIVERY_DEAD;
+    pipeline->metrics->ambiguous += state == DELIVERY_AMBIGUOUS;
 }
 
 static void expire(struct pipeline *pipeline, struct slot *slot,
@@ -255,7 +255,7 @@ static void expire(struct pipeline *pipeline, struct slot *slot,
              "not delivered within %u seconds: expire_after_seconds",
              pipeline->options.expire_after_seconds);
     settle(pipeline, slot, DELIVERY_DEAD, ATTEMPT_EXPIRED, words, now_ms);
-    pipeline->metrics.outcomes[ATTEMPT_EXPIRED]++;
+    pipeline->metrics->outcomes[ATTEMPT_EXPIRED]++;
 }
 
 void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)

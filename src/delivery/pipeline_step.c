@@ -64,6 +64,8 @@ static void reserve_positions(struct pipeline *pipeline)
 
 uint64_t *pipeline_positions(struct pipeline *pipeline, enum positions kind)
 {
+    if (pipeline->memory.positions == NULL)
+        reserve_positions(pipeline);
     return pipeline->memory.positions +
            kind * pipeline->memory.positions_capacity;
 }
@@ -174,7 +176,7 @@ static struct slot *take_slot(struct pipeline *pipeline,
                               const struct prefetched *message, uint32_t batch)
 {
     struct slot *slot =
-        slots_take(&pipeline->slots, SLOT_PROPOSED, message->position);
+        pipeline_take_slot(pipeline, SLOT_PROPOSED, message->position);
     slot->shared = message->shared;
     slot->attempt = message->attempts + 1;
     slot->budget_from = message->budget_from;
@@ -380,7 +382,9 @@ void pipeline_step(struct pipeline *pipeline, uint64_t now_ms,
                                   .withdraw_batch = pipeline_batch(pipeline),
                                   .intent_batch = pipeline_batch(pipeline),
                                   .grant_batch = pipeline_batch(pipeline)};
-    reserve_positions(pipeline);
+    /* An idle publisher has none, and it must not move during a step. */
+    if (pipeline->memory.positions != NULL)
+        reserve_positions(pipeline);
     step(pipeline, now_ms, ret_effects);
     if (pipeline->feed.early)
         drop_early(&pipeline->feed);

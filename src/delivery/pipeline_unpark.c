@@ -35,8 +35,8 @@ bool unpark_comes_first(const struct pipeline *pipeline)
 static struct parked_key *next_key(const struct pipeline *pipeline,
                                    uint32_t *at)
 {
-    while (*at < PARKED_KEYS) {
-        struct parked_key *key = pipeline->parked.keys[(*at)++];
+    while (pipeline->parked.work != NULL && *at < PARKED_KEYS) {
+        struct parked_key *key = pipeline->parked.work->keys[(*at)++];
         if (key != NULL && key->state != PARKED_KEY_UNUSED)
             return key;
     }
@@ -47,7 +47,9 @@ static struct parked_key *next_key(const struct pipeline *pipeline,
 static void begin(struct pipeline *pipeline, uint64_t key, uint64_t from)
 {
     uint32_t i = 0;
-    struct parked_key **keys = pipeline->parked.keys;
+    if (pipeline->parked.work == NULL)
+        pipeline->parked.work = memory_new_zeroed(1, sizeof(struct unparking));
+    struct parked_key **keys = pipeline->parked.work->keys;
     while (keys[i] != NULL && keys[i]->state != PARKED_KEY_UNUSED)
         i++;
     if (keys[i] == NULL)
@@ -113,7 +115,7 @@ static void read_messages(struct pipeline *pipeline, struct parked_key *key,
                           struct pipeline_effects *effects)
 {
     key->state = PARKED_KEY_READING;
-    effects->parked_reads = pipeline->memory.parked_reads;
+    effects->parked_reads = pipeline->parked.work->parked_reads;
     effects->parked_reads[effects->parked_read_count++] = (struct parked_read){
         .key = key->key, .from = key->from, .count = PARKED_READ};
 }
@@ -129,7 +131,7 @@ static void propose(struct pipeline *pipeline, struct parked_key *key,
     uint32_t most = pipeline->options.ordering == ORDERING_NONE ? room : 1;
     uint32_t batch = pipeline_batch(pipeline);
     uint32_t i = effects->unpark_count++;
-    struct command_unpark *unpark = &pipeline->memory.unparks[i];
+    struct command_unpark *unpark = &pipeline->parked.work->unparks[i];
     *unpark = (struct command_unpark){
         .publisher_id = pipeline->id,
         .key = key->key,
@@ -150,9 +152,9 @@ static void propose(struct pipeline *pipeline, struct parked_key *key,
     key->state = PARKED_KEY_PROPOSED;
     key->batch = batch;
     key->examined = unpark->examined;
-    pipeline->memory.unpark_batches[i] = batch;
-    effects->unparks = pipeline->memory.unparks;
-    effects->unpark_batches = pipeline->memory.unpark_batches;
+    pipeline->parked.work->unpark_batches[i] = batch;
+    effects->unparks = pipeline->parked.work->unparks;
+    effects->unpark_batches = pipeline->parked.work->unpark_batches;
 }
 
 /* Takes the key's messages from the cache, if all of them are there. */
@@ -263,9 +265,11 @@ void unpark_stop(struct pipeline *pipeline)
 void unpark_close(struct pipeline *pipeline)
 {
     parked_cache_empty(&pipeline->parked.cache);
-    for (uint32_t i = 0; i < PARKED_KEYS; i++) {
-        if (pipeline->parked.keys[i] != NULL)
-            prefetch_queue_close(&pipeline->parked.keys[i]->messages);
-        free(pipeline->parked.keys[i]);
+    struct unparking *work = pipeline->parked.work;
+    for (uint32_t i = 0; work != NULL && i < PARKED_KEYS; i++) {
+        if (work->keys[i] != NULL)
+            prefetch_queue_close(&work->keys[i]->messages);
+        free(work->keys[i]);
     }
+    free(work);
 }

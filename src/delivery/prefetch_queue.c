@@ -21,7 +21,7 @@ static void make_room(struct prefetch_queue *queue)
         queue->first = 0;
     }
     if (queue->count == queue->capacity) {
-        queue->capacity = queue->capacity == 0 ? 32 : queue->capacity * 2;
+        queue->capacity = queue->capacity == 0 ? 4 : queue->capacity * 2;
         queue->array =
             memory_resize(queue->array, queue->capacity * sizeof *queue->array);
     }

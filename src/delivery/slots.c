@@ -39,7 +39,7 @@ void slots_move(struct slots *slots, struct slot *slot, enum slot_state state)
 
 static void slots_grow(struct slots *slots)
 {
-    uint32_t capacity = slots->capacity == 0 ? 16 : slots->capacity * 2;
+    uint32_t capacity = slots->capacity == 0 ? 2 : slots->capacity * 2;
     slots->array = memory_resize(slots->array, capacity * sizeof(struct slot));
     for (uint32_t i = slots->capacity; i < capacity; i++)
         slots->array[i] = (struct slot){.state = SLOT_FREE};
