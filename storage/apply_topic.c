@@ -120,6 +120,7 @@ int apply_topic_update(struct store *store, const struct command *command,
     encoder_close(&changes);
     topic_options_encode(machine_scratch(store), &update.options);
     machine_set_options(topic, encoder_slice(&store->scratch));
+    atomic_store(&store->topics_index, store->entry_index);
     machine_touch_topic(store, topic);
     return rc;
 }

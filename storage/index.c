@@ -131,6 +131,7 @@ void index_close(struct index *index)
         write_state(index->directory, STATE_CLOSED, NULL);
     encoder_close(&index->scratch);
     term_batch_close(&index->fed);
+    known_topics_close(&index->topics);
     free(index->directory);
     free(index);
 }

@@ -13,17 +13,10 @@ enum {
     STEP_ENTRIES = 64 * 1024,
 };
 
-struct topic_known {
-    uint32_t id;
-    struct term_fields fields;
-};
-
 struct index_batch {
     struct view *view;
-    struct arena arena;         /* Topics and fields; ended with the step. */
-    struct topic_known *topics; /* Ascending by id. */
-    uint32_t topic_count;
-    struct encoder field_lists; /* Rows to put: topic u32, list. */
+    struct known_topics *topics; /* The index's. */
+    struct encoder field_lists;  /* Rows to put: topic u32, list. */
     struct term_entry *entries;
     uint32_t count;
     uint32_t messages; /* That were read. */

@@ -27,10 +27,10 @@ static bool batch_full(const struct index_batch *batch)
 static const struct topic_known *find_topic(const struct index_batch *batch,
                                             uint32_t topic_id)
 {
-    return batch->topic_count == 0
+    return batch->topics->count == 0
                ? NULL
-               : bsearch(&topic_id, batch->topics, batch->topic_count,
-                         sizeof *batch->topics, topic_order);
+               : bsearch(&topic_id, batch->topics->all, batch->topics->count,
+                         sizeof *batch->topics->all, topic_order);
 }
 
 static void take_message(struct index_batch *batch,
@@ -39,7 +39,7 @@ static void take_message(struct index_batch *batch,
     struct arena scratch = {0};
     const struct topic_known *topic = find_topic(batch, message->topic_id);
     if (topic != NULL)
-        batch->count += term_entries(message, &topic->fields, &scratch,
+        batch->count += term_entries(message, topic->fields, &scratch,
                                      batch->entries + batch->count);
     arena_close(&scratch);
     batch->messages++;
@@ -134,7 +134,7 @@ static bool tells_all(const struct index_batch *batch,
 {
     const struct topic_known *topic = find_topic(batch, span->topic_id);
     return span->first_id <= batch->state.upto + 1 &&
-           (topic == NULL || topic->fields.count == 0);
+           (topic == NULL || topic->fields->count == 0);
 }
 
 void index_forget_feed(struct index *index)

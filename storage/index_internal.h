@@ -18,6 +18,23 @@ struct index_state {
     uint64_t upto;
 };
 
+struct topic_known {
+    uint32_t id;
+    const struct term_fields *fields;
+};
+
+/* All topics with their indexed fields. They are kept from step to step, until one
+ * changes. */
+struct known_topics {
+    struct topic_known *all; /* Ascending by id. */
+    size_t count;
+    size_t capacity;
+    struct arena arena;     /* Holds the fields. */
+    uint64_t applied_index; /* Of the view that they were read from; 0: none. */
+};
+
+void known_topics_close(struct known_topics *topics);
+
 struct index {
     struct environment *environment;
     char *directory;
@@ -25,6 +42,7 @@ struct index {
     atomic_bool trusted; /* It was compared with this store. */
     _Atomic uint64_t upto;
     struct encoder scratch;
+    struct known_topics topics;
     struct key sweep_from; /* Empty: from the beginning. */
     uint64_t unswept;      /* Runs written since the last sweep. */
     /* Taken from the store's feed. Everything before the two positions is

@@ -6,6 +6,7 @@
 #include "storage/index_batch.h"
 
 #include "base/bounds.h"
+#include "storage/machine.h"
 
 #include <stdlib.h>
 
@@ -65,35 +66,53 @@ static int check_fields(struct index_batch *batch,
     return 0;
 }
 
-static int know_topics(struct index_batch *batch,
+void known_topics_close(struct known_topics *topics)
+{
+    free(topics->all);
+    arena_close(&topics->arena);
+    *topics = (struct known_topics){0};
+}
+
+static int know_topic(struct index_batch *batch,
+                      struct transaction *transaction,
+                      const struct topic *topic, struct error *error)
+{
+    static const struct term_fields none;
+    struct known_topics *topics = batch->topics;
+    topics->all = memory_grow(topics->all, &topics->capacity, topics->count,
+                              sizeof *topics->all);
+    struct topic_known *known = &topics->all[topics->count++];
+    *known = (struct topic_known){.id = topic->id, .fields = &none};
+    if (topic->options.indexed_fields.length > 0) {
+        struct term_fields *fields = arena_take(&topics->arena, sizeof *fields);
+        term_fields_of(arena_copy(&topics->arena, topic->options.indexed_fields),
+                       &topics->arena, fields);
+        known->fields = fields;
+    }
+    return check_fields(batch, transaction, topic, known->fields, error);
+}
+
+static int know_topics(struct index_batch *batch, struct store *store,
                        struct transaction *transaction, struct error *error)
 {
-    uint32_t *ids;
     uint32_t count = 0;
     uint32_t after = 0;
-    uint32_t capacity = 0;
     int rc = 0;
+    if (batch->topics->applied_index != 0 &&
+        batch->topics->applied_index >= atomic_load(&store->topics_index))
+        return 0;
+    known_topics_close(batch->topics);
+    batch->topics->applied_index = view_applied_index(batch->view);
     do {
-        rc = view_ids(batch->view, DATABASE_TOPIC, after, BOUND_LIST_LIMIT,
-                      &batch->arena, &ids, &count, error);
-        if (rc == 0 && count > 0) {
-            capacity += count;
-            batch->topics =
-                memory_resize(batch->topics, capacity * sizeof *batch->topics);
-        }
+        struct arena scratch = {0};
+        struct topic *page;
+        rc = query_topics(batch->view, after, BOUND_LIST_LIMIT, &scratch, &page,
+                          &count, error);
         for (uint32_t i = 0; rc == 0 && i < count; i++) {
-            struct topic_known *known = &batch->topics[batch->topic_count];
-            struct topic topic;
-            rc = view_topic(batch->view, ids[i], &batch->arena, &topic, error);
-            if (rc != 0)
-                break;
-            known->id = after = ids[i];
-            term_fields_of(topic.options.indexed_fields, &batch->arena,
-                           &known->fields);
-            batch->topic_count++;
-            rc =
-                check_fields(batch, transaction, &topic, &known->fields, error);
+            after = page[i].id;
+            rc = know_topic(batch, transaction, &page[i], error);
         }
+        arena_close(&scratch);
     } while (rc == 0 && count == BOUND_LIST_LIMIT);
     return rc;
 }
@@ -191,8 +210,8 @@ static int write_batch(struct index *index, struct index_batch *batch,
 
 /* ---- The step ---- */
 
-static int look(struct index *index, struct index_batch *batch, bool *ret_more,
-                struct error *error)
+static int look(struct index *index, struct store *store,
+                struct index_batch *batch, bool *ret_more, struct error *error)
 {
     struct transaction transaction;
     int rc = transaction_begin(index->environment, false, &transaction, error);
@@ -200,7 +219,7 @@ static int look(struct index *index, struct index_batch *batch, bool *ret_more,
         return rc;
     rc = check_state(batch, &transaction, error);
     if (rc == 0 && !batch->useless)
-        rc = know_topics(batch, &transaction, error);
+        rc = know_topics(batch, store, &transaction, error);
     transaction_abort(&transaction);
     batch->useless |= atomic_load(&index->damaged);
     *ret_more = batch->useless;
@@ -213,9 +232,7 @@ static int look(struct index *index, struct index_batch *batch, bool *ret_more,
 static void batch_close(struct index_batch *batch)
 {
     view_end(batch->view);
-    arena_close(&batch->arena);
     encoder_close(&batch->field_lists);
-    free(batch->topics);
     free(batch->entries);
 }
 
@@ -223,12 +240,13 @@ int index_step(struct index *index, struct store *store, bool *ret_more,
                struct error *error)
 {
     struct index_batch batch = {
+        .topics = &index->topics,
         .entries = memory_new(STEP_ENTRIES * sizeof *batch.entries)};
     *ret_more = false;
     index_take_feed(index, store);
     int rc = view_begin(store, &batch.view, error);
     if (rc == 0)
-        rc = look(index, &batch, ret_more, error);
+        rc = look(index, store, &batch, ret_more, error);
     view_end(batch.view);
     batch.view = NULL;
     if (rc == 0 && (batch.useless || batch.field_lists.length > 0 ||
@@ -236,6 +254,7 @@ int index_step(struct index *index, struct store *store, bool *ret_more,
         rc = write_batch(index, &batch, error);
     if (rc != 0 || batch.useless) {
         index_forget_feed(index);
+        known_topics_close(&index->topics);
     }
     if (rc == ERR_CORRUPT)
         index_damaged(index);

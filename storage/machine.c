@@ -31,6 +31,7 @@ struct topic_state *machine_add_topic(struct store *store, uint32_t id,
     topic->row.options = slice_of(NULL, 0);
     machine_set_options(topic, row->options);
     table_set(&store->topics, id, topic);
+    atomic_store(&store->topics_index, store->entry_index);
     return topic;
 }
 
@@ -109,6 +110,7 @@ void machine_drop_topic(struct store *store, struct topic_state *topic)
     if (topic->dirty)
         dirty_remove(&store->dirty_topics, topic);
     table_set(&store->topics, topic->id, NULL);
+    atomic_store(&store->topics_index, store->entry_index);
     topic_free(topic);
 }
 

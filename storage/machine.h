@@ -112,6 +112,8 @@ struct store {
     uint32_t level;                   /* feature_level.h */
     _Atomic uint64_t committed_index; /* Visible to new views. */
     _Atomic uint64_t durable_index;
+    /* No later entry has created, changed or deleted a topic. */
+    _Atomic uint64_t topics_index;
     uint64_t pending_bytes;
     /* Set by the first error. Memory and transaction may then contain a part of
      * an entry and must never be committed. */

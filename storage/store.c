@@ -99,6 +99,7 @@ int store_open(const char *directory, const struct store_options *options,
         store_close(store);
         return rc;
     }
+    atomic_store(&store->topics_index, store->applied_index);
     flows_begin(store);
     tally_commit(store);
     *ret_store = store;
