@@ -1,12 +1,17 @@
 #include "breaker.h"
 
 #include "backoff.h"
+#include "base/memory.h"
+
+#include <stdlib.h>
 
 static void copy_error(struct breaker *breaker, const struct attempt *attempt)
 {
     size_t length = attempt->response.length;
-    if (length > sizeof breaker->text)
-        length = sizeof breaker->text;
+    if (length > BOUND_RESPONSE_KEPT_OLD)
+        length = BOUND_RESPONSE_KEPT_OLD;
+    if (length > 0 && breaker->text == NULL)
+        breaker->text = memory_new(BOUND_RESPONSE_KEPT_OLD);
     if (length > 0)
         memcpy(breaker->text, attempt->response.data, length);
     breaker->circuit.error = *attempt;
@@ -26,6 +31,12 @@ void breaker_init(struct breaker *breaker, const struct circuit *circuit)
     *breaker = (struct breaker){.circuit = *circuit, .window = 1};
     copy_error(breaker, &circuit->error);
     breaker->several = circuit->failures > 0; /* The log does not say. */
+}
+
+void breaker_release(struct breaker *breaker)
+{
+    free(breaker->text);
+    breaker->text = NULL;
 }
 
 uint32_t breaker_window(const struct breaker *breaker,

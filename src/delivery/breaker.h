@@ -31,7 +31,7 @@ enum { BREAKER_FAILURES = 5 };
 
 struct breaker {
     struct circuit circuit; /* Its error's response points to `text`. */
-    uint8_t text[BOUND_RESPONSE_KEPT_OLD];
+    uint8_t *text;          /* Owned; NULL: no error has had one. */
     uint32_t window; /* In RAMPING. */
     /* Of the failures in a row: */
     uint64_t failing; /* Position of the first one. */
@@ -48,6 +48,8 @@ struct breaker_options {
 
 /* Continues with the state from the log, which is copied. */
 void breaker_init(struct breaker *breaker, const struct circuit *circuit);
+/* Frees what the breaker owns. */
+void breaker_release(struct breaker *breaker);
 
 /* Returns how many requests may be in flight now. */
 uint32_t breaker_window(const struct breaker *breaker,

@@ -133,6 +133,7 @@ void pipeline_free(struct pipeline *pipeline)
     unpark_close(pipeline);
     filter_unref(pipeline->filter);
     arena_close(&pipeline->texts);
+    breaker_release(&pipeline->breaker);
     free(pipeline->metrics);
     free(pipeline->memory.outcomes);
     free(pipeline->memory.positions);

@@ -45,6 +45,7 @@ static void test_five_failures_of_two_messages_open_the_circuit(void **state)
     assert_false(breaker_take_change(&breaker));
     assert_int_equal(breaker.circuit.error.status, 500);
     assert_true(slice_is(breaker.circuit.error.response, "words"));
+    breaker_release(&breaker);
 }
 
 /* A message that the target always refuses is no failure of the target. */
@@ -55,6 +56,7 @@ static void test_one_refused_message_does_not_open_the_circuit(void **state)
     for (int i = 0; i < 50; i++)
         assert_false(fail_with(&breaker, 7, ATTEMPT_HTTP_4XX, false, 1));
     assert_true(fail_with(&breaker, 8, ATTEMPT_HTTP_4XX, false, 1));
+    breaker_release(&breaker);
 }
 
 static void test_one_message_without_an_answer_opens_the_circuit(void **state)
@@ -71,6 +73,7 @@ static void test_one_message_without_an_answer_opens_the_circuit(void **state)
         assert_false(fail_with(&breaker, 7, ATTEMPT_TIMEOUT, false, 1));
     assert_false(fail_with(&breaker, 7, ATTEMPT_PROTOCOL, false, 1));
     assert_false(fail_with(&breaker, 7, ATTEMPT_TIMEOUT, false, 1));
+    breaker_release(&breaker);
 }
 
 static void test_a_success_ends_the_row_of_failures(void **state)
@@ -83,6 +86,7 @@ static void test_a_success_ends_the_row_of_failures(void **state)
         breaker_succeeded(&breaker, &options, 1);
     }
     assert_false(breaker_take_change(&breaker));
+    breaker_release(&breaker);
 }
 
 static struct breaker opened(uint64_t now_ms)
@@ -117,6 +121,7 @@ static void test_probes_are_spaced(void **state)
         assert_true(breaker_take_change(&breaker));
         assert_int_equal(breaker.circuit.error.class, ATTEMPT_DNS);
     }
+    breaker_release(&breaker);
 }
 
 /* Who tries again and again does not make it wait longer. */
@@ -132,6 +137,7 @@ static void test_a_probe_that_a_user_asks_for_does_not_count(void **state)
         assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 9000,
                         11000);
     }
+    breaker_release(&breaker);
 }
 
 static void test_the_window_grows_after_an_outage(void **state)
@@ -151,6 +157,7 @@ static void test_the_window_grows_after_an_outage(void **state)
     assert_int_equal(breaker.circuit.state, CIRCUIT_CLOSED);
     assert_int_equal(breaker.circuit.error.number, 0);
     assert_true(breaker_take_change(&breaker));
+    breaker_release(&breaker);
 }
 
 /* The backoff of the probes continues if the target fails again at once. */
@@ -165,6 +172,7 @@ static void test_another_outage_continues_the_backoff(void **state)
     assert_true(breaker_is_open(&breaker));
     assert_in_range(breaker.circuit.next_probe_ms, 60000 + 36000,
                     60000 + 44000);
+    breaker_release(&breaker);
 }
 
 static void test_another_leader_continues_the_backoff(void **state)
@@ -181,6 +189,8 @@ static void test_another_leader_continues_the_backoff(void **state)
     breaker_close(&breaker, 30000);
     assert_int_equal(breaker_window(&breaker, &options, 30000), 8);
     assert_true(breaker_take_change(&breaker));
+    breaker_release(&old);
+    breaker_release(&breaker);
 }
 
 static void test_retry_after_delays_the_probe(void **state)
@@ -191,6 +201,7 @@ static void test_retry_after_delays_the_probe(void **state)
     assert_int_equal(breaker_wake_ms(&breaker, 2000), 500000);
     breaker_held(&breaker, 400000);
     assert_int_equal(breaker_wake_ms(&breaker, 2000), 500000);
+    breaker_release(&breaker);
 }
 
 /* ---- The bucket ---- */
