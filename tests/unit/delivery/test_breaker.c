@@ -68,6 +68,7 @@ static void test_one_message_without_an_answer_opens_the_circuit(void **state)
     struct breaker breaker = closed();
     for (int i = 0; i < 5; i++)
         assert_int_equal(fail_with(&breaker, 7, outages[i], false, 1), i == 4);
+    breaker_release(&breaker);
     breaker = closed();
     for (int i = 0; i < 4; i++)
         assert_false(fail_with(&breaker, 7, ATTEMPT_TIMEOUT, false, 1));

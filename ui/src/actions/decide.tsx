@@ -5,7 +5,7 @@ import { ask } from '../api/request.ts'
 import type { DeliveryState, Message, MessageListed } from '../api/schema.ts'
 import { ActionDialog } from '../parts/action-dialog.tsx'
 import { deliveryMarks } from '../parts/mark.tsx'
-import type { Pairs } from '../state/found.ts'
+import { deliveriesShown, type Pairs } from '../state/found.ts'
 import { toDecide, type Decision } from '../words/decision.ts'
 import { count, counted } from '../words/number.ts'
 import { place } from '../words/target.ts'
@@ -123,6 +123,12 @@ export function Decide(props: {
                     <p class="soft">Their other deliveries stay as they are.</p>
                 </>
             )}
+            {props.messages.some((message) => message.deliveries_partial === true) ? (
+                <p>
+                    This covers at most {deliveriesShown} targets of each message, and the topic has more. Search by
+                    publisher or state to reach the others.
+                </p>
+            ) : null}
         </ActionDialog>
     )
 }

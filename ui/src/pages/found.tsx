@@ -109,7 +109,7 @@ function useOldest(pairs: Pairs): string | undefined {
     const to = pairs.find(([name]) => name === 'received_to')?.[1]
     useEffect(() => {
         if (to === undefined) return
-        ask<MessagePage>('api/messages', { query: { order: 'oldest', limit: 1 } }).then(
+        ask<MessagePage>('api/messages', { query: { order: 'oldest', limit: 1, deliveries: 1 } }).then(
             (page) => {
                 const first = page.data[0]?.received_at
                 if (first !== undefined && Date.parse(first) > Date.parse(to)) setOldest(first)
@@ -130,7 +130,7 @@ interface Without {
 /** Searches without the parameters of this name. */
 async function without(name: string, pairs: Pairs): Promise<Without> {
     const query = gather(pairs.filter(([other]) => other !== name))
-    const page = await ask<MessagePage>('api/messages', { query: { ...query, limit: 50 } })
+    const page = await ask<MessagePage>('api/messages', { query: { ...query, limit: 50, deliveries: 1 } })
     return {
         words: write(
             pairs.filter(([other]) => other === name),
@@ -250,6 +250,9 @@ function Row(props: { message: MessageListed; columns: Set<Column>; gone: boolea
                         to={host(delivery.target)}
                     />
                 ))}
+                {!props.gone && message.deliveries_partial === true ? (
+                    <a href={`messages/${message.id}`}>all targets</a>
+                ) : null}
             </td>
         </>
     )

@@ -10,6 +10,8 @@ import { leaderless } from './connection.ts'
 import { rememberAttributes } from './history.ts'
 
 const pageSize = 50
+/** A row shows at most so many deliveries; the page of the message has all. */
+export const deliveriesShown = 20
 const patienceMs = 5000
 const refreshMs = 3000
 
@@ -46,7 +48,8 @@ export class Search {
 
     /** Without a leader it is what this node knows. */
     private whole(): Query {
-        return leaderless.value ? { ...this.query, consistency: 'local' } : this.query
+        const query = { ...this.query, deliveries: deliveriesShown }
+        return leaderless.value ? { ...query, consistency: 'local' } : query
     }
 
     /** Looks on until another page is full or five seconds are over. */

@@ -63,3 +63,13 @@ test('the audit asks on behind an empty page', async (t) => {
     await page.goto('audit?subject=publisher/1')
     await page.getByRole('row', { name: /publisher\/1/ }).waitFor()
 })
+
+test('a message with many targets shows the first of them, and a decision says so', async (t) => {
+    const { url, admin } = await long()
+    const page = await open(t, url, 'messages?topic=t0', { token: admin })
+    await page.getByRole('link', { name: 'all targets' }).waitFor()
+    await page.locator('tbody input[type=checkbox]').check()
+    await press(page, /^Discard 1/)
+    await says(page, 'This covers at most 20 targets of each message')
+    assert.equal(await page.locator('dialog fieldset input').count(), 20)
+})
