@@ -193,9 +193,9 @@ void founders_tell(struct cluster *cluster, uint64_t now_ms)
     /* They get it before the next turn. */
     if (misfit && are_all_told(cluster))
         cluster->misfit_until_ms = now_ms;
+    look_who_is_there(cluster);
     for (unsigned i = 0; i < cluster->members_count; i++)
         founders_tell_one(cluster, cluster->members[i]->node_id);
-    look_who_is_there(cluster);
     complain(cluster, now_ms);
     if (!misfit)
         join_when_missed(cluster, now_ms);

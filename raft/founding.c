@@ -59,6 +59,15 @@ void founding_done(struct founding *founding, uint32_t node_id, uint64_t nonce,
     founding->members[0].nonce = nonce;
 }
 
+static bool reaches_all(const struct founding *founding)
+{
+    for (unsigned i = 0; i < founding->count; i++)
+        if (!founding->members[i].reached &&
+            founding->members[i].node_id != founding->node_id)
+            return false;
+    return true;
+}
+
 void founding_state(const struct founding *founding,
                     uint8_t statement[FOUNDING_STATEMENT])
 {
@@ -66,7 +75,8 @@ void founding_state(const struct founding *founding,
         find((struct founding *)founding, founding->node_id);
     statement[0] = STATEMENT_VERSION;
     put_u64(statement + 1, founding->list);
-    put_u64(statement + 9, own->nonce);
+    bool tells = founding->log_id != 0 || reaches_all(founding);
+    put_u64(statement + 9, tells ? own->nonce : 0);
     put_u64(statement + STATEMENT_LOG_ID, founding->log_id);
 }
 
@@ -113,14 +123,12 @@ static int check_founded(const struct founding *founding, uint64_t log_id,
 /* One who has founded has reached all, and the others follow. */
 static bool may_found(const struct founding *founding, uint64_t log_id)
 {
-    bool reached = true;
     for (unsigned i = 0; i < founding->count; i++) {
         const struct founding_member *member = &founding->members[i];
         if (member->log_id != 0 && member->log_id == log_id)
             return true;
-        reached &= member->reached || member->node_id == founding->node_id;
     }
-    return reached;
+    return reaches_all(founding);
 }
 
 void founding_reach(struct founding *founding, uint32_t node_id, bool reached,
@@ -154,10 +162,11 @@ static int check_lack(const struct founding *founding,
                          "started alone once, or has another address for node "
                          "%u",
                          member->node_id, founding->node_id);
-    return error_set(ret, ERR_UNAVAILABLE,
-                     "node %u does not answer: does it reach this node (%u) at "
-                     "its address in --initial-cluster?",
-                     member->node_id, founding->node_id);
+    return error_set(
+        ret, ERR_UNAVAILABLE,
+        "node %u does not answer: does it reach this node (%u) at "
+        "its address in --initial-cluster? It must reach all others, too",
+        member->node_id, founding->node_id);
 }
 
 bool founding_lacks(const struct founding *founding, struct error *ret)

@@ -4,7 +4,8 @@
  *     all nonces known:  log id = hash(list, nonces)  --> found the log
  *
  * A node that has an empty directory and a list of first members writes a
- * random nonce to its vote file and tells it to the others. Once it knows the
+ * random nonce to its vote file and tells it to the others, as soon as it reaches all of
+ * them: so whoever has all nonces knows that the others have them, too. Once it knows the
  * nonce of each, and has reached each at its address in the list, it founds its
  * log under an id made of all nonces; so all come to the same id, and none
  * begins before all have answered that they are empty. An address that nobody

@@ -114,6 +114,17 @@ static int open_data_dir(struct node *node, struct error *error)
     }
 }
 
+/* New pods start together, and the name server needs a moment to learn of them. If they
+ * asked sooner, it would cache for half a minute that none of them exists. */
+static void wait_for_names(const struct node *node)
+{
+    enum { NAMES_MS = 3000 };
+    struct members_file members;
+    if (settings_in_kubernetes() && node->settings->member_count > 1 &&
+        !members_file_read(&node->dir, &members))
+        uv_sleep(NAMES_MS);
+}
+
 /* A member starts in spite of a wrong file, as it would have gone on running: otherwise
  * one typing error and two restarts would stop the cluster. */
 static int check_definitions(const struct node *node, struct error *error)
@@ -160,6 +171,7 @@ static int start(struct node *node, struct error *error)
         rc = node_open_store(node, error);
     if (rc != 0)
         return rc;
+    wait_for_names(node);
     node_make_parts(node);
     rc = node_open_cluster(node, error);
     if (rc != 0)

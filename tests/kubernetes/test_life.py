@@ -71,6 +71,7 @@ class Traffic:
     def __init__(self, host, token):
         self.host, self.token = host, token
         self.receiver = Receiver(host=THIS_MACHINE)
+        self.receiver.up()
         self.accepted, self.failures, self.slowest = set(), [], 0.0
         self.numbers = itertools.count()
         self.running, self.busy = threading.Event(), [threading.Lock(), threading.Lock()]

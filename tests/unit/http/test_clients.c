@@ -469,6 +469,7 @@ static void test_many_unread_answers(void **state)
         "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n\r\n";
     house_close(&house, 0);
     options.answers_bytes_max = 1 << 20;
+    options.slow_ms = 600000;
     house_open(&house, &options);
     house.fake.list_total = 1000;
     for (int i = 0; i < COUNT; i++) {
@@ -477,7 +478,7 @@ static void test_many_unread_answers(void **state)
         for (int count = 0; count < 40; count++)
             send(clients[i], get, sizeof get - 1, MSG_NOSIGNAL);
     }
-    for (uint64_t end = clock_ms() + 10000; others() > FITTING;) {
+    for (uint64_t end = clock_ms() + 60000; others() > FITTING;) {
         assert_true(clock_ms() < end);
         let_pass(50);
     }

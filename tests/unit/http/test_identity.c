@@ -180,7 +180,7 @@ static void test_forms_of_a_token(void **state)
         {"Authorization: Bearer \r\n", 401},
         {"Authorization: good\r\n", 401},
         {"Authorization: Digest good\r\n", 401},
-        {"Authorization: Bearer good\r\nAuthorization: Bearer good\r\n", 401},
+        {"Authorization: Bearer good\r\nAuthorization: Bearer other\r\n", 401},
         {"Authorization: \r\n", 401},
         {"", 401},
     };

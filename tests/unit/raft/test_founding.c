@@ -13,14 +13,17 @@ static const struct cluster_address members[3] = {
 static const struct cluster_address others[3] = {
     {1, "a:1"}, {2, "b:2"}, {3, "c:1"}};
 
-/* What `from` says, heard by `to`, which can dial it. */
+/* What `from` says, heard by `to`, which can dial it, when `from` has reached all. */
 static int tell(const struct founding *from, struct founding *to,
                 uint64_t *ret_log_id)
 {
     uint8_t statement[FOUNDING_STATEMENT];
     struct error error = {0};
     founding_reach(to, from->node_id, true, from->log_id != 0);
-    founding_state(from, statement);
+    struct founding teller = *from;
+    for (uint32_t id = 1; id <= 3; id++)
+        founding_reach(&teller, id, true, false);
+    founding_state(&teller, statement);
     int rc =
         founding_hear(to, from->node_id, slice_of(statement, sizeof statement),
                       ret_log_id, &error);
@@ -110,6 +113,33 @@ static void test_all_must_be_reached(void **state)
     assert_true(id == founded);
 }
 
+/* Nodes 1 and 3 do not reach each other yet. If node 2 founded the cluster, neither could
+ * follow: both would ask to join, and nobody could lead. */
+static void test_nobody_founds_while_two_others_are_apart(void **state)
+{
+    (void)state;
+    struct founding three[3];
+    struct error error = {0};
+    uint8_t statement[FOUNDING_STATEMENT];
+    uint64_t id = 0;
+    for (uint32_t i = 0; i < 3; i++)
+        founding_init(&three[i], i + 1, 100 + i, members, 3);
+    for (int together = 0; together <= 1; together++) {
+        for (uint32_t other = 1; other <= 3; other += 2) {
+            founding_reach(&three[1], other, true, false);
+            founding_reach(&three[other - 1], 2, true, false);
+            founding_reach(&three[other - 1], 4 - other, together, false);
+            founding_state(&three[other - 1], statement);
+            assert_int_equal(
+                founding_hear(&three[1], other,
+                              slice_of(statement, sizeof statement), &id,
+                              &error),
+                0);
+        }
+        assert_int_equal(id != 0, together);
+    }
+}
+
 /* Who hears nothing is told where to look: at its own address in the list, or
  * at a node that has begun without the others. */
 static void test_what_is_lacking_is_named(void **state)
@@ -174,6 +204,7 @@ int main(void)
         cmocka_unit_test(test_a_late_one_follows),
         cmocka_unit_test(test_a_lost_one_does_not),
         cmocka_unit_test(test_all_must_be_reached),
+        cmocka_unit_test(test_nobody_founds_while_two_others_are_apart),
         cmocka_unit_test(test_what_is_lacking_is_named),
         cmocka_unit_test(test_strangers_are_refused),
     };
