@@ -251,6 +251,9 @@ void cluster_join(struct cluster *cluster);
 /* An empty node was told that its life is over: it has had something that it lost. It
  * asks again as a new one. */
 void cluster_begin_life(struct cluster *cluster);
+/* Returns where a member says that the cluster was recovered without this node, or NULL. Ask
+ * there first: the members that are left would say that all is well. */
+const char *cluster_successor(const struct cluster *cluster);
 /* What a visitor has to show. The secret lives as long as the cluster; the
  * credentials are a share, to be given back by secure_unload(). */
 void cluster_visitor(const struct cluster *cluster, struct door_visitor *ret);

@@ -40,7 +40,10 @@ enum cluster_call {
     CALL_BEHIND,        /* The leader: no log has what the receiver lacks. */
     CALL_LEFT,          /* The receiver may be no member any more: it asks. */
     CALL_ADDRESS,       /* Where the sender is: HOST:PORT. */
+    CALL_MATCH, /* The leader: Raft id u64, term u64, and the index u64 that the receiver has acknowledged. */
 };
+
+enum { MATCH_BYTES = 24 };
 
 /* Leadership on its way to another member. */
 struct cluster_transfer {
@@ -65,6 +68,8 @@ struct member {
     uint64_t told_behind_ms; /* That its entries are gone. */
     uint64_t
         empty_ms; /* When it last asked for a state as an empty node; 0: never. */
+    /* What it had acknowledged when this node last led: CALL_MATCH. */
+    uint8_t match[MATCH_BYTES];
     uint64_t left_ms; /* When it was removed; 0: it is a member. */
     /* Its calls that were answered since the last line for calls was opened, as
      * many as can still wait: a ring. */
@@ -297,5 +302,10 @@ void outside_look(struct cluster *cluster, uint64_t now_ms);
 void outside_tell_behind(struct cluster *cluster, struct member *member,
                          uint64_t now_ms);
 void outside_hear_behind(struct cluster *cluster, uint64_t from);
+/* A leader, or a former one, tells a member that connects how much it has acknowledged. A
+ * member that has less was set back to an older copy of its data, and fails with ERR_CORRUPT. */
+void outside_note_match(struct cluster *cluster, struct member *member);
+void outside_tell_match(struct cluster *cluster, struct member *member);
+void outside_hear_match(struct cluster *cluster, struct slice bytes);
 
 #endif

@@ -246,6 +246,9 @@ static void hear_request(struct cluster *cluster, uint64_t from,
     case CALL_BEHIND:
         outside_hear_behind(cluster, from);
         break;
+    case CALL_MATCH:
+        outside_hear_match(cluster, frame->payload);
+        break;
     case CALL_LEFT:
         cluster->left_ms = clock_ms();
         break;
@@ -316,6 +319,7 @@ static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
     if (lane == LANE_CALLS) {
         calls_connected(cluster, member);
         addresses_tell_one(cluster, member->node_id);
+        outside_tell_match(cluster, member);
     }
     if (lane == LANE_CALLS && cluster->replica == NULL)
         founders_tell_one(cluster, member->node_id);
@@ -327,6 +331,8 @@ static void on_disconnected(void *context, uint64_t peer, enum frame_lane lane)
     struct member *member = members_find(cluster, handshake_node(peer));
     if (member != NULL && lane == LANE_ENTRIES)
         sender_lost(&member->sender);
+    if (member != NULL && !cluster->closing)
+        outside_note_match(cluster, member);
     if (lane == LANE_CALLS)
         calls_broken(cluster, handshake_node(peer));
 }

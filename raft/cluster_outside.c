@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 enum {
@@ -76,6 +77,13 @@ void cluster_join(struct cluster *cluster)
         outside_join(cluster, &reason);
 }
 
+const char *cluster_successor(const struct cluster *cluster)
+{
+    return cluster->replica == NULL || cluster->transport == NULL
+               ? NULL
+               : transport_successor(cluster->transport);
+}
+
 bool cluster_seeks(const struct cluster *cluster, struct door_request *ret)
 {
     if (cluster->closing || cluster->failed || cluster->home.removed)
@@ -92,6 +100,8 @@ bool cluster_seeks(const struct cluster *cluster, struct door_request *ret)
     struct replica_status status = replica_status(cluster->replica);
     ret->raft_id = vote_raft_id(&cluster->home.vote);
     ret->last_index = status.last_index;
+    if (cluster_successor(cluster) != NULL)
+        return true;
     bool lacks = cluster->behind || has_moved(cluster) ||
                  is_unheard(cluster, clock_ms());
     /* A copy of the state mends damage, too. */
@@ -151,6 +161,48 @@ void outside_hear_behind(struct cluster *cluster, uint64_t from)
              "this node lacks entries that are no longer in any log: it is "
              "rebuilt from another member",
              FIELD_U64("node", cluster->options.node_id));
+}
+
+void outside_note_match(struct cluster *cluster, struct member *member)
+{
+    if (cluster->leading_term == 0)
+        return;
+    for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
+        struct replica_member each = replica_member(cluster->replica, i);
+        if (each.id != member->raft_id || each.match_index == 0)
+            continue;
+        put_u64(member->match, each.id);
+        put_u64(member->match + 8, cluster->leading_term);
+        put_u64(member->match + 16, each.match_index);
+    }
+}
+
+void outside_tell_match(struct cluster *cluster, struct member *member)
+{
+    outside_note_match(cluster, member);
+    if (get_u64(member->match) != 0)
+        members_say(cluster, member->node_id, CALL_MATCH, member->match,
+                    MATCH_BYTES);
+}
+
+/* Only the leader of a later term can have cut off what was acknowledged in that one. */
+void outside_hear_match(struct cluster *cluster, struct slice bytes)
+{
+    struct error error = {0};
+    if (bytes.length != MATCH_BYTES || cluster->replica == NULL ||
+        get_u64(bytes.data) != vote_raft_id(&cluster->home.vote))
+        return;
+    struct replica_status status = replica_status(cluster->replica);
+    uint64_t acknowledged = get_u64(bytes.data + 16);
+    if (status.term > get_u64(bytes.data + 8) ||
+        status.last_index >= acknowledged)
+        return;
+    error_set(&error, ERR_CORRUPT,
+              "the log ends at entry %" PRIu64
+              ", but this node has acknowledged entry %" PRIu64
+              ": was its data directory set back to a snapshot?",
+              status.last_index, acknowledged);
+    cluster_fail(cluster, &error);
 }
 
 bool cluster_has_passed(const struct cluster *cluster, uint64_t index,

@@ -202,8 +202,7 @@ int door_visit(const struct door_visitor *visitor,
     int rc = dial(visitor, visitor->tls >= SECURE_PREFER, &wire, error);
     if (rc == 0)
         rc = ask(visitor, request, &wire, ret_answer, error);
-    if (rc != 0 && visitor->tls == SECURE_PREFER && wire.file != 0 &&
-        !wire_has_heard(&wire)) {
+    if (rc != 0 && visitor->tls == SECURE_PREFER && wire.file != 0) {
         wire_close(&wire);
         rc = dial(visitor, false, &wire, error);
         if (rc == 0)

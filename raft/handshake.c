@@ -141,6 +141,21 @@ static int check_secured(const struct handshake *handshake,
                          : "it has a cluster secret, but this node has none");
 }
 
+uint64_t handshake_successor(uint64_t log_id, uint64_t random)
+{
+    uint8_t bytes[8];
+    uint64_t upper =
+        (random | UINT64_C(1) << 32) >> 32 << 32; /* A log id is never 0. */
+    put_u64(bytes, log_id);
+    return upper | (uint32_t)XXH3_64bits_withSeed(bytes, sizeof bytes, upper);
+}
+
+bool handshake_succeeds(const uint8_t id[HANDSHAKE_CLUSTER_ID],
+                        const uint8_t of[HANDSHAKE_CLUSTER_ID])
+{
+    return get_u64(id) == handshake_successor(get_u64(of), get_u64(id));
+}
+
 static int check_cluster(const struct handshake *handshake, struct error *error)
 {
     static const uint8_t none[HANDSHAKE_CLUSTER_ID];
@@ -150,6 +165,14 @@ static int check_cluster(const struct handshake *handshake, struct error *error)
         memcmp(its, none, sizeof none) == 0 ||
         memcmp(own, its, sizeof none) == 0)
         return 0;
+    /* At the door of a recovered cluster its former members learn that they are none. */
+    if ((int)handshake->peer.purpose == HANDSHAKE_DOOR &&
+        (handshake_succeeds(its, own) || handshake_succeeds(own, its)))
+        return 0;
+    if (handshake_succeeds(its, own))
+        return error_set(error, ERR_CONFLICT,
+                         "its cluster was recovered without this node, by "
+                         "`postoffice recover`");
     return error_set(error, ERR_CONFLICT,
                      "it belongs to another cluster (%02x%02x%02x%02x..., not "
                      "%02x%02x%02x%02x...)",

@@ -148,6 +148,14 @@ static inline bool handshake_done(const struct handshake *handshake)
 int handshake_interrupted(const struct handshake *handshake,
                           struct error *error);
 
+/* Returns the log id of a cluster that is recovered from another one. Its lower half shows
+ * to the former members whose successor it is; the upper half is random. */
+uint64_t handshake_successor(uint64_t log_id, uint64_t random);
+/* Returns whether the cluster `id` was recovered from the cluster `of`. A cluster id
+ * begins with the log id. */
+bool handshake_succeeds(const uint8_t id[HANDSHAKE_CLUSTER_ID],
+                        const uint8_t of[HANDSHAKE_CLUSTER_ID]);
+
 /* The node behind a Raft id, and whether an id that is `wanted` (perhaps
  * without incarnation) means this one. */
 static inline uint32_t handshake_node(uint64_t raft_id)

@@ -29,7 +29,7 @@ enum {
 enum secure_mode {
     SECURE_OFF,     /* No certificate: plain, both ways. */
     SECURE_ALLOW,   /* Dials plain, accepts both. */
-    SECURE_PREFER,  /* Dials with TLS, plain where nobody speaks it. */
+    SECURE_PREFER,  /* Dials with TLS, plain where that fails. */
     SECURE_REQUIRE, /* TLS alone, both ways. */
 };
 

@@ -177,7 +177,7 @@ static void on_connection(uv_stream_t *listener, int status)
     if (transport->closing)
         return;
     if (status == 0) {
-        guest_accept(transport);
+        guest_accept(transport, listener);
         return;
     }
     if (!log_throttle_allows(&transport->guest_complaints, &transport_log_rate,
@@ -190,13 +190,30 @@ static void on_connection(uv_stream_t *listener, int status)
              FIELD_U64("not_logged_before", silenced));
 }
 
+struct own_addresses {
+    struct sockaddr_storage all[PEER_ADDRESSES];
+    unsigned count;
+    bool loopback; /* All of them are. */
+};
+
+static void add_own(struct own_addresses *own, const struct addrinfo *found)
+{
+    struct sockaddr_storage address = {0};
+    memcpy(&address, found->ai_addr, found->ai_addrlen);
+    for (unsigned i = 0; i < own->count; i++)
+        if (memcmp(&own->all[i], &address, found->ai_addrlen) == 0)
+            return;
+    own->all[own->count++] = address;
+    own->loopback &= is_loopback(&address);
+}
+
 static int resolve_own(uv_loop_t *loop, const char *listen,
-                       struct sockaddr_storage *ret, struct error *error)
+                       struct own_addresses *ret, struct error *error)
 {
     struct endpoint endpoint;
     char port[ENDPOINT_PORT];
     int rc = endpoint_parse(listen, &endpoint, error);
-    if (rc != 0 || endpoint_socket(&endpoint, ret))
+    if (rc != 0)
         return rc;
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     uv_getaddrinfo_t lookup;
@@ -205,33 +222,53 @@ static int resolve_own(uv_loop_t *loop, const char *listen,
     if (rc != 0)
         return error_set(error, ERR_INVALID, "look up '%.100s': %s",
                          endpoint.host, uv_strerror(rc));
-    memcpy(ret, lookup.addrinfo->ai_addr, lookup.addrinfo->ai_addrlen);
+    *ret = (struct own_addresses){.loopback = true};
+    for (const struct addrinfo *each = lookup.addrinfo;
+         each != NULL && ret->count < PEER_ADDRESSES; each = each->ai_next)
+        add_own(ret, each);
     uv_freeaddrinfo(lookup.addrinfo);
     return 0;
 }
 
+/* Returns 0 or libuv's code. If the system chooses the port, the first address does that
+ * for all. */
 static int listen_on(struct transport *transport,
-                     const struct sockaddr_storage *address,
-                     struct error *error)
+                     struct sockaddr_storage address)
 {
-    struct sockaddr_storage bound = {0};
-    int length = sizeof bound;
-    int rc =
-        uv_tcp_bind(&transport->listener, (const struct sockaddr *)address, 0);
-    if (rc == UV_EAFNOSUPPORT &&
-        endpoint_any_ipv4((const struct sockaddr *)address, &bound))
-        rc = uv_tcp_bind(&transport->listener, (struct sockaddr *)&bound, 0);
-    if (rc == 0)
-        rc = uv_listen((uv_stream_t *)&transport->listener, LISTEN_BACKLOG,
-                       on_connection);
-    if (rc == 0)
-        rc = uv_tcp_getsockname(&transport->listener, (struct sockaddr *)&bound,
-                                &length);
-    if (rc != 0)
-        return transport_uv_error(error, rc, "listen");
+    uv_tcp_t *listener = &transport->listeners[transport->listeners_count++];
     /* The port is at the same place for both families. */
-    transport->port = ntohs(((struct sockaddr_in *)(void *)&bound)->sin_port);
-    return 0;
+    in_port_t *port = &((struct sockaddr_in *)(void *)&address)->sin_port;
+    int length = sizeof address;
+    uv_tcp_init(transport->loop, listener);
+    listener->data = transport;
+    transport->holds++;
+    if (transport->port != 0)
+        *port = htons(transport->port);
+    int rc = uv_tcp_bind(listener, (const struct sockaddr *)&address, 0);
+    struct sockaddr_storage ipv4 = {0};
+    if (rc == UV_EAFNOSUPPORT &&
+        endpoint_any_ipv4((const struct sockaddr *)&address, &ipv4))
+        rc = uv_tcp_bind(listener, (const struct sockaddr *)&ipv4, 0);
+    if (rc == 0)
+        rc = uv_listen((uv_stream_t *)listener, LISTEN_BACKLOG, on_connection);
+    if (rc == 0)
+        rc = uv_tcp_getsockname(listener, (struct sockaddr *)&address, &length);
+    if (rc == 0)
+        transport->port = ntohs(*port);
+    return rc;
+}
+
+/* Skips addresses that this machine does not have, as long as it has one of them. */
+static int listen_on_all(struct transport *transport,
+                         const struct own_addresses *own, struct error *error)
+{
+    int rc = 0;
+    for (unsigned i = 0; i < own->count; i++) {
+        rc = listen_on(transport, own->all[i]);
+        if (rc != 0 && rc != UV_EADDRNOTAVAIL && rc != UV_EAFNOSUPPORT)
+            return transport_uv_error(error, rc, "listen");
+    }
+    return transport->port != 0 ? 0 : transport_uv_error(error, rc, "listen");
 }
 
 static void set_times(struct transport_times *times,
@@ -264,9 +301,6 @@ static struct transport *make(uv_loop_t *loop,
     set_times(&transport->times, &options->times);
     transport->random = clock_us() ^ options->raft_id << 48 ^ 1;
     transport->instance = disk_random() | 1;
-    transport->holds = 1;
-    uv_tcp_init(loop, &transport->listener);
-    transport->listener.data = transport;
     return transport;
 }
 
@@ -275,14 +309,20 @@ static void on_listener_closed(uv_handle_t *handle)
     transport_release(handle->data);
 }
 
+static void close_listeners(struct transport *transport)
+{
+    for (unsigned i = 0; i < transport->listeners_count; i++)
+        uv_close((uv_handle_t *)&transport->listeners[i], on_listener_closed);
+}
+
 int transport_open(uv_loop_t *loop, const struct transport_options *options,
                    const struct transport_callbacks *callbacks,
                    struct transport **ret, struct error *error)
 {
-    struct sockaddr_storage address = {0};
-    int rc = resolve_own(loop, options->listen, &address, error);
+    struct own_addresses own = {0};
+    int rc = resolve_own(loop, options->listen, &own, error);
     if (rc == 0 && options->secret.length == 0 &&
-        options->tls != SECURE_REQUIRE && !is_loopback(&address))
+        options->tls != SECURE_REQUIRE && !own.loopback)
         rc = error_set(error, ERR_INVALID,
                        "the address is not loopback, so that the nodes need "
                        "a common secret (give --cluster-secret-file) or TLS "
@@ -292,10 +332,10 @@ int transport_open(uv_loop_t *loop, const struct transport_options *options,
     /* A line that is gone is an error of its write. */
     signal(SIGPIPE, SIG_IGN);
     struct transport *transport = make(loop, options, callbacks);
-    rc = listen_on(transport, &address, error);
+    rc = listen_on_all(transport, &own, error);
     if (rc != 0) {
         transport->closing = true;
-        uv_close((uv_handle_t *)&transport->listener, on_listener_closed);
+        close_listeners(transport);
         return error_wrap(error, rc, "cluster address %s", options->listen);
     }
     *ret = transport;
@@ -334,7 +374,7 @@ void transport_close(struct transport *transport, void (*done)(void *context),
     guest_end_all(transport);
     for (unsigned i = 0; i < transport->peers_count; i++)
         peer_leave(transport->peers[i]);
-    uv_close((uv_handle_t *)&transport->listener, on_listener_closed);
+    close_listeners(transport);
 }
 
 /* --- Peers -------------------------------------------------------------- */
@@ -423,6 +463,16 @@ bool transport_encrypts(const struct transport *transport, uint64_t id,
     const struct peer *peer = transport_find(transport, id);
     return transport_connected(transport, id, lane) &&
            peer->lanes[lane].secure != NULL;
+}
+
+const char *transport_successor(const struct transport *transport)
+{
+    for (unsigned i = 0; i < transport->peers_count; i++) {
+        const struct peer *peer = transport->peers[i];
+        if (peer->succeeds && !peer->leaving)
+            return peer->text;
+    }
+    return NULL;
 }
 
 uint8_t transport_level_of(const struct transport *transport, uint64_t id)

@@ -139,6 +139,9 @@ bool transport_encrypts(const struct transport *transport, uint64_t peer,
 /* Returns the feature level that the peer's program knows, as it said when it was
  * connected last; 0: it has not been. */
 uint8_t transport_level_of(const struct transport *transport, uint64_t peer);
+/* Returns the address of a peer which says that its cluster was recovered from this one, or
+ * NULL. It has not proved that. */
+const char *transport_successor(const struct transport *transport);
 /* Where a second process speaks from that says that it is this peer, and is
  * refused (identity.h); NULL: there is none. */
 const char *transport_double_of(const struct transport *transport,

@@ -586,12 +586,11 @@ static void name_source(struct guest *guest)
         snprintf(guest->source, sizeof guest->source, "unknown");
 }
 
-void guest_accept(struct transport *transport)
+void guest_accept(struct transport *transport, uv_stream_t *listener)
 {
     struct guest *guest = make(transport);
     struct error error = {0};
-    int code = uv_accept((uv_stream_t *)&transport->listener,
-                         (uv_stream_t *)&guest->tcp);
+    int code = uv_accept(listener, (uv_stream_t *)&guest->tcp);
     if (code != 0) {
         end(guest);
         return;

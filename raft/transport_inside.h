@@ -44,7 +44,8 @@ struct transport {
     enum secure_mode tls;
     struct ssl_ctx_st *credentials; /* A share; NULL: none. */
     struct transport_times times;
-    uv_tcp_t listener;
+    uv_tcp_t listeners[PEER_ADDRESSES]; /* A name may have several addresses. */
+    unsigned listeners_count;
     uint16_t port;
 
     struct peer *peers[BOUND_PEERS]; /* Those that are leaving, too. */
@@ -143,6 +144,8 @@ struct peer {
     bool moved; /* The look-up under way is for an address of before. */
     bool told;  /* Of its being reached, since it last was not. */
     bool leaving;
+    bool
+        succeeds; /* Its last hello named a cluster that was recovered from this one. */
     unsigned holds;
 };
 
@@ -218,7 +221,7 @@ void lane_forget_writes(struct lane *lane);
 
 /* --- transport_guest.c -------------------------------------------------- */
 
-void guest_accept(struct transport *transport);
+void guest_accept(struct transport *transport, uv_stream_t *listener);
 /* Cuts other processes than this instance that say they are the peer. */
 void guest_end_doubles(struct peer *peer, uint64_t instance);
 void guest_end_all(struct transport *transport);

@@ -113,6 +113,10 @@ static void cut(struct lane *lane)
 
 static void fail(struct lane *lane, const struct error *error)
 {
+    /* A certificate that either side refuses must not split a cluster that only prefers TLS. */
+    if (lane->state == LANE_SHAKING && lane->secure != NULL &&
+        transport_of(lane)->tls == SECURE_PREFER)
+        lane->plain_next = true;
     peer_complain(lane->peer, error);
     cut(lane);
 }
@@ -304,6 +308,8 @@ static void on_heard(struct lane *lane, size_t length)
     size_t used = 0;
     int rc = handshake_receive(&lane->handshake, slice_of(lane->input, length),
                                &used, &error);
+    lane->peer->succeeds = handshake_succeeds(lane->handshake.peer.cluster_id,
+                                              transport_of(lane)->cluster_id);
     if (rc == 0)
         rc = transport_say(&lane->tcp, lane->secure,
                            handshake_output(&lane->handshake), &error);

@@ -20,7 +20,6 @@ enum { SEALED_BYTES = 4 * SECURE_RECORD };
 
 struct wire_tls {
     struct secure *secure;
-    bool heard;
     uint8_t input[SEALED_BYTES];
 };
 
@@ -206,18 +205,12 @@ void wire_continue(struct wire *wire, struct secure *secure)
 {
     wire->tls = memory_new(sizeof *wire->tls);
     wire->tls->secure = secure;
-    wire->tls->heard = false;
 }
 
 void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials,
                  const char *host)
 {
     wire_continue(wire, secure_new(credentials, host));
-}
-
-bool wire_has_heard(const struct wire *wire)
-{
-    return wire->tls == NULL || wire->tls->heard;
 }
 
 static int write_sealed(const struct wire *wire, struct slice bytes,
@@ -252,7 +245,6 @@ static int read_sealed(const struct wire *wire, void *bytes, size_t size,
                 read_plain(wire, tls->input, sizeof tls->input, &length, error);
         if (rc != 0)
             return rc;
-        tls->heard |= length > 0;
         secure_feed(tls->secure, slice_of(tls->input, length));
     }
     if (rc != 0)

@@ -33,8 +33,6 @@ int wire_adopt(int file, struct wire *ret, struct error *error);
 void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials,
                  const char *host);
 void wire_continue(struct wire *wire, struct secure *secure);
-/* Whether anything came, be it no more than a refusal of TLS. */
-bool wire_has_heard(const struct wire *wire);
 /* A second thread may call it to end a wait of the first. */
 void wire_interrupt(const struct wire *wire);
 void wire_close(struct wire *wire); /* Any thread. A zeroed one is fine. */

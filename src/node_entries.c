@@ -127,6 +127,9 @@ static void lead_when_applied(struct node *node)
                         catalog_identity(node->catalog)->clock_ms);
     proposer_lead(node->proposer, node->elected_term);
     leadership_lead(node->leadership, clock_wall_ms());
+    /* A new cluster has its level before its first client is served. */
+    if (catalog_identity(node->catalog)->id_spaces.count == 0)
+        level_raise_check(&node->level_raise);
     maintenance_lead(node->maintenance);
     recovery_lead(node->recovery);
     definitions_leading_begin(&node->definitions);

@@ -25,7 +25,8 @@ bool level_raise_is_held(const struct catalog *catalog);
 bool level_raise_is_near(const struct catalog *catalog,
                          struct cluster *cluster);
 
-/* Proposes the next level if it is time. Call it once a second while leading. */
+/* Proposes the next level if it is time. Call it when a new cluster begins, and once a
+ * second while leading. */
 void level_raise_check(struct level_raise *raise);
 
 #endif

@@ -257,7 +257,8 @@ static int change_store(struct recover_plan *plan, uint64_t *ret_applied,
     return rc;
 }
 
-/* Another log id: no member of before can speak to this node. */
+/* Another log id: no member of before can speak to this node, except to learn that it is
+ * a member no more. */
 static int change_log(const struct recover_plan *plan, const char *address,
                       uint64_t applied_index, struct error *error)
 {
@@ -266,7 +267,8 @@ static int change_log(const struct recover_plan *plan, const char *address,
         plan->vote.term > plan->last_term ? plan->vote.term : plan->last_term;
     struct cluster_home_seed seed = {
         .vote = {.term = term,
-                 .log_id = disk_random(),
+                 .log_id =
+                     handshake_successor(plan->vote.log_id, disk_random()),
                  .node_id = plan->vote.node_id,
                  .incarnation = (uint32_t)disk_random() | 2,
                  .nonce = disk_random() | 1},

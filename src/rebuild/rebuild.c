@@ -127,6 +127,12 @@ static void note_reason(struct rebuild *rebuild, int code, const char *text,
 
 static void take_removal(struct rebuild *rebuild)
 {
+    const char *successor = cluster_successor(rebuild->parts.cluster);
+    if (successor != NULL)
+        LOG_ERROR("rebuild",
+                  "the cluster was recovered without this node, which stops: "
+                  "its data may have messages that the recovered cluster lacks",
+                  FIELD_TEXT("member", successor));
     if (!rebuild->parts.removed(rebuild->parts.context,
                                 rebuild->parts.rejoin)) {
         LOG_WARN("rebuild",
@@ -202,6 +208,9 @@ static void start_visit(struct rebuild *rebuild,
     };
     cluster_visitor(parts->cluster, &options.visitor);
     member_pass_write(parts->keys, clock_wall_ms() / 1000, options.pass);
+    const char *successor = cluster_successor(parts->cluster);
+    if (successor != NULL)
+        address_file_add(&options.known, successor);
     add_all(&options.known, &rebuild->invitations);
     add_members(rebuild, &options.known);
     add_all(&options.known, parts->known);

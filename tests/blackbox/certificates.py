@@ -39,7 +39,7 @@ class Authority:
         self._openssl(
             "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
             "-nodes", "-keyout", place / "authority.key", "-out", self.file,
-            "-subj", "/CN=authority", "-days", "2", "-config", place / "configuration",
+            "-subj", "/CN=authority", "-days", "36500", "-config", place / "configuration",
             "-addext", "basicConstraints=critical,CA:true",
         )  # fmt: skip
 

@@ -219,3 +219,13 @@ def test_settings_need_each_other(tmp_path, authority):
                        "--raft-listen=127.0.0.1:0")  # fmt: skip
     assert done.returncode == 1
     assert "/nowhere/ca.pem" in done.stderr
+
+
+def test_prefer_goes_on_with_certificates_that_are_refused(new_cluster, authority):
+    """All have a certificate for another host."""
+    flags = tls_flags(authority, authority.issue("elsewhere.example"), "prefer")
+    cluster = new_cluster(*flags)
+    cluster.wait_leader().topic()
+    publishes_through(cluster, "orders")
+    assert set(connections(cluster.nodes[0]).values()) == {"no"}
+    assert "elsewhere.example" in cluster.nodes[0].log()

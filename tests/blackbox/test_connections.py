@@ -1,6 +1,10 @@
 """What the connections to targets do: kept alive, broken, closed at rest."""
 
+import os
+import socket
 from pathlib import Path
+
+import pytest
 
 from node import wait_until
 from receiver import hang
@@ -100,3 +104,16 @@ def test_a_deleted_publisher_leaves_no_connection(node, new_receiver):
         receiver.wait_requests(50 * number)
         assert node.delete(f"/api/publishers/{publisher}").status == 204
         wait_until(lambda: descriptors() < before + 10, "the connections are closed")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, for a hosts file of its own")
+def test_raft_listens_on_all_addresses_of_a_name(new_node, tmp_path):
+    hosts = tmp_path / "hosts"
+    hosts.write_text("127.0.0.2 both.test\n127.0.0.3 both.test\n")
+    enter = f'mount --bind {hosts} /etc/hosts && exec "$@"'
+    prefix = ["unshare", "--mount", "sh", "-c", enter, "-", "env", "RESOLV_MULTI=on"]
+    node = new_node(start=False, prefix=prefix)
+    node.flags.append(f"--raft-listen=both.test:{node.raft_port}")
+    node.start()
+    for host in ("127.0.0.2", "127.0.0.3"):
+        socket.create_connection((host, node.raft_port)).close()

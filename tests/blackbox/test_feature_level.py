@@ -1,6 +1,9 @@
 """The feature level: it rises when every member knows it, unless it is held."""
 
+import json
+
 from node import run_program, wait_until
+from released_data import told_of, unpack
 
 
 KNOWN = 4  # By this program.
@@ -16,7 +19,9 @@ def wait_level(node):
 
 
 def test_rises_by_itself(node):
-    wait_level(node)
+    """A new node has it before it makes its first change."""
+    node.topic()
+    assert level(node) == KNOWN
     (member,) = node.get("/api/cluster").json()["data"]["members"]
     assert member["level_known"] == KNOWN
 
@@ -39,18 +44,21 @@ def test_is_held_and_released(new_cluster):
     assert not leader.get("/api/cluster").json()["data"]["level_held"]
 
 
-def held_node(new_node):
-    """The level rises within a second after the start, so try more than once."""
-    for _ in range(10):
-        node = new_node()
+def held_node(new_node, place):
+    """Old data, whose level rises within a second after the start: try more than once."""
+    for attempt in range(10):
+        node = new_node(directory=unpack(place / str(attempt), "0.1.0"))
+        node.token = json.loads(told_of("0.1.0").read_text())["token"]
         node.topic("postoffice.hold-level")
+        for name in ("empty", "orders"):
+            assert node.delete(f"/api/topics/{name}?force=true").status == 204
         if level(node) < KNOWN:
             return node
     raise AssertionError("the level rose before it could be held")
 
 
-def test_nothing_new_begins_while_it_is_held(new_node):
-    node = held_node(new_node)
+def test_nothing_new_begins_while_it_is_held(new_node, tmp_path):
+    node = held_node(new_node, tmp_path)
     node.topic("orders", origin_host="http://127.0.0.1:9/", recovery_enabled=True)
     recovery = node.get("/api/topics/orders").json()["data"]["recovery"]
     assert "when all members run this version" in recovery["last_error"]
@@ -66,7 +74,8 @@ def test_nothing_new_begins_while_it_is_held(new_node):
     kept = node.publisher("http://127.0.0.1:9/", active=False)["id"]
     answer = node.request("PATCH", f"/api/publishers/{kept}", oauth)
     assert answer.status == 409 and "oauth_token_url" in answer.errors
-    done = run_program("cluster", "release-level", f"--url={node.url}")
+    token = {"POSTOFFICE_TOKEN": node.token}
+    done = run_program("cluster", "release-level", f"--url={node.url}", env=token)
     assert done.returncode == 0, done
     wait_level(node)
     assert node.post("/api/publishers", body).status == 201

@@ -1,6 +1,7 @@
 """Members that come, go, move and lose what they had, while messages flow."""
 
 import shutil
+import subprocess
 import time
 
 from cluster import ClusterWriters
@@ -348,3 +349,45 @@ def test_all_say_when_a_majority_has_lost_its_data(cluster):
         told = run_program("status", f"--url={node.url}").stdout
         assert words in told and "stop node 1 and run `postoffice recover" in told
         assert 'node_halted{reason="majority_lost"} 1' in node.get("/metrics").body.decode()
+
+
+def test_a_member_that_was_set_back_to_a_snapshot_is_rebuilt(cluster, tmp_path):
+    leader = cluster.wait_leader()
+    leader.topic()
+    member = cluster.followers()[0]
+    member.kill()
+    subprocess.run(["cp", "-a", member.directory, tmp_path / "snapshot"], check=True)
+    member.start()
+    last = leader.publish_many(range(100))[-1]
+    wait_until(lambda: len(leader.message(last)["replicated_to"]) == 3, "all have it")
+    assert "snapshot" not in member.log()
+    member.kill()
+    shutil.rmtree(member.directory)
+    shutil.move(tmp_path / "snapshot", member.directory)
+    member.start(wait=False)
+    wait_until(lambda: "set back to a snapshot" in member.log(), "it says so")
+    wait_until(lambda: member.ready() and len(voters(member)) == 3, "it votes again")
+    cluster.wait_agreement()
+
+
+def test_former_members_stop_when_they_meet_the_recovered_cluster(cluster):
+    cluster.wait_leader().topic()
+    cluster.wait_agreement()
+    first, *former = cluster.nodes
+    for node in cluster.nodes:
+        node.kill()
+    done = run_program("recover", "--force-new-cluster", f"--data-dir={first.directory}")
+    assert done.returncode == 0, done
+    # They are a majority, and elect a leader while the recovered node is away.
+    for node in former:
+        node.start(wait=False)
+    cluster.wait_leader()
+    first.start()
+    for node in former:
+        wait_until(lambda: "removed" in reason_of(node, cluster.id_of(node)), "it stops")
+        assert "the cluster was recovered without this node" in node.log()
+        assert node.get("/readyz/write").status == 503
+    first.publish(1)
+    back = first.post("/api/cluster/members", {"raft": f"{former[0].host}:{former[0].raft_port}"})
+    assert back.status == 200, back
+    wait_until(lambda: voters(first) == {1, 2}, "it is a member again")
