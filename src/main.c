@@ -1,19 +1,16 @@
 /* Runs the subcommand: `serve` runs a node, the others (cli/) use a running
  * node's API. */
 #include "base/logger.h"
-#include "base/memory.h"
 #include "cli/invocation.h"
 #include "crash_log.h"
 #include "node.h"
 #include "process_again.h"
 #include "settings.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 /* Keeps batches of a few hundred KiB on the heap, whose pages stay mapped: they
@@ -23,23 +20,6 @@ static void tune_heap(void)
     mallopt(M_MMAP_THRESHOLD, 64 * 1024 * 1024);
     mallopt(M_TRIM_THRESHOLD, 256 * 1024 * 1024);
     mallopt(M_TOP_PAD, 4 * 1024 * 1024);
-}
-
-/* [::] means all addresses of both families. A kernel without IPv6 has only those of
- * IPv4. The texts live as long as the process. */
-static void fall_back_to_ipv4(const char **address)
-{
-    static const char any[] = "[::]:";
-    if (strncmp(*address, any, strlen(any)) != 0)
-        return;
-    int probe = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (probe >= 0) {
-        close(probe);
-    } else if (errno == EAFNOSUPPORT) {
-        char text[32];
-        snprintf(text, sizeof text, "0.0.0.0:%s", *address + strlen(any));
-        *address = memory_text(text);
-    }
 }
 
 static int serve(struct invocation *invocation)
@@ -60,9 +40,6 @@ static int serve(struct invocation *invocation)
     crash_log_setup();
     settings_warn();
     tune_heap();
-    fall_back_to_ipv4(&settings.raft_listen);
-    for (uint32_t i = 0; i < settings.listen.count; i++)
-        fall_back_to_ipv4(&settings.listen.texts[i]);
     bool again = false;
     int rc = node_run(&settings, &again, &error);
     if (again)

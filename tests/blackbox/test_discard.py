@@ -9,7 +9,7 @@ from marks import release_only
 from node import free_port, run_program, wait_until
 from receiver import fail, ok
 from terminal import run_on_terminal
-from test_feature_level import wait_level
+from test_feature_level import held_node, wait_level
 from test_replay import wait_done
 from test_rules import assert_problem
 
@@ -135,11 +135,9 @@ def test_command_line(node, mixed):
     assert done.returncode == 0 and "22" in done.stdout, done
 
 
-def test_needs_the_feature_level(node):
+def test_needs_the_feature_level(new_node, tmp_path):
     """Until all members know it, a replay can do what it always could."""
-    run_program("cluster", "hold-level", f"--url={node.url}")
-    if node.get("/api/cluster").json()["data"]["level"] == 3:
-        pytest.skip("the level was raised at once")
+    node = held_node(new_node, tmp_path)
     node.topic()
     publisher = node.publisher("http://127.0.0.1:9/", active=False)["id"]
     problem = assert_problem(
