@@ -5,7 +5,7 @@ image:
   tag: "" # Empty: the chart's version.
   pullSecrets: [] # Names.
 
-# 1, 3 or 5. Before you lower it, remove the members: postoffice cluster remove ID.
+# 1, 3 or 5. Read "Grow and shrink" in the manual before you change it.
 replicas: 3
 
 # The Secret with the keys cluster-secret and tokens. Empty: the release's name.

@@ -304,7 +304,7 @@ def test_pods_come_and_go(new_operator):
             del operator.own["replicas"]
             operator.apply()
     with operator.step("the volumes are enlarged"):
-        operator.run(blocks("Grow and shrink")[1])
+        operator.run(blocks("Grow and shrink")[2])
         operator.apply(blocks("Grow and shrink", "yaml")[1])
     with operator.step("scaled to 0, and applied again"):
         operator.run("kubectl scale statefulset postoffice --replicas 0")
@@ -388,19 +388,24 @@ def test_the_released_version_is_upgraded(new_operator):
         second.run(re.sub(r"(generic |statefulset/)", r"\1billing-", blocks("Install")[0]))
     second.begin_traffic()
     with operator.step("the first cluster meanwhile"), second.step("one node grows to three"):
+        second.run(re.sub(r"(statefulset.)", r"\1billing-", blocks("Grow and shrink")[1]))
         del second.own["components"]
         second.apply()
     assert operator.settled()["cluster_id"] != second.settled()["cluster_id"]
 
 
-def test_helm_and_one_node_that_is_scaled(new_operator):
+def test_helm(new_operator):
     operator = new_operator()
     with operator.step("first start of one node, with Helm"):
         operator.run(blocks("Install")[0].split("kubectl apply")[0])
         operator.run(blocks("Helm")[0].strip() + " --set replicas=1,resources.requests.cpu=50m")
     operator.begin_traffic()
-    with operator.step("`kubectl scale` to three"):
-        operator.run("kubectl scale statefulset postoffice --replicas 3")
+    with operator.step("it grows to three"):
+        operator.run(blocks("Grow and shrink")[1])
+        operator.run(
+            "helm upgrade postoffice ../postoffice/deploy/helm --reuse-values --set replicas=3\n"
+            "kubectl rollout status statefulset/postoffice"
+        )
 
 
 def test_machines_go(new_operator):

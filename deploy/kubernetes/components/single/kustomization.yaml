@@ -1,4 +1,4 @@
-# One node, for development or little traffic. Without this component it grows to three.
+# One node, for development or little traffic. docs/kubernetes.md tells how it grows.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
