@@ -45,16 +45,17 @@ static void give_back(struct request *request, enum exchange_step step)
 void client_leaving(void *context)
 {
     struct http_server *server = context;
-    while (!LIST_EMPTY(&server->answered)) {
-        struct request *request = LIST_FIRST(&server->answered);
+    struct request *request, *next;
+    LIST_FOREACH_SAFE(request, &server->answered, link, next)
+    {
         struct client_request *client = client_of(request);
-        LIST_REMOVE(request, link);
         if (client->parts != NULL)
             client->parts->forget(request);
         request_close(request);
         free(client);
         server->request_count--;
     }
+    LIST_INIT(&server->answered);
 }
 
 static void write_header(struct request *request, int status, const char *type)

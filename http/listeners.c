@@ -71,12 +71,11 @@ void listeners_resume(struct listeners *listeners)
 
 static uint16_t bound_port(int fd)
 {
-    struct sockaddr_storage name = {0};
+    struct sockaddr_in6 name = {0};
     socklen_t length = sizeof name;
     getsockname(fd, (struct sockaddr *)&name, &length);
-    if (name.ss_family == AF_INET6)
-        return ntohs(((struct sockaddr_in6 *)&name)->sin6_port);
-    return ntohs(((struct sockaddr_in *)&name)->sin_port);
+    /* The port is at the same place for both families. */
+    return ntohs(name.sin6_port);
 }
 
 static void set_port(struct sockaddr *name, uint16_t port)

@@ -171,7 +171,8 @@ class Operator:
             self.own[name] = self.own.get(name, []) + value if isinstance(value, list) else value
         # The machines have two cores together.
         small = "- {op: remove, path: /spec/template/spec/containers/0/resources/requests/cpu}"
-        patches = [*self.own.get("patches", []), {"target": {"kind": "StatefulSet"}, "patch": small}]
+        patches = list(self.own.get("patches", []))
+        patches.append({"target": {"kind": "StatefulSet"}, "patch": small})
         text = yaml.safe_dump({**self.own, "patches": patches})
         (self.folder / "kustomization.yaml").write_text(text)
 
