@@ -47,8 +47,8 @@ def test_values_that_json_libraries_refuse(new_node, tmp_path):
 
 @contextlib.contextmanager
 def stranger(answer):
-    """Yields its URL and the methods and queries that it was asked with. `answer(method, number)` gives
-    status and body, or None to close the connection."""
+    """Yields its URL and the methods and queries that it was asked with.
+    `answer(method, number)` gives status and body, or None to close the connection."""
     methods = []
 
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -92,10 +92,10 @@ def test_nothing_is_deleted_if_the_backlog_is_unknown(answer):
 
 
 def test_a_message_comes_between_the_look_and_the_deletion():
-    answers = {"GET": (200, '{"data": {"backlog": 0}}'), "DELETE": (409, '{"detail": "It has some."}')}
+    answers = {"GET": (200, '{"data": {"backlog": 0}}'), "DELETE": (409, '{"detail": "Some."}')}
     with stranger(lambda method, _: answers[method]) as (url, methods):
         code, text = run_on_terminal("publisher", "delete", 1, url, answer="y")
-    assert code == 1 and "It has some." in text and methods == ["GET", "DELETE?if_settled=true"]
+    assert code == 1 and "Some." in text and methods == ["GET", "DELETE?if_settled=true"]
 
 
 def replay(state):
@@ -132,7 +132,8 @@ def test_health_needs_no_token(new_node, tmp_path):
     assert good(run_at(new_node(f"--api-tokens-file={file}"), "health")) == "ready\n"
     waiting = new_node(start=False)
     assert run_at(waiting, "health", "--live").returncode == 1
-    waiting.flags.append(f"--initial-cluster=1=127.0.0.1:{waiting.raft_port},2=127.0.0.1:{free_port()}")
+    members = f"1=127.0.0.1:{waiting.raft_port},2=127.0.0.1:{free_port()}"
+    waiting.flags.append(f"--initial-cluster={members}")
     waiting.start(wait=False)
     wait_until(lambda: run_at(waiting, "health", "--live").returncode == 0, "it lives")
     done = run_at(waiting, "health")

@@ -232,7 +232,7 @@ def test_tail_of_a_message_that_dies_after_a_newer_one(shared, name, new_receive
     )  # fmt: skip
     ids = [shared.publish(0, name, {"kind": kind})["id"] for kind in ("late", "early", "early")]
     wait_until(lambda: shared.publisher_state(early)["dead"] == 2, "the newer ones are dead")
-    tail = Terminal("tail", flag, "-t", name, "--last=1", "--count=2", "--json", f"--url={shared.url}")
+    tail = Terminal("tail", flag, "-t", name, "-n1", "--count=2", "--json", f"--url={shared.url}")
     tail.wait_for(lambda text: "\n" in text, "the last dead one")
     assert shared.post(f"/api/publishers/{late}/resume").status == 200
     assert tail.end() == 0

@@ -330,7 +330,7 @@ def test_resumes_where_it_was_cut(node, new_proxy, tmp_path, verdict):
 
 
 def keys_of(node):
-    return int(re.search(r"\npostoffice_idempotency_keys (\d+)", node.get("/metrics").body.decode())[1])
+    return int(re.search(rb"\npostoffice_idempotency_keys (\d+)", node.get("/metrics").body)[1])
 
 
 def test_a_batch_uses_a_key_for_each_topic(node, new_proxy, tmp_path):

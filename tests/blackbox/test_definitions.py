@@ -1,10 +1,10 @@
 """`postoffice export` and `apply`: topics and publishers as a file in git."""
 
-import base64
 import hmac
 import json
 import re
 import signal
+from base64 import b64decode, b64encode
 
 import pytest
 
@@ -280,7 +280,8 @@ def test_prune_loses_no_backlog_unasked(node, tmp_path):
         ({"topic": []}, "'topic'"),
         ({"topics": [{"name": "a b", "origin_host": "x"}]}, "topics[0].name"),
         ({"publishers": [{"topic": "a", "target": "http://x/", "moved_from": 1}]}, "moved_from"),
-        ({"publishers": [{"topic": "a", "target": "http://x/", "moved_from": "http://x/"}]}, "twice"),
+        ({"publishers": [{"topic": "a", "target": "http://x/", "moved_from": "http://x/"}]},
+         "twice"),
         ({"topics": [ORDERS, ORDERS]}, "topics[1] is the same as topics[0]"),
         ({"publishers": [{"topic": "a", "target": "http://x/", "retries": 1}]}, "'retries'"),
         ({"publishers": [{"topic": "a", "target": "http://x/", "secret": "s"}]}, "secret"),
@@ -378,7 +379,7 @@ def test_an_application_creates_topics_at_the_same_time(new_node, tmp_path):
     wait_until(lambda: node.get("/api/topics/t0").status == 200, "the plan is made")
     node.post("/api/topics", {**ORDERS, "name": names[-1]})
     wait_until(lambda: node.get("/api/publishers/20").status == 200, "all are there", timeout=20)
-    wait_until(lambda: state_of_file(node) == {"state": "applied", "reason": None}, "it says so", 10)
+    wait_until(lambda: state_of_file(node) == {"state": "applied", "reason": None}, "it says so")
 
 
 def test_what_stays_refused_is_shown_by_every_node(new_cluster, tmp_path):
@@ -414,7 +415,7 @@ def test_files_that_the_file_names_are_followed(new_node, tmp_path, receiver, au
 
     issue("first")
     publishers = [
-        {"topic": "orders", "target": target, **{name: {"file": str(files[name])} for name in files}}
+        {"topic": "orders", "target": target, **{key: {"file": str(files[key])} for key in files}}
         for target, files in (
             (receiver.url, {"bearer_token": token, "secret": secret}),
             ("https://127.0.0.1:1/", pair),
@@ -438,8 +439,8 @@ def test_files_that_the_file_names_are_followed(new_node, tmp_path, receiver, au
     wait_until(lambda: sent()[0] == "Bearer newer", "it is renewed", 20)
     request = receiver.arrived()[-1]
     signed = "{webhook-id}.{webhook-timestamp}.".format_map(request.headers).encode() + request.body
-    digest = hmac.digest(base64.b64decode(rotated.removeprefix("whsec_")), signed, "sha256")
-    assert request.headers["webhook-signature"].split()[0] == f"v1,{base64.b64encode(digest).decode()}"
+    digest = hmac.digest(b64decode(rotated.removeprefix("whsec_")), signed, "sha256")
+    assert request.headers["webhook-signature"].startswith(f"v1,{b64encode(digest).decode()}")
 
 
 def test_a_target_moves(new_node, tmp_path, receiver):
@@ -468,7 +469,7 @@ def test_a_target_moves(new_node, tmp_path, receiver):
 
 
 @pytest.mark.parametrize("had", ["publisher", "recovery"])
-def test_the_file_respects_the_hold_of_a_restored_cluster(new_node, tmp_path, receiver, request, had):
+def test_the_hold_of_a_restored_cluster_stays(new_node, tmp_path, receiver, request, had):
     host = OriginHost().up()
     request.addfinalizer(host.down)
     original, copy = new_node(), new_node(start=False)
@@ -482,7 +483,8 @@ def test_the_file_respects_the_hold_of_a_restored_cluster(new_node, tmp_path, re
     good(run_program("restore", tmp_path / "backup", f"--data-dir={copy.directory}"))
     host.keep("orders", "kept by the shop", {})
     topics = [
-        {"name": name, "origin_host": host.url, "recovery_enabled": True} for name in ("orders", "new")
+        {"name": name, "origin_host": host.url, "recovery_enabled": True}
+        for name in ("orders", "new")
     ]
     publishers = [{"topic": "orders", "target": receiver.url}]
     copy.flags.append(write(tmp_path / "file.json", {"topics": topics, "publishers": publishers}))

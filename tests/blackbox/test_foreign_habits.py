@@ -115,14 +115,15 @@ def test_join_by_a_url_of_a_private_authority(new_node, authority):
 @pytest.mark.parametrize(("mark", "kind"), [(b"", "BearerToken"), (b"", "JWT"), (MARK, "Bearer")])
 def test_tokens_by_other_names(node, name, tokens, new_receiver, mark, kind):
     tokens.valid.add("A")
-    tokens.reply = Reply(200, {}, mark + json.dumps({"access_token": "A", "token_type": kind}).encode())
+    body = json.dumps({"access_token": "A", "token_type": kind})
+    tokens.reply = Reply(200, {}, mark + body.encode())
     publisher = node.publisher(new_receiver(tokens.judges).url, name, **credentials(tokens))
     answer = node.post(f"/api/publishers/{publisher['id']}/test").json()
     assert answer["data"]["test"]["status"] == 204, answer
 
 
 def test_a_gateway_answers_403_to_an_old_token(node, name, tokens, new_receiver):
-    target = new_receiver(lambda request: Reply(204 if tokens.judges(request).status == 204 else 403))
+    target = new_receiver(lambda got: Reply(204 if tokens.judges(got).status == 204 else 403))
     publisher = node.publisher(target.url, name, max_attempts=1, **credentials(tokens))
     assert attempts_of(node, name, publisher) == 1
     tokens.valid.clear()
@@ -150,7 +151,7 @@ def test_a_token_server_does_not_decode_the_secret(node, name, tokens, new_recei
     ],
 )
 def test_the_words_of_a_token_server(node, name, new_receiver, tokens, words, told):
-    tokens.behaviour = lambda request: Reply(401, {}, json.dumps({"message": words(request)}).encode())
+    tokens.behaviour = lambda got: Reply(401, {}, json.dumps({"message": words(got)}).encode())
     publisher = node.publisher(new_receiver(fail()).url, name, **credentials(tokens))
     node.publish(1, name)
     assert last_error(node, publisher["id"])["text"].endswith(told)

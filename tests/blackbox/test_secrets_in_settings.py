@@ -18,7 +18,8 @@ SECRETS = [
 
 
 def settings():
-    return [line.split("\t")[0] for line in run_program("serve", "--print-config").stdout.splitlines()]
+    lines = run_program("serve", "--print-config").stdout.splitlines()
+    return [line.split("\t")[0] for line in lines]
 
 
 def assert_silent(done):
@@ -32,7 +33,8 @@ def test_in_place_of_a_file(new_node, authority, secret):
     good = {"cert": certificate, "key": key, "ca": authority.file}
     tls = [f"--tls-{part}={good[part]}" for part in ("cert", "key")]
     tls += [f"--cluster-tls-{part}={file}" for part, file in good.items()]
-    files = [each for each in settings() if each.endswith(("-file", "-key", "-cert", "-ca", "definitions"))]
+    endings = ("-file", "-key", "-cert", "-ca", "definitions")
+    files = [each for each in settings() if each.endswith(endings)]
     assert len(files) >= 11
     for setting in [*files, "pubsub-credentials"]:
         assert_silent(run_program("serve", f"--{setting}={secret}", "--print-config"))
@@ -73,7 +75,8 @@ def test_in_flags(shared, arguments):
 @pytest.mark.parametrize("kind", ["env", "file"])
 def test_in_definitions(shared, kind):
     publisher = {"topic": "a", "target": "http://127.0.0.1:1/", "bearer_token": {kind: SECRETS[0]}}
-    done = run_program("apply", "-", f"--url={shared.url}", stdin=json.dumps({"publishers": [publisher]}))
+    text = json.dumps({"publishers": [publisher]})
+    done = run_program("apply", "-", f"--url={shared.url}", stdin=text)
     assert done.returncode == 1 and "lacks a credential" in done.stderr
     assert_silent(done)
 
@@ -87,9 +90,8 @@ def test_googles_key_in_the_variable(new_node, tmp_path, request, kind):
         "broken": lambda: '{"type": "service_account", "private_key": "TOPSECRET"}',
         "encoded": lambda: SECRETS[1],
     }[kind]()
-    node = new_node(
-        f"--pubsub-endpoint={google.endpoint}", prefix=["env", f"GOOGLE_APPLICATION_CREDENTIALS={key}"]
-    )
+    prefix = ["env", f"GOOGLE_APPLICATION_CREDENTIALS={key}"]
+    node = new_node(f"--pubsub-endpoint={google.endpoint}", prefix=prefix)
     wait_level(node)
     node.topic()
     publisher = node.publisher("projects/shop/topics/out", type="pubsub")["id"]
