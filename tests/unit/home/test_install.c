@@ -1,6 +1,7 @@
 /* Another state is put in place as a whole or not at all, wherever a crash comes:
  * each test stops at a point of the way and starts again. */
 #include "src/home/install.h"
+#include "src/home/members_file.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -234,6 +235,38 @@ static void test_a_command_that_broke_off_is_told(void **state)
     assert_false(install_is_unfinished(&dir));
 }
 
+static void test_clearing_keeps_what_was_set_aside(void **state)
+{
+    (void)state;
+    assert_int_equal(install_set_aside(&dir, NULL), 0);
+    write_text(dir.store, "founded");
+    write_text(dir.log, "founded");
+    assert_int_equal(install_clear(&dir, NULL), 0);
+    assert_false(is_there("log"));
+    assert_false(is_there("store/text"));
+    assert_false(is_there("replaced"));
+    assert_true(is_there("set-aside/store/text"));
+}
+
+static void test_members_of_this_version_and_of_the_last(void **state)
+{
+    struct members_file members;
+    struct address_file old = {0};
+    (void)state;
+    assert_false(members_file_read(&dir, &members));
+    address_file_add(&old, "b:1");
+    assert_int_equal(address_file_write(&dir, ADDRESS_FILE_MEMBERS, &old, NULL),
+                     0);
+    assert_true(members_file_read(&dir, &members));
+    assert_int_equal(members.node_id, 0);
+    assert_string_equal(members.others.addresses[0], "b:1");
+    members = (struct members_file){.node_id = 65535};
+    assert_int_equal(members_file_write(&dir, &members, NULL), 0);
+    assert_true(members_file_read(&dir, &members));
+    assert_int_equal(members.node_id, 65535);
+    assert_int_equal(members.others.count, 0);
+}
+
 #define TEST(name)                                                             \
     cmocka_unit_test_setup_teardown(name, open_directory, remove_directory)
 
@@ -249,6 +282,8 @@ int main(void)
         TEST(test_a_crash_while_a_state_is_set_aside),
         TEST(test_what_was_set_aside_comes_back),
         TEST(test_a_command_that_broke_off_is_told),
+        TEST(test_clearing_keeps_what_was_set_aside),
+        TEST(test_members_of_this_version_and_of_the_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
