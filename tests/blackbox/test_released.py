@@ -188,6 +188,21 @@ def test_the_command_line_asks_a_released_node(receiver):
 
 
 @needs_released
+@pytest.mark.parametrize("version", VERSIONS)
+def test_send_and_prune_do_without_what_a_released_node_lacks(new_node, version):
+    node = new_node(start=False)
+    node.binary = Path(f"{FOLDER}/{version}/postoffice")
+    node.start().topic()
+    url = f"--url={node.url}"
+    assert run_program("send", "-t", "orders", url, stdin="7\n8\n").stdout == "1\n2\n"
+    node.publisher("http://127.0.0.1:1/", from_now=True)
+    done = run_program("apply", "-", "--prune", url, stdin="{}")
+    assert done.returncode == 0, done
+    assert node.get("/api/topics").json()["data"] == []
+    assert run_program("status", url).returncode == 0
+
+
+@needs_released
 def test_replays_beside_the_released_program(old_cluster, receiver):
     """Whoever leads, a replay does what the released program can do, and is
     stored as that knows it."""
