@@ -7,6 +7,7 @@
  *   has answered it, and a connection with too many is closed.
  * - A header block may name one field of the HPACK table some hundred thousand times.
  * - A body that is too large gets 413. h2o would tell the client to send it again.
+ * - A client that waits for "100 Continue" gets it.
  * - Frames of unknown types are skipped. h2o would print a line for each.
  *
  * h2o's own graceful shutdown is not used: it drops the bodies that are arriving. */
@@ -64,13 +65,34 @@ static void drop_body(struct connection *connection, h2o_http2_stream_t *stream,
     h2o_buffer_consume(&stream->_req_body, stream->_req_body->size);
 }
 
+static void send_continue(h2o_http2_conn_t *conn, uint32_t stream_id)
+{
+    /* ":status: 100", in a form that leaves the HPACK table as it is. */
+    static const uint8_t block[] = {0x08, 0x03, '1', '0', '0'};
+    size_t size = H2O_HTTP2_FRAME_HEADER_SIZE + sizeof block;
+    uint8_t *to = (uint8_t *)h2o_buffer_reserve(&conn->_write.buf, size).base;
+    to = h2o_http2_encode_frame_header(
+        to, sizeof block, H2O_HTTP2_FRAME_TYPE_HEADERS,
+        H2O_HTTP2_FRAME_FLAG_END_HEADERS, (int32_t)stream_id);
+    memcpy(to, block, sizeof block);
+    conn->_write.buf->size += size;
+    h2o_http2_conn_request_write(conn);
+}
+
+static bool ends_header(const h2o_http2_frame_t *frame)
+{
+    return (frame->type == H2O_HTTP2_FRAME_TYPE_HEADERS ||
+            frame->type == H2O_HTTP2_FRAME_TYPE_CONTINUATION) &&
+           (frame->flags & H2O_HTTP2_FRAME_FLAG_END_HEADERS) != 0;
+}
+
 /* Returns 0, or the error that ends the connection. */
-static int check_stream(struct connection *connection, uint32_t id,
-                        const char **ret_fault)
+static int check_stream(struct connection *connection,
+                        const h2o_http2_frame_t *frame, const char **ret_fault)
 {
     size_t body_max = connection->worker->common->options.body_bytes_max;
     h2o_http2_stream_t *stream =
-        h2o_http2_conn_get_stream(conn_of(connection), id);
+        h2o_http2_conn_get_stream(conn_of(connection), frame->stream_id);
     if (stream == NULL)
         return 0;
     if (stream->req.headers.size > RAW_FIELDS_MAX) {
@@ -79,6 +101,9 @@ static int check_stream(struct connection *connection, uint32_t id,
     }
     if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY)
         return 0;
+    if (ends_header(frame) &&
+        h2o_find_header(&stream->req.headers, H2O_TOKEN_EXPECT, -1) >= 0)
+        send_continue(conn_of(connection), frame->stream_id);
     size_t expected = stream->_expected_content_length;
     if (stream->req.res.status != 0 || stream->_req_body->size > body_max ||
         (expected != SIZE_MAX && expected > body_max))
@@ -113,7 +138,7 @@ static ssize_t read_frame(h2o_http2_conn_t *conn, const uint8_t *bytes,
     }
     if (frame.stream_id == 0 || frame.type == H2O_HTTP2_FRAME_TYPE_RST_STREAM)
         return used;
-    int error = check_stream(connection, frame.stream_id, ret_fault);
+    int error = check_stream(connection, &frame, ret_fault);
     return error != 0 ? error : used;
 }
 

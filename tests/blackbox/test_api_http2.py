@@ -98,6 +98,8 @@ class Client:
             answer = self.answers.get(getattr(event, "stream_id", 0))
             if isinstance(event, h2.events.ResponseReceived):
                 answer.headers = dict(event.headers)
+            elif isinstance(event, h2.events.InformationalResponseReceived):
+                answer.headers = dict(event.headers)
             elif isinstance(event, h2.events.DataReceived):
                 answer.body += event.data
                 self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
@@ -184,6 +186,12 @@ def test_answers_are_those_of_http_1(start, authority):
         answer = client.answer(stream)
         assert answer.status == 201
         assert node.message(answer.json()["id"])["payload"] == number
+    waiting = client.begin("POST", "/api/messages", [("expect", "100-continue")], ends=False)
+    while not client.answers[waiting].headers:
+        client.read()
+    assert client.answers[waiting].status == 100
+    client.upload(waiting, message(1))
+    assert client.answer(waiting).status == 201
     large = client.ask("POST", "/api/messages", JSON, message("x" * 290_000)).json()
     for path in (f"/api/messages/{large['id']}", "/app.js", "/api/topics?limit=1"):
         assert client.ask("GET", path).body == node.get(path).body
