@@ -159,7 +159,8 @@ def test_what_is_of_another_topic_looks_like_what_is_not_there(shared, name):
         (lambda n: shared.post(f"{path}/discard", {"publisher": n}), other_publisher, 400),
         (lambda n: shared.get(f"{path}/explain?publisher={n}"), other_publisher, 404),
         (lambda n: shared.get(f"{path}/request?publisher={n}"), other_publisher, 404),
-        (lambda n: shared.post(f"/api/publishers/{publisher}/replay", {"from": n}), other_message, 400),
+        (lambda n: shared.post(f"/api/publishers/{publisher}/replay", {"from": n}),
+         other_message, 400),
     ]:
         assert told(ask, other) == told(ask, 999999999)
         assert told(ask, other)[0] == status

@@ -327,7 +327,8 @@ def test_a_removed_member_joins_at_its_next_start_with_rejoin(new_cluster):
         )
         if learns:
             wait_until(lambda: "removed" in reason_of(gone, number), "it says so")
-            assert 'postoffice_node_halted{reason="removed"} 1' in gone.get("/metrics").body.decode()
+            metrics = gone.get("/metrics").body.decode()
+            assert 'postoffice_node_halted{reason="removed"} 1' in metrics
             assert gone.stop() == 0
             assert number not in members_of(leader)
         gone.start(wait=False)

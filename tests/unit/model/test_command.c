@@ -3,6 +3,7 @@
 #include "command_samples.h"
 
 #include "base/memory.h"
+#include "storage/model/idempotency.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -161,12 +162,47 @@ static void test_authors_come_back(void **state)
     encoder_close(&out);
 }
 
+/* The only command with both fields: the key stands before the author. */
+static void test_a_replay_has_key_and_author(void **state)
+{
+    static const char frozen[] =
+        "\x02\x28\x03\0\x37\0\0\0\x01\0\0\0\0\0\0\0\0\0\0\0"
+        "\x16\0\x09\0\0\0\x06"
+        "0123456789abcdef"
+        "k"
+        "\x03\0\x01"
+        "ar";
+    struct idempotency request = {
+        .scope = 9, .route = IDEMPOTENT_REPLAY, .key = slice_text("k")};
+    struct command_replay_start start = {.publisher_id = 4,
+                                         .idempotency = &request};
+    struct encoder out = {0};
+    struct command command;
+    (void)state;
+    memcpy(request.request_hash, "0123456789abcdef",
+           sizeof request.request_hash);
+    command_replay_start_encode(&out, 1, &start);
+    command_sign(&out, 0,
+                 &(struct author){.who = slice_text("a"),
+                                  .request_id = slice_text("r")});
+    assert_memory_equal(out.data, frozen, sizeof frozen - 1);
+    struct slice entry = encoder_slice(&out);
+    assert_int_equal(command_next(&entry, &command), 0);
+    assert_true(slice_is(command.author.who, "a"));
+    assert_int_equal(idempotency_decode(command.idempotency, &request), 0);
+    assert_true(slice_is(request.key, "k"));
+    assert_int_equal(command_replay_start_decode(command.body, &start), 0);
+    assert_int_equal(start.publisher_id, 4);
+    encoder_close(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bytes_are_frozen),
         cmocka_unit_test(test_entries_hold_many_commands),
         cmocka_unit_test(test_authors_come_back),
+        cmocka_unit_test(test_a_replay_has_key_and_author),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

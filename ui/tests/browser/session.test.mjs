@@ -216,6 +216,6 @@ test('all tabs follow when one signs out, and another person in', async (t) => {
 
     // A tab of another node gets no word, and asks when it is shown again.
     await first.context().request.post('/api/session', { data: { token: tokens.read } })
-    await first.evaluate(() => document.dispatchEvent(new Event('visibilitychange')))
+    await first.evaluate(() => document.dispatchEvent(new window.Event('visibilitychange')))
     await says(first, 'read may read')
 })
