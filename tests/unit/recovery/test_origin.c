@@ -371,7 +371,7 @@ static void test_rubbish_is_told(void **state)
         const char *answer;
         const char *words;
     } samples[] = {
-        {"", "no list of messages in JSON"},
+        {"nul", "no list of messages in JSON"},
         {"<html>", "no list of messages in JSON"},
         {"{\"error\": 1}", "no list of messages in JSON"},
         {"[1]", "an entry is no object with id, topic and payload"},
