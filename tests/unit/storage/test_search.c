@@ -598,6 +598,36 @@ static void test_the_index_spares_looks(void **state)
     world_close(&world);
 }
 
+/* The index keeps the topics from step to step, and must notice a change. */
+static void test_a_field_that_is_added_later_spares_looks(void **state)
+{
+    struct world world;
+    struct search_term term = {SEARCH_FIELD, slice_text("/a"),
+                               slice_text("77")};
+    struct encoder fields = {0};
+    (void)state;
+    world_open(&world, random_seed(5));
+    struct command_topic_update update = {.topic_id = world.topics[2],
+                                          .options = fixture_topic("t3")};
+    const struct message_query query = {
+        .topic_id = update.topic_id, .terms = &term, .term_count = 1};
+    encode_messages(&world.entry, world.now_ms, update.topic_id, 100,
+                    "{\"a\":1}");
+    apply(&world);
+    fixture_commit(&world.fixture);
+    step(&world);
+    assert_true(looks_of(&world, query) >= 100);
+    text_list_add(&fields, term.name);
+    update.options.indexed_fields = encoder_slice(&fields);
+    command_topic_update_encode(&world.entry, world.now_ms, &update);
+    apply(&world);
+    fixture_commit(&world.fixture);
+    step(&world);
+    assert_true(looks_of(&world, query) < 20);
+    encoder_close(&fields);
+    world_close(&world);
+}
+
 /* However many moments there are at which little was settled. */
 static void test_a_page_by_processed_time_ends_with_its_budget(void **state)
 {
@@ -792,6 +822,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_index_never_changes_an_answer),
         cmocka_unit_test(test_the_index_spares_looks),
+        cmocka_unit_test(test_a_field_that_is_added_later_spares_looks),
         cmocka_unit_test(test_a_page_by_processed_time_ends_with_its_budget),
         cmocka_unit_test(test_a_page_fits_into_memory),
         cmocka_unit_test(test_rows_of_what_has_gone_are_swept),
