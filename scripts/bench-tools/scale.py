@@ -17,7 +17,7 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from backlog import FastReceiver, add_publisher, add_topic, fill, wait_until_drained
+from backlog import FastReceiver, add_publisher, add_topic, fill
 from nodes import TOPIC, Node, free_port
 from publish import run_wrk
 
@@ -94,9 +94,17 @@ def publish_us(node: Node) -> float:
     return (cpu_us(node) - before) / requests
 
 
+def wait_until_drained(node: Node) -> None:
+    """Asks for one publisher: /metrics would cost more than what is measured."""
+    until = time.monotonic() + 300
+    while node.get("/api/publishers?limit=1")["totals"]["backlog"] > 0:
+        if time.monotonic() > until:
+            sys.exit("bench: the backlog does not drain")
+        time.sleep(0.05)
+
+
 def deliver(node: Node, topic: str, messages: int) -> None:
     fill(node, topic, messages)
-    time.sleep(0.2)  # The backlog shows with the next commit.
     wait_until_drained(node)
 
 
@@ -258,7 +266,6 @@ def ordering_keys(node: Node, size: int) -> Figures:
             headers = {"content-type": "application/x-ndjson"}
             node.connection.request("POST", "/api/messages/batch", lines, headers)
             node.connection.getresponse().read()
-        time.sleep(0.2)
         before = cpu_us(node)
         node.post(f"/api/publishers/{publisher}/resume")
         wait_until_drained(node)
@@ -334,7 +341,7 @@ def draw(arguments: argparse.Namespace, axis: Axis) -> None:
             growth = values[-1] / values[0]
             verdict = f"{growth:.1f}" + (", **bends**" if growth > BENDS else "")
         cells = " | ".join(shown(value) for value in values)
-        print(f"| {name.strip('()') if name[0] == '(' else name} | {cells} | {verdict} |", flush=True)
+        print(f"| {name.strip('()')} | {cells} | {verdict} |", flush=True)
 
 
 def has_namespaces() -> bool:
