@@ -2,7 +2,7 @@
  *
  * A request that fails costs a new connection and a record in the store. When thousands
  * of targets go down at once, their whole windows would keep the node busy for many
- * seconds. So a publisher without a recent answer begins with two requests, and the
+ * seconds. So a publisher without a recent answer begins with a request or two, and the
  * publishers whose targets gave no answer take turns at a fixed rate. */
 #include "scheduler_internal.h"
 
@@ -52,7 +52,9 @@ uint32_t scheduler_requests_max(const struct scheduler *scheduler,
         (!scheduler->behind || now_ms < publisher->answered_ms + RECENT_MS);
     bool is_slow =
         publisher->sends > 0 && now_ms >= publisher->asked_ms + REFUSAL_MS;
-    return is_trusted || is_slow ? UINT32_MAX : SCHEDULER_FIRST_REQUESTS;
+    if (is_trusted || is_slow)
+        return UINT32_MAX;
+    return scheduler->behind ? 1 : SCHEDULER_FIRST_REQUESTS;
 }
 
 uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
@@ -60,7 +62,7 @@ uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
 {
     if (requests_max == 0)
         return publisher->turn_ms;
-    return requests_max == SCHEDULER_FIRST_REQUESTS && publisher->sends > 0
+    return requests_max != UINT32_MAX && publisher->sends > 0
                ? publisher->asked_ms + REFUSAL_MS
                : 0;
 }
