@@ -489,6 +489,16 @@ static void state_address(struct node *node)
     (void)replica_admit(node->replica, node_clock_ms(node), &self, &error);
 }
 
+/* Returns whether all others of its --initial-cluster were removed. If it has moved,
+ * too, only an operator can tell it of the cluster (postoffice cluster add). */
+static bool is_stranded(const struct node *node)
+{
+    for (unsigned i = 0; i < node->world->founders; i++)
+        if (i != node->number && !node->world->nodes[i].away)
+            return false;
+    return true;
+}
+
 /* A member that waits for others to found a cluster with, because it has lost
  * that there is one: nobody whom it asks may be left. */
 static void invite(struct node *node)
@@ -498,7 +508,8 @@ static void invite(struct node *node)
     for (unsigned i = 0; i < replica_members(node->replica); i++) {
         struct replica_member member = replica_member(node->replica, i);
         if (world_machine(world, member.id) != other ||
-            strcmp(member.address, other->address) != 0)
+            (strcmp(member.address, other->address) != 0 &&
+             !is_stranded(other)))
             continue;
         if (other->up && other->replica == NULL && !other->newcomer &&
             !world->network.cut[node->number][other->number])

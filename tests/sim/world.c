@@ -133,6 +133,9 @@ void world_heal(struct world *world)
         node->disk.slow = false;
         node->disk.journal.space = SPACE_PLENTY;
         node->disk.stalled_until_ms = 0;
+        /* What waits for a process that stands still waits until its time is over. */
+        if (world->quiet_ms < node->paused_until_ms)
+            world->quiet_ms = node->paused_until_ms;
         node->paused_until_ms = node->suspended_until_ms;
         if (!node->up && !node->gone && !node->away)
             node_boot(node);
