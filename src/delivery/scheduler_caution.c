@@ -54,7 +54,8 @@ uint32_t scheduler_requests_max(const struct scheduler *scheduler,
         publisher->sends > 0 && now_ms >= publisher->asked_ms + REFUSAL_MS;
     if (is_trusted || is_slow)
         return UINT32_MAX;
-    return scheduler->behind ? 1 : SCHEDULER_FIRST_REQUESTS;
+    bool has_failed = publisher->turn_ms != 0;
+    return scheduler->behind || has_failed ? 1 : SCHEDULER_FIRST_REQUESTS;
 }
 
 uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
