@@ -219,7 +219,9 @@ def hosts(node: Node, size: int) -> Figures:
         cost = cost_us(
             node, size * rounds, lambda: [deliver(node, "many", 1) for _ in range(rounds)]
         )
-    return {"a delivery, µs": cost}
+        time.sleep(2.5)  # Idle connections are closed.
+        fresh = cost_us(node, size, lambda: (deliver(node, "many", 1), time.sleep(2.5)))
+    return {"a delivery, µs": cost, "the same over a new connection, µs": fresh}
 
 
 def tokens(node: Node, size: int) -> Figures:
