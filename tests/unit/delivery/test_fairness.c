@@ -246,7 +246,7 @@ static void test_free_requests_are_used(void **state)
         world_publish(&world, others, SENDS_MAX);
         world_run_for(&world, 10);
         world_publish(&world, topic, SENDS_MAX);
-        world_run_for(&world, 10);
+        world_run_for(&world, 300); /* Then only its share holds it back. */
         uint32_t before = world.open[hanging];
         world.receivers[other] = RECEIVER_GOOD;
         world_run_for(&world, 10);
