@@ -124,8 +124,19 @@ static void tell_outcomes(struct world *world, const struct command *command,
     struct command_outcomes outcomes;
     if (command_outcomes_decode(command->body, arena, &outcomes) != 0)
         return;
+    /* A command does not tell in which order its results came: a success among them ends
+     * the row of failures, wherever it stands. */
+    bool succeeded = false;
     for (uint32_t i = 0; i < outcomes.count; i++)
-        tell_outcome(world, outcomes.publisher_id, &outcomes.outcomes[i]);
+        succeeded |= outcomes.outcomes[i].state == DELIVERY_DELIVERED;
+    for (uint32_t i = 0; i < outcomes.count; i++) {
+        uint32_t id = outcomes.publisher_id;
+        if (succeeded)
+            world->chronicle->publishers[id].unanswered = 0;
+        tell_outcome(world, id, &outcomes.outcomes[i]);
+        if (succeeded)
+            world->chronicle->publishers[id].unanswered = 0;
+    }
 }
 
 /* ---- Publishers ---- */
