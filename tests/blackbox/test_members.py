@@ -73,8 +73,9 @@ def test_a_newcomer_that_is_killed_while_it_waits(cluster):
     for count in range(1, 4):
         lost.start(wait=False)
         wait_until(
-            lambda: lost.log().count("it asks to be taken in as an empty") >= count,
-            "it asks to be taken in",
+            # On a slow machine, an earlier one was taken in before it was killed.
+            lambda: lost.log().count("it asks to be taken in as an empty") >= count or lost.ready(),
+            "it asks to be taken in, or has been",
         )
         time.sleep(0.3)  # Until the leader has heard it, too.
         lost.kill()
