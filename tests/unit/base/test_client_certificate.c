@@ -101,7 +101,7 @@ static struct slice with_breaks(struct slice text)
             to[length++] = '\r';
         to[length++] = (char)text.data[i];
     }
-    return slice_of(to, length);
+    return arena_copy(&arena, slice_of(to, length)); /* join() needs a NUL. */
 }
 
 static void expect_certificate(struct slice text, struct slice wanted)
