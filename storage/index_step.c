@@ -85,8 +85,9 @@ static int know_topic(struct index_batch *batch,
     *known = (struct topic_known){.id = topic->id, .fields = &none};
     if (topic->options.indexed_fields.length > 0) {
         struct term_fields *fields = arena_take(&topics->arena, sizeof *fields);
-        term_fields_of(arena_copy(&topics->arena, topic->options.indexed_fields),
-                       &topics->arena, fields);
+        term_fields_of(
+            arena_copy(&topics->arena, topic->options.indexed_fields),
+            &topics->arena, fields);
         known->fields = fields;
     }
     return check_fields(batch, transaction, topic, known->fields, error);

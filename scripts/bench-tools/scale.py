@@ -215,12 +215,16 @@ def hosts(node: Node, size: int) -> Figures:
     with receiver_of(node) as receiver:
         urls = (f"http://host{n}.test:{receiver.port}/" for n in range(size))
         send_all(node, (new_publisher("many", url, seconds_retry=1) for url in urls))
-        deliver(node, "many", 1)
-        cost = cost_us(
-            node, size * rounds, lambda: [deliver(node, "many", 1) for _ in range(rounds)]
-        )
+
+        def send(times: int, pause: float) -> None:
+            for _ in range(times):
+                deliver(node, "many", 1)
+                time.sleep(pause)
+
+        send(1, 0)
+        cost = cost_us(node, size * rounds, lambda: send(rounds, 0))
         time.sleep(2.5)  # Idle connections are closed.
-        fresh = cost_us(node, size, lambda: (deliver(node, "many", 1), time.sleep(2.5)))
+        fresh = cost_us(node, size, lambda: send(1, 2.5))
     return {"a delivery, µs": cost, "the same over a new connection, µs": fresh}
 
 
@@ -235,10 +239,13 @@ def tokens(node: Node, size: int) -> Figures:
         if response.read() and response.status >= 300:
             sys.exit(f"bench: {method} {path}: {response.status}")
 
+    def ask_all() -> None:
+        for _ in range(requests):
+            ask("GET", "/api/session")
+
     for n in range(size - 1):
         ask("POST", "/api/tokens", json.dumps({"name": f"t{n}", "role": "read"}))
-    cost = cost_us(node, requests, lambda: [ask("GET", "/api/session") for _ in range(requests)])
-    return {"a request, µs": cost}
+    return {"a request, µs": cost_us(node, requests, ask_all)}
 
 
 def waiting(node: Node, size: int) -> Figures:

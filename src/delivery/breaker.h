@@ -32,7 +32,7 @@ enum { BREAKER_FAILURES = 5 };
 struct breaker {
     struct circuit circuit; /* Its error's response points to `text`. */
     uint8_t *text;          /* Owned; NULL: no error has had one. */
-    uint32_t window; /* In RAMPING. */
+    uint32_t window;        /* In RAMPING. */
     /* Of the failures in a row: */
     uint64_t failing; /* Position of the first one. */
     bool several;     /* They belong to more than one message. */

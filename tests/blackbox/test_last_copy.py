@@ -188,5 +188,3 @@ def test_restore_breaks_off(node, new_node, tmp_path):
     assert done.returncode == 0, done
     copy.start()
     assert payloads(copy) == {"in the backup"}
-
-

@@ -197,7 +197,8 @@ class Operator:
         if any(status != 200 for status, _ in told):
             return None
         views = [body["data"] for _, body in told]
-        assert len({view["cluster_id"] for view in views}) == 1, "two clusters are behind one Service"
+        clusters = {view["cluster_id"] for view in views}
+        assert len(clusters) == 1, "two clusters are behind one Service"
         voters = [member["role"] != "learner" for member in views[0]["members"]]
         return views[0] if voters == [True] * wanted and views[0]["leader"] else None
 
