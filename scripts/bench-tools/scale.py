@@ -216,16 +216,17 @@ def hosts(node: Node, size: int) -> Figures:
         urls = (f"http://host{n}.test:{receiver.port}/" for n in range(size))
         send_all(node, (new_publisher("many", url, seconds_retry=1) for url in urls))
 
-        def send(times: int, pause: float) -> None:
-            for _ in range(times):
-                deliver(node, "many", 1)
-                time.sleep(pause)
+        def round_us() -> float:
+            return cost_us(node, size, lambda: deliver(node, "many", 1))
 
-        send(1, 0)
-        cost = cost_us(node, size * rounds, lambda: send(rounds, 0))
-        time.sleep(2.5)  # Idle connections are closed.
-        fresh = cost_us(node, size, lambda: send(1, 2.5))
-    return {"a delivery, µs": cost, "the same over a new connection, µs": fresh}
+        round_us()
+        cost = statistics.median(round_us() for _ in range(rounds))
+        fresh = []
+        for _ in range(3):
+            receiver.start_again()  # That closes all connections.
+            time.sleep(0.5)
+            fresh.append(round_us())
+    return {"a delivery, µs": cost, "the same over a new connection, µs": statistics.median(fresh)}
 
 
 def tokens(node: Node, size: int) -> Figures:
