@@ -112,7 +112,7 @@ def test_three_nodes_from_start_to_end(script, tmp_path):
     assert leader in pids
     os.kill(leader, signal.SIGKILL)
     number = script.wait_words(r"node (\d) has ended")[1]
-    script.wait_words(r"node \d leads\. Enter starts")
+    assert script.wait_words(r"node (\d) leads\. Enter starts")[1] != number
     script.press_enter()
     again = int(script.wait_words(rf"node {number} started again, pid (\d+)")[1])
     assert is_running(again)
