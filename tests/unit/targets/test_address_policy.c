@@ -100,7 +100,7 @@ static void test_loopback(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         expect(&open_policy, all[i], NULL);
-        expect(&served_policy, all[i], "loopback");
+        expect(&served_policy, all[i], "loopback (see --target-allow)");
         expect(&strict_policy, all[i], "loopback");
     }
 }
