@@ -109,7 +109,7 @@ def test_its_life(system, receiver, tmp_path):
     deliver(system, client, receiver, '{"number": 1}')
 
     process = told(system, "MainPID")
-    install(system, newer(tmp_path))
+    assert "systemctl restart postoffice" in install(system, newer(tmp_path))
     assert told(system, "MainPID") == process, "an upgrade leaves the node running"
     system.run("systemctl", "restart", "postoffice")
     process = told(system, "MainPID")
