@@ -22,6 +22,7 @@ import { topicPage } from '../words/target.ts'
 
 const changesShown = 12
 const trendPoints = 30
+const dayMs = 24 * 3_600_000
 
 /** How fast the backlog grows, a second, over the last minute. */
 function trend(series: Series | undefined): number {
@@ -42,6 +43,12 @@ function Numbers(props: { page: PublisherPage }) {
     const hours = useStats(1440).data.value
     const recent = seconds === undefined ? undefined : seriesOf(seconds, 10)
     const whole = hours === undefined ? undefined : seriesOf(hours, 1440).sums
+    // A node counts in its memory, so one that started today knows less than a day.
+    const began = new Date(hours?.since ?? 0)
+    const during =
+        now.value.getTime() - began.getTime() < dayMs
+            ? `since ${moment(began, now.value, zone.value)}`
+            : 'in 24 h'
     const grows = trend(recent)
     const oldest = data[0]?.oldest_undelivered_at ?? null
     return (
@@ -70,7 +77,7 @@ function Numbers(props: { page: PublisherPage }) {
                               name: 'Published',
                               value: rate(lately(recent?.published)),
                               unit: '/s',
-                              remark: whole === undefined ? '' : `${count(whole.published)} in 24 h`,
+                              remark: whole === undefined ? '' : `${count(whole.published)} ${during}`,
                           },
                           {
                               name: 'Delivered',
@@ -84,7 +91,7 @@ function Numbers(props: { page: PublisherPage }) {
                     name: 'Dead letters',
                     value:
                         totals.dead === 0 ? '0' : <a href="dead">{count(totals.dead)}</a>,
-                    remark: whole === undefined ? '' : `${count(whole.dead)} in 24 h`,
+                    remark: whole === undefined ? '' : `${count(whole.dead)} ${during}`,
                 },
                 {
                     name: 'In doubt',
