@@ -147,6 +147,6 @@ def test_a_message_that_takes_too_long(sender, line, name, request):
     path = f"/api/publishers/{publisher}"
     assert sender.request("PATCH", path, {"seconds_timeout": 30}).status == 200
     sender.wait_backlog(publisher)
-    [(headers, length)] = receiver.taken
-    assert length == LONGER + 2
-    assert "postoffice-maybe-duplicate: true" in headers
+    # An attempt that began before the change can time out too, and still arrive.
+    assert {length for _, length in receiver.taken} == {LONGER + 2}
+    assert all("postoffice-maybe-duplicate: true" in headers for headers, _ in receiver.taken)
