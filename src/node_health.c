@@ -89,12 +89,13 @@ static void compare_state(struct node *node, const uint32_t *voters,
 }
 
 /* A leader gives that away first: it can neither be removed nor give a whole copy of its
- * state. But all may be damaged, and one must lead. */
+ * state. It does so as soon as it is elected, because its first entry may need a member that
+ * waits for a copy. But all may be damaged, and one must lead. */
 static void ask_to_leave(struct node *node)
 {
     uint64_t now = clock_ms();
     cluster_leave(node->cluster);
-    if (!node->leading ||
+    if (cluster_status(node->cluster).role != CLUSTER_LEADER ||
         (node->gave_way_ms != 0 && now - node->gave_way_ms < GIVE_WAY_EVERY_MS))
         return;
     node->gave_way_ms = now;

@@ -122,7 +122,7 @@ sim_test(seeds --seeds 60)
 sim_test(same_again --seeds 10 --twice)
 foreach(script promise old_term old_rejection own_term lost_vote emptied unaware
         old_copy stale_verdict absent_visitor stale_read lagging_voter
-        short_disk late_change long_log last_unreadable)
+        short_disk late_change long_log last_unreadable damaged_leader)
     sim_test(script/${script} --script ${script} --seeds 10)
 endforeach()
 foreach(mutant acknowledge-early forget-votes ignore-lease transfer-keeps-lease
@@ -162,5 +162,6 @@ sim_mutant(serve-absent 20 --script absent_visitor)
 sim_mutant(short-waits 20 --script short_disk)
 sim_mutant(long-start 20 --script long_log)
 sim_mutant(last-unreadable 20 --script last_unreadable)
+sim_mutant(damaged-stays 20 --script damaged_leader)
 sim_mutant(stale-read 20 --script stale_read)
 sim_mutant(lagging-counts 20 --script lagging_voter)

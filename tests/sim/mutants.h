@@ -106,6 +106,8 @@
       "one member with another state makes a node leave")                      \
     X(LAST_UNREADABLE, "last-unreadable",                                      \
       "no copy makes up for the store's last entry in the log")                \
+    X(DAMAGED_STAYS, "damaged-stays",                                          \
+      "a damaged leader keeps its office until its first entry is committed")  \
     X(B1, "b1", "messages of an older term are stepped")                       \
     X(B2, "b2", "a leader without a barrier of its own")                       \
     X(B3, "b3", "a CHANGE anywhere in a message")                              \

@@ -191,15 +191,23 @@ void node_transfer_step(struct node *node)
         end_transfer(node, ERR_UNAVAILABLE);
 }
 
+static bool is_elected(const struct node *node)
+{
+    if (node->world->options.mutant == MUTANT_DAMAGED_STAYS)
+        return leads(node);
+    return node->up && node->replica != NULL &&
+           replica_status(node->replica).state == RAFT_LEADER;
+}
+
 static void begin_transfer(struct node *node)
 {
-    if (!leads(node) || choose(node) == 0) {
+    if (!is_elected(node) || choose(node) == 0) {
         end_transfer(node, ERR_NOT_LEADER);
         return;
     }
     node->transfer = (struct transfer){
         .active = true,
-        .term = node->leading_term,
+        .term = replica_status(node->replica).term,
         .due_ms = node_clock_ms(node) + 3 * ELECTION_MS,
     };
 }
@@ -227,7 +235,7 @@ static void on_poll(struct event *event)
 
 void node_give_away(struct node *node)
 {
-    if (!leads(node) || node->transfer.active ||
+    if (!is_elected(node) || node->transfer.active ||
         leadership_transfer_begin(&node->leadership_transfer, node->leadership,
                                   0, true, node_clock_ms(node) + DRAIN_MS) != 0)
         return;

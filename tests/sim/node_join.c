@@ -522,10 +522,11 @@ static void on_look(struct event *event)
     struct node *node = event->owner;
     if (dice_chance(&node->world->dice, 200))
         damage_scrub(node);
-    if (node->leading_term != 0) {
+    if (node->leading_term != 0)
         invite(node);
+    if (node->replica != NULL &&
+        replica_status(node->replica).state == RAFT_LEADER)
         give_way(node);
-    }
     if (node->leading_term != 0 && has_moved(node))
         state_address(node);
     else if (wants_in(node))

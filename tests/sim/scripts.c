@@ -94,13 +94,13 @@ static void close_calm(struct world *world)
 /* Runs one script, which gets a calm world. */
 static void run_script(const struct sim_options *options,
                        struct sim_result *ret, void (*act)(struct world *world),
-                       bool roams)
+                       unsigned nodes, bool roams)
 {
     struct world *world = memory_new(sizeof *world);
-    struct sim_options three = *options;
-    three.nodes = 3;
-    three.roams = roams;
-    open_calm(world, &three, ret);
+    struct sim_options own = *options;
+    own.nodes = nodes;
+    own.roams = roams;
+    open_calm(world, &own, ret);
     if (!world_is_red(world))
         act(world);
     close_calm(world);
@@ -538,6 +538,27 @@ static void act_last_unreadable(struct world *world)
     (void)damage_log_between(left, index, index);
 }
 
+/* Of five members two are lost, and one needs a copy of the state. The leader is damaged, so
+ * that it gives none, and it may be elected again. */
+static void act_damaged_leader(struct world *world)
+{
+    await_level(world);
+    struct node *damaged = leader_of(world);
+    struct node *behind = follower_of(world, 0);
+    struct node *lost[] = {follower_of(world, 1), follower_of(world, 2)};
+    world->short_logs = true;
+    node_crash(behind);
+    run_for(world, 3000);
+    for (unsigned i = 0; i < 2; i++) {
+        node_crash(lost[i]);
+        lost[i]->gone = true;
+    }
+    node_crash(damaged);
+    damaged->damage = DAMAGE_RARE;
+    node_boot(damaged);
+    damaged->leaves = true;
+}
+
 /* The log is kept for a member that is away for long. Then the others restart. */
 static void act_long_log(struct world *world)
 {
@@ -572,37 +593,38 @@ static void act_old_copy(struct world *world)
     }
 }
 
-/* And whether members come and go. */
+/* With the number of nodes, and whether members come and go. */
 #define SCRIPTS(X)                                                             \
-    X(promise, false)                                                          \
-    X(old_term, false)                                                         \
-    X(old_rejection, false)                                                    \
-    X(own_term, false)                                                         \
-    X(late_change, false)                                                      \
-    X(stale_read, false)                                                       \
-    X(short_disk, true)                                                        \
-    X(lost_vote, false)                                                        \
-    X(emptied, true)                                                           \
-    X(unaware, true)                                                           \
-    X(stale_verdict, true)                                                     \
-    X(lagging_voter, true)                                                     \
-    X(absent_visitor, true)                                                    \
-    X(long_log, true)                                                          \
-    X(last_unreadable, true)                                                   \
-    X(old_copy, true)
+    X(promise, 3, false)                                                       \
+    X(old_term, 3, false)                                                      \
+    X(old_rejection, 3, false)                                                 \
+    X(own_term, 3, false)                                                      \
+    X(late_change, 3, false)                                                   \
+    X(stale_read, 3, false)                                                    \
+    X(short_disk, 3, true)                                                     \
+    X(lost_vote, 3, false)                                                     \
+    X(emptied, 3, true)                                                        \
+    X(unaware, 3, true)                                                        \
+    X(stale_verdict, 3, true)                                                  \
+    X(lagging_voter, 3, true)                                                  \
+    X(absent_visitor, 3, true)                                                 \
+    X(long_log, 3, true)                                                       \
+    X(last_unreadable, 3, true)                                                \
+    X(damaged_leader, 5, true)                                                 \
+    X(old_copy, 3, true)
 
-#define X(name, roams)                                                         \
+#define X(name, nodes, roams)                                                  \
     static void run_##name(const struct sim_options *options,                  \
                            struct sim_result *ret)                             \
     {                                                                          \
-        run_script(options, ret, act_##name, roams);                           \
+        run_script(options, ret, act_##name, nodes, roams);                    \
     }
 SCRIPTS(X)
 #undef X
 
 sim_script *sim_script_named(const char *name)
 {
-#define X(script, roams)                                                       \
+#define X(script, nodes, roams)                                                \
     if (strcmp(name, #script) == 0)                                            \
         return run_##script;
     SCRIPTS(X)
