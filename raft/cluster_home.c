@@ -296,13 +296,10 @@ int cluster_home_open(const struct cluster_home_options *options,
 
 int cluster_home_found(struct cluster_home *home,
                        const struct cluster_home_options *options,
-                       uint64_t log_id, struct error *error)
+                       struct error *error)
 {
-    home->vote.log_id = log_id;
-    int rc = found_log(home, options, error);
-    if (rc == 0)
-        home->waiting = false;
-    return error_wrap(error, rc, "found a cluster");
+    return error_wrap(error, found_log(home, options, error),
+                      "found a cluster");
 }
 
 void cluster_home_close(struct cluster_home *home)

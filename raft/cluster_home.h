@@ -57,12 +57,12 @@ struct cluster_home_options {
 /* Errors: as cluster_open(). On failure nothing is left to close. */
 int cluster_home_open(const struct cluster_home_options *options,
                       struct cluster_home *ret, struct error *error);
-/* Makes the log of a node that waits, under the id that all first members have
- * come to. After an error the next start waits again.
+/* Makes the log of a node that waits, under `vote.log_id`, which all first members
+ * have agreed on. After an error the next start waits again.
  * Errors: ERR_IO, ERR_NO_SPACE. */
 int cluster_home_found(struct cluster_home *home,
                        const struct cluster_home_options *options,
-                       uint64_t log_id, struct error *error);
+                       struct error *error);
 void cluster_home_close(struct cluster_home *home);
 
 /* The Raft id of a node that waits to be taken in: a life that nobody has had. It

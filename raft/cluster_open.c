@@ -172,8 +172,7 @@ static void found(uv_work_t *work)
 {
     struct cluster *cluster = work->data;
     struct error *error = &cluster->founding_error;
-    int rc = cluster_home_found(&cluster->home, &cluster->home_options,
-                                cluster->home.vote.log_id, error);
+    int rc = cluster_home_found(&cluster->home, &cluster->home_options, error);
     if (rc == 0)
         rc = open_log(cluster, &cluster->founded_log, &cluster->founded_replica,
                       error);
@@ -189,6 +188,7 @@ static void on_found(uv_work_t *work, int status)
     struct cluster *cluster = work->data;
     (void)status;
     cluster->founding_now = false;
+    cluster->home.waiting = cluster->founding_error.code != 0;
     cluster->log = cluster->founded_log;
     cluster->replica = cluster->founded_replica;
     if (cluster->closing) {
