@@ -39,7 +39,8 @@ static void try_header(struct slice value)
     struct slice token;
     if (authorization_token(value, &arena, &token)) {
         FUZZ_CHECK(token.length < value.length);
-        try_basic(token);
+        if (token.length > 0) /* Without a password the user is the token. */
+            try_basic(token);
     }
     arena_close(&arena);
 }
