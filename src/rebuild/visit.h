@@ -37,7 +37,7 @@ struct visit_thread {
     const struct wire *wire; /* Under the mutex: to be interrupted. */
     _Atomic uint64_t bytes;
     _Atomic uint64_t about;
-    uint64_t began_ms; /* Of the copy. */
+    _Atomic uint64_t began_ms; /* Of the copy. */
     /* Results. */
     int rc; /* 0: `answer` counts. Else `error` does. */
     struct error error;
