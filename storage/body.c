@@ -562,8 +562,8 @@ int body_reschedule(struct transaction *transaction, struct encoder *scratch,
     size_t from = 0;
     size_t length = 0;
     uint8_t time[sizeof schedule_ms];
-    struct slice bytes = slice_of(time, sizeof time);
     put_u64(time, schedule_ms);
+    struct slice bytes = slice_of(time, sizeof time);
     int rc = body_reader_open(transaction, &reader, error);
     if (rc == 0)
         rc = find(&reader, id, &from, &length, error);
