@@ -15,6 +15,9 @@ enum {
     /* So a command that is no larger always fits, whatever had gathered before
      * it. */
     BOUND_COMMAND_BYTES = BOUND_ENTRY_BYTES_MAX - BOUND_ENTRY_BYTES_TARGET,
+    /* Every node keeps so many notices for the next leader, at about 500 bytes each. That is
+     * enough for an outage that opens the circuits of 10,000 publishers. */
+    BOUND_NOTICES = 16384,
     /* Commands that wait for the entry before them to be persisted; beyond
      * it publishing answers 429. */
     BOUND_PROPOSAL_BYTES = 64 * 1024 * 1024,

@@ -255,6 +255,8 @@ struct backend_member {
     uint64_t disk_reserve_bytes;
     uint64_t store_bytes;
     uint32_t sync_us; /* Mean duration of a sync of the log, lately. */
+    uint64_t api_certificate_expires_s;
+    uint64_t cluster_certificate_expires_s;
 };
 
 enum {

@@ -10,6 +10,7 @@
 #include "http/tls.h"
 
 #include "base/bounds.h"
+#include "base/certificate.h"
 #include "base/clock.h"
 #include "base/logger.h"
 
@@ -245,6 +246,11 @@ int http_server_open(uv_loop_t *loop, const struct http_options *options,
     }
     *ret_server = server;
     return 0;
+}
+
+uint64_t http_server_certificate_expires_s(const struct http_server *server)
+{
+    return certificate_expires_s(server->tls);
 }
 
 uint16_t http_server_port(const struct http_server *server, uint32_t index)

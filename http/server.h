@@ -68,6 +68,9 @@ void http_server_event(struct http_server *server,
 /* The port that listener `index` is bound to (for port 0). */
 uint16_t http_server_port(const struct http_server *server, uint32_t index);
 
+/* Returns when the server's certificate expires, in seconds since the epoch; 0 without TLS. */
+uint64_t http_server_certificate_expires_s(const struct http_server *server);
+
 /* Reads the certificate and its key anew, off the loop. If they cannot be used
  * that is logged, and those from before stay. Nothing without TLS. */
 void http_server_reload(struct http_server *server);

@@ -67,6 +67,7 @@ static void notify_applied(struct node *node, struct applying *applying)
          applied_next(&rest, &item->results[i], &item->arena, &applied);
          i++) {
         event_source_apply(node->events, &applied);
+        notices_apply(node->notices, &applied);
         catalog_apply(node->catalog, &applied);
         token_book_apply(node->tokens, &applied);
         leadership_apply(node->leadership, &applied);

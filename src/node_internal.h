@@ -94,6 +94,7 @@ struct node {
     uint64_t map_bytes; /* Of the store. */
     struct service *service;
     struct event_source *events;
+    struct notices *notices;
     struct http_server *http;
     char url[300];
     uv_async_t applied; /* The store's writer has results. */

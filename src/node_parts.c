@@ -26,6 +26,8 @@ enum {
     DESCRIPTORS_RESERVED = 128,
     SENDS_MAX = 8192,
     SECOND_MS = 1000,
+    /* A member is reported as missing after so many election timeouts; a restart takes fewer. */
+    MISSING_TIMEOUTS = 30,
 };
 
 /* Raises the limit of file descriptors as far as the system allows, and reserves
@@ -75,6 +77,9 @@ int node_open_store(struct node *node, struct error *error)
                   access(node->dir.log, F_OK) != 0;
     node->catalog = catalog_new();
     node->events = event_source_new(node->catalog, clock_wall_ms());
+    node->notices =
+        notices_new(node->catalog, (uint64_t)MISSING_TIMEOUTS *
+                                       node->settings->election_timeout_ms);
     rc = view_begin(node->store, &view, error);
     if (rc == 0)
         rc = catalog_load(node->catalog, view, error);
@@ -155,7 +160,8 @@ static void on_second(uv_timer_t *timer)
     event_source_tick(node->events, clock_wall_ms(),
                       writer_statistics(node->writer).backlog,
                       cluster.leader_id, cluster.term);
-    service_every_second(node->service);
+    service_every_second(node->service,
+                         http_server_certificate_expires_s(node->http));
     proposer_expire(node->proposer, clock_ms());
     if (cluster.handed_index > node->handed_index)
         (void)node_settle(node);
@@ -411,6 +417,7 @@ void node_make_service(struct node *node)
         .handover = node->handover,
         .recovery = node->recovery,
         .events = node->events,
+        .notices = node->notices,
         .tokens = node->tokens,
         .session_keys = &node->session_keys,
         .policy = &node->policy,
@@ -437,6 +444,7 @@ void node_free_parts(struct node *node)
 {
     service_free(node->service);
     event_source_free(node->events);
+    notices_free(node->notices);
     proposer_free(node->proposer);
     catalog_free(node->catalog);
     token_book_free(node->tokens);

@@ -302,6 +302,7 @@ static int update(struct store *store, const struct command *command,
     if (rc == 0 && moves)
         rc = circuit_note(store, publisher, CIRCUIT_CLOSED, NULL, error);
     if (rc == 0 && moves) {
+        result->count = publisher->hot.circuit.state == CIRCUIT_OPEN;
         circuit_forget(&publisher->hot);
         machine_touch_publisher(store, publisher);
         rc = triple_move(store, publisher->id, from, to, error);
@@ -353,6 +354,8 @@ int apply_circuit(struct store *store, const struct command *command,
         result->code = ERR_NOT_FOUND;
         return 0;
     }
+    result->count = (circuit.circuit.state == CIRCUIT_OPEN) !=
+                    (publisher->hot.circuit.state == CIRCUIT_OPEN);
     rc = circuit_note(store, publisher, circuit.circuit.state,
                       &circuit.circuit.error, error);
     uint64_t latest = store->global.clock_ms + THROTTLE_MS_MAX;

@@ -46,7 +46,9 @@ struct command_result {
                         * replay, with the id and count of the first time;
                         * CONFLICT when the key is another request's; BUSY
                         * when no more keys can be kept. */
-    uint32_t count;    /* MESSAGES: how many. PURGE: rows that went. */
+    uint32_t count;    /* MESSAGES: how many. PURGE: rows that went.
+                        * CIRCUIT, PUBLISHER_UPDATE: 1 if the circuit has opened
+                        * or closed. */
     uint64_t id;       /* The first message's id; the topic's, the
                         * publisher's. REPLAY_STEP: the publisher's. */
     uint64_t position; /* MESSAGES: the first one's position; 0: it is

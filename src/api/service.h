@@ -9,6 +9,7 @@
 #include "src/access/token_book.h"
 #include "src/api/backups.h"
 #include "src/events/event_source.h"
+#include "src/events/notices.h"
 #include "src/leader/disk_watch.h"
 #include "src/leader/dispatcher.h"
 #include "src/leader/handover.h"
@@ -46,6 +47,7 @@ struct service_parts {
     struct handover *handover;
     const struct recovery *recovery;
     struct event_source *events;
+    struct notices *notices;
     const struct token_book *tokens;
     const struct session_keys *session_keys;
     const struct address_policy *policy; /* Allowed targets. */
@@ -73,8 +75,9 @@ void service_turn(struct service *service);
  * on. */
 void service_begin_shutdown(struct service *service);
 
-/* Call it once a second. */
-void service_every_second(struct service *service);
+/* Call it once a second, with the time at which the API's certificate expires. */
+void service_every_second(struct service *service,
+                          uint64_t certificate_expires_s);
 /* Fills this node's status report for the other members. */
 void service_report(void *service, struct peer_report *ret_report);
 

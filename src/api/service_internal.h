@@ -22,7 +22,8 @@ struct service {
     LIST_HEAD(, member_change) joining;  /* service_members.c */
     struct writer_statistics writer;     /* Cached; see service_statistics(). */
     uint64_t writer_ms;
-    uint64_t started_ms; /* Wall-clock time. */
+    uint64_t started_ms;            /* Wall-clock time. */
+    uint64_t certificate_expires_s; /* It is that of the API. */
     struct sync_time sync_time;
     uint64_t leader_seen_ms;
     bool caught_up; /* With the leader, since it was seen. */
@@ -122,6 +123,13 @@ struct publisher_activity service_activity(struct service *service,
 /* ---- Resources ---- */
 
 /* service_publish.c */
+
+/* Returns 0 if messages of `size` bytes would be accepted now, else ERR_BUSY,
+ * ERR_UNAVAILABLE, ERR_TOO_LARGE or ERR_NO_SPACE, with the reason. */
+int service_publish_check(struct service *service, size_t size,
+                          const char **ret_detail);
+/* Publishes the notices that wait, if this node leads. */
+void service_publish_notices(struct service *service);
 void service_publish(void *context, uint64_t ticket,
                      const struct backend_publish *publish);
 void service_publish_each(void *context, uint64_t ticket,
@@ -260,10 +268,6 @@ void service_replay_cancel(void *context, uint64_t ticket, uint32_t id);
 
 /* service_status.c */
 
-/* Returns 0 if messages of `size` bytes would be accepted now, else ERR_BUSY,
- * ERR_UNAVAILABLE, ERR_TOO_LARGE or ERR_NO_SPACE, with the reason. */
-int service_publish_check(struct service *service, size_t size,
-                          const char **ret_detail);
 void service_cluster_id(void *context, char ret_text[BACKEND_CLUSTER_ID_SIZE]);
 void service_status(void *context, struct backend_status *ret_status);
 /* Fills only the fields for /livez, /readyz and /readyz/write. */

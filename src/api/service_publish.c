@@ -6,6 +6,7 @@
 #include "service_internal.h"
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "base/memory.h"
 #include "storage/model/idempotency.h"
 
@@ -20,6 +21,36 @@ struct service_batch {
     uint32_t open; /* Commands without a result. */
     struct backend_outcome outcomes[];
 };
+
+static const char *space_problem(struct service *service)
+{
+    const char *problem = watermarks_reason(service_statistics(service),
+                                            &service->parts.watermarks);
+    if (problem == NULL && cluster_no_space(service->parts.cluster))
+        return "no space for the next segment of the log";
+    return problem != NULL ? problem
+                           : disk_watch_reason(service->parts.disk_watch);
+}
+
+int service_publish_check(struct service *service, size_t size,
+                          const char **ret_detail)
+{
+    *ret_detail = NULL;
+    int rc = proposer_check(service->parts.proposer, size);
+    if (rc == ERR_NOT_LEADER) {
+        *ret_detail = "no leader is known yet";
+        return ERR_UNAVAILABLE;
+    }
+    if (rc == ERR_BUSY)
+        *ret_detail = "more is waiting to be written than fits";
+    if (rc == ERR_TOO_LARGE)
+        *ret_detail = "all messages together, each with its attributes, are "
+                      "larger than the log takes at once: send fewer";
+    if (rc != 0)
+        return rc;
+    *ret_detail = space_problem(service);
+    return *ret_detail != NULL ? ERR_NO_SPACE : 0;
+}
 
 /* ---- One command ---- */
 
@@ -122,6 +153,44 @@ void service_publish(void *context, uint64_t ticket,
         return;
     }
     propose(service, topic->id, publish, on_published, service, ticket);
+}
+
+/* ---- Notices ---- */
+
+static void on_notice_published(void *context, uint64_t token, int code,
+                                uint64_t index,
+                                const struct command_result *result)
+{
+    (void)context;
+    (void)token;
+    (void)index;
+    /* After any other error of the proposal the next leader publishes the notice. */
+    if (code == 0 && (result->code == ERR_NO_SPACE || result->code == ERR_BUSY))
+        LOG_WARN("events", "a notice was refused",
+                 FIELD_TEXT("error", error_text(result->code)));
+}
+
+void service_publish_notices(struct service *service)
+{
+    struct backend_status status;
+    const struct notice *notice;
+    const char *detail;
+    service_status(service, &status);
+    notices_tick(service->parts.notices, &status, clock_wall_ms());
+    const struct topic *topic =
+        catalog_topic_named(service->parts.catalog, slice_text(NOTICES_TOPIC));
+    while ((notice = notices_next(service->parts.notices)) != NULL) {
+        const struct idempotency key = {.route = IDEMPOTENT_NOTICE,
+                                        .key = notice->name};
+        const struct backend_publish publish = {
+            .messages = &notice->message, .count = 1, .idempotency = &key};
+        if (service_publish_check(service, encoded_size(&publish), &detail) !=
+            0)
+            return;
+        if (topic != NULL)
+            propose(service, topic->id, &publish, on_notice_published, NULL, 0);
+        notices_advance(service->parts.notices);
+    }
 }
 
 /* ---- Batches ---- */

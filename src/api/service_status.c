@@ -1,4 +1,4 @@
-/* Health probes, whether messages are accepted now, and the cluster's members. */
+/* Health probes and the cluster's members. */
 #include "service_internal.h"
 
 #include "raft/door.h"
@@ -28,36 +28,6 @@ const struct writer_statistics *service_statistics(struct service *service)
         service->writer_ms = now_ms;
     }
     return &service->writer;
-}
-
-static const char *space_problem(struct service *service)
-{
-    const char *problem = watermarks_reason(service_statistics(service),
-                                            &service->parts.watermarks);
-    if (problem == NULL && cluster_no_space(service->parts.cluster))
-        return "no space for the next segment of the log";
-    return problem != NULL ? problem
-                           : disk_watch_reason(service->parts.disk_watch);
-}
-
-int service_publish_check(struct service *service, size_t size,
-                          const char **ret_detail)
-{
-    *ret_detail = NULL;
-    int rc = proposer_check(service->parts.proposer, size);
-    if (rc == ERR_NOT_LEADER) {
-        *ret_detail = "no leader is known yet";
-        return ERR_UNAVAILABLE;
-    }
-    if (rc == ERR_BUSY)
-        *ret_detail = "more is waiting to be written than fits";
-    if (rc == ERR_TOO_LARGE)
-        *ret_detail = "all messages together, each with its attributes, are "
-                      "larger than the log takes at once: send fewer";
-    if (rc != 0)
-        return rc;
-    *ret_detail = space_problem(service);
-    return *ret_detail != NULL ? ERR_NO_SPACE : 0;
 }
 
 /* Returns whether this node, as the leader, would accept a message now. */
@@ -275,8 +245,11 @@ static void fill_state(struct service *service,
     member->state_reason = own ? refused_reason : double_reason;
 }
 
-void service_every_second(struct service *service)
+void service_every_second(struct service *service,
+                          uint64_t certificate_expires_s)
 {
+    service->certificate_expires_s = certificate_expires_s;
+    service_publish_notices(service);
     service_members_look(service);
     struct cluster_status cluster = cluster_status(service->parts.cluster);
     sync_time_update(&service->sync_time, clock_ms(),
@@ -290,15 +263,18 @@ static struct peer_figures own_figures(struct service *service)
     uint64_t room = cluster_no_space(service->parts.cluster)
                         ? 0
                         : watermarks_room(writer, &service->parts.watermarks);
-    return (struct peer_figures){.disk_room_bytes = room,
-                                 .disk_full = room == 0,
-                                 .started_ms = service->started_ms,
-                                 .disk_free_bytes = writer->disk_free_bytes,
-                                 .disk_total_bytes = writer->disk_total_bytes,
-                                 .disk_reserve_bytes =
-                                     service->parts.watermarks.free_bytes_min,
-                                 .store_bytes = writer->space.file_bytes,
-                                 .sync_us = sync_time_us(&service->sync_time)};
+    return (struct peer_figures){
+        .disk_room_bytes = room,
+        .disk_full = room == 0,
+        .started_ms = service->started_ms,
+        .disk_free_bytes = writer->disk_free_bytes,
+        .disk_total_bytes = writer->disk_total_bytes,
+        .disk_reserve_bytes = service->parts.watermarks.free_bytes_min,
+        .store_bytes = writer->space.file_bytes,
+        .sync_us = sync_time_us(&service->sync_time),
+        .api_certificate_expires_s = service->certificate_expires_s,
+        .cluster_certificate_expires_s =
+            cluster_certificate_expires_s(service->parts.cluster)};
 }
 
 static void fill_figures(struct backend_member *member,
@@ -310,6 +286,9 @@ static void fill_figures(struct backend_member *member,
     member->disk_reserve_bytes = figures->disk_reserve_bytes;
     member->store_bytes = figures->store_bytes;
     member->sync_us = figures->sync_us;
+    member->api_certificate_expires_s = figures->api_certificate_expires_s;
+    member->cluster_certificate_expires_s =
+        figures->cluster_certificate_expires_s;
 }
 
 /* Fills a member: this node from its own state, others from their reports. */

@@ -42,6 +42,8 @@ static void figures_encode(struct encoder *out,
     encoder_u64(&fields, figures->disk_room_bytes);
     encoder_u8(&fields, figures->disk_full);
     marks_encode(&fields, &report->marks);
+    encoder_u64(&fields, figures->api_certificate_expires_s);
+    encoder_u64(&fields, figures->cluster_certificate_expires_s);
     encoder_string(out, encoder_slice(&fields));
     encoder_close(&fields);
 }
@@ -94,6 +96,10 @@ static bool take_figures(struct decoder *in, struct peer_report *received)
         figures->disk_full = decoder_u8(&fields) == 1;
     }
     take_marks(&fields, &received->marks);
+    if (decoder_left(&fields) > 0) {
+        figures->api_certificate_expires_s = decoder_u64(&fields);
+        figures->cluster_certificate_expires_s = decoder_u64(&fields);
+    }
     return !fields.failed;
 }
 

@@ -41,6 +41,9 @@ struct peer_figures {
     uint32_t sync_us;
     uint64_t disk_room_bytes; /* watermarks_room() */
     bool disk_full;           /* False: it has room, or that is not known. */
+    /* 0: the node has no such certificate, or that is not known. */
+    uint64_t api_certificate_expires_s;
+    uint64_t cluster_certificate_expires_s;
 };
 
 /* A member gets the state of another one. */

@@ -385,6 +385,7 @@ enum idempotent_route {
     IDEMPOTENT_BATCH = 4,    /* POST /api/messages/batch, each line */
     IDEMPOTENT_RECOVERY = 5, /* Messages from origin hosts: recovered_key. */
     IDEMPOTENT_REPLAY = 6,   /* POST /api/publishers/{id}/replay */
+    IDEMPOTENT_NOTICE = 7,   /* The system's own events. */
 };
 enum { REQUEST_HASH_SIZE = 16 };
 

@@ -43,7 +43,7 @@ class Authority:
             "-addext", "basicConstraints=critical,CA:true",
         )  # fmt: skip
 
-    def issue(self, name, *, expired=False):
+    def issue(self, name, *, expired=False, end="20491231000000Z"):
         """The files of a certificate for this name, and of its key."""
         stem = f"{name}-expired" if expired else name
         request, made, key, extra = (
@@ -51,7 +51,7 @@ class Authority:
         )
         kind = "IP" if name[0].isdigit() else "DNS"
         extra.write_text(f"subjectAltName = {kind}:{name}\n")
-        end = "20200102000000Z" if expired else "20491231000000Z"
+        end = "20200102000000Z" if expired else end
         self._openssl(
             "req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
             "-keyout", key, "-out", request, "-subj", f"/CN={name}",

@@ -13,8 +13,8 @@
 enum {
     NOW_MS = 1000,
     /* Five numbers, a duration, no copy, the disk's room and whether it is full, the
-     * state's marks. */
-    FIGURES = 5 * 8 + 4 + 1 + 8 + 1 + 1 + STATE_MARKS * 24,
+     * state's marks, two times of certificates. */
+    FIGURES = 5 * 8 + 4 + 1 + 8 + 1 + 1 + STATE_MARKS * 24 + 2 * 8,
 };
 static const uint64_t WALL_MS = UINT64_C(1790000000000);
 

@@ -1,0 +1,415 @@
+#include "notices.h"
+
+#include "base/client_certificate.h"
+#include "base/json_write.h"
+#include "base/logger.h"
+#include "base/memory.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <xxhash.h>
+
+enum {
+    KEPT_MS = 10 * 60 * 1000,
+    DEAD_LETTERS_MS =
+        10 * 60 * 1000, /* A publisher gets one notice in this time. */
+    HOUR_MS = 60 * 60 * 1000,
+    DAY_MS = 24 * HOUR_MS,
+    EXPIRES_SOON_MS = 7 * DAY_MS,
+    PUBLISHERS_PER_TICK =
+        1000, /* The search for certificates looks at so many. */
+    TEXT_SIZE = 512,
+};
+
+struct queued {
+    struct notice notice;
+    uint64_t at_ms;
+    struct encoder bytes; /* The notice's slices point into it. */
+};
+
+struct absence {
+    uint32_t node_id; /* 0: the slot is free. */
+    uint64_t since_ms;
+    bool reported;
+};
+
+struct notices {
+    const struct catalog *catalog;
+    uint64_t missing_ms;
+    /* The ring is indexed by these counters: first <= next <= end. */
+    struct queued *ring[BOUND_NOTICES];
+    uint64_t hashes[BOUND_NOTICES]; /* They are those of the names. */
+    uint64_t first, next, end;
+    uint64_t term; /* This node leads in it; 0: it does not lead. */
+    struct absence absences[BACKEND_MEMBERS_MAX];
+    uint32_t
+        searched_id; /* The search for certificates continues after this publisher. */
+    uint64_t search_ms; /* It rests until then. */
+};
+
+/* This describes a notice. Members that are zero or empty are left out of its payload. */
+struct event {
+    const char *type;
+    const char *text; /* It follows the subject: "is missing". */
+    uint64_t at_ms;
+    uint64_t
+        occurrence; /* It tells events with the same type and subject apart. */
+    uint32_t publisher_id;
+    uint32_t node_id;
+    struct slice reason;
+    struct slice who;
+    const struct attempt *attempt;
+    const char *certificate;
+    uint64_t expires_ms;
+};
+
+struct notices *notices_new(const struct catalog *catalog, uint64_t missing_ms)
+{
+    struct notices *notices = memory_new_zeroed(1, sizeof *notices);
+    notices->catalog = catalog;
+    notices->missing_ms = missing_ms;
+    return notices;
+}
+
+/* ---- The queue ---- */
+
+static void drop_first(struct notices *notices)
+{
+    struct queued *queued = notices->ring[notices->first++ % BOUND_NOTICES];
+    if (notices->next < notices->first)
+        notices->next = notices->first;
+    encoder_close(&queued->bytes);
+    free(queued);
+}
+
+void notices_free(struct notices *notices)
+{
+    while (notices->first < notices->end)
+        drop_first(notices);
+    free(notices);
+}
+
+const struct notice *notices_next(const struct notices *notices)
+{
+    if (notices->term == 0 || notices->next == notices->end)
+        return NULL;
+    return &notices->ring[notices->next % BOUND_NOTICES]->notice;
+}
+
+void notices_advance(struct notices *notices)
+{
+    notices->next++;
+}
+
+static bool is_queued(const struct notices *notices, uint64_t hash)
+{
+    for (uint64_t i = notices->end; i > notices->first; i--)
+        if (notices->hashes[(i - 1) % BOUND_NOTICES] == hash)
+            return true;
+    return false;
+}
+
+static void push(struct notices *notices, struct queued *queued, uint64_t hash)
+{
+    if (notices->end - notices->first == BOUND_NOTICES) {
+        if (notices->term != 0 && notices->next == notices->first)
+            LOG_WARN("events",
+                     "a notice was dropped: too many wait to be published");
+        drop_first(notices);
+    }
+    notices->ring[notices->end % BOUND_NOTICES] = queued;
+    notices->hashes[notices->end++ % BOUND_NOTICES] = hash;
+}
+
+/* ---- From an event to a message ---- */
+
+/* The payload leaves out the target and its answer, which may hold secrets. */
+static void write_payload(struct encoder *out, const struct event *event,
+                          struct slice topic)
+{
+    char text[TEXT_SIZE];
+    struct json_writer json = json_writer_of(out);
+    json_write_begin(&json, '{');
+    json_member_string(&json, "type", event->type);
+    json_member_time(&json, "at", event->at_ms);
+    if (event->publisher_id != 0) {
+        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.",
+                 event->publisher_id, (int)topic.length, topic.data,
+                 event->text);
+        json_member_u64(&json, "publisher", event->publisher_id);
+        json_member_text(&json, "topic", topic);
+    } else {
+        snprintf(text, sizeof text, "Node %u %s.", event->node_id, event->text);
+        json_member_u64(&json, "node", event->node_id);
+    }
+    json_member_string(&json, "text", text);
+    if (event->reason.length > 0)
+        json_member_text(&json, "reason", event->reason);
+    if (event->who.length > 0)
+        json_member_text(&json, "who", event->who);
+    if (event->attempt != NULL) {
+        json_member_string(&json, "class",
+                           attempt_class_text(event->attempt->class));
+        json_member_u64_or_null(&json, "status", event->attempt->status);
+    }
+    if (event->certificate != NULL) {
+        json_member_string(&json, "certificate", event->certificate);
+        json_member_time(&json, "expires_at", event->expires_ms);
+    }
+    json_write_end(&json, '}');
+}
+
+static struct queued *queued_new(const struct event *event, struct slice topic,
+                                 const char *subject, const char *name)
+{
+    struct queued *queued = memory_new_zeroed(1, sizeof *queued);
+    struct encoder *out = &queued->bytes;
+    attribute_encode(out, slice_text("type"), slice_text(event->type));
+    if (topic.length > 0)
+        attribute_encode(out, slice_text("topic"), topic);
+    size_t attributes = out->length;
+    write_payload(out, event, topic);
+    size_t payload = out->length;
+    encoder_bytes(out, slice_text(name));
+    queued->at_ms = event->at_ms;
+    queued->notice = (struct notice){
+        .message = {.attributes = slice_of(out->data, attributes),
+                    .payload =
+                        slice_of(out->data + attributes, payload - attributes),
+                    .key = slice_of(out->data + payload, strlen(subject))},
+        .name = slice_of(out->data + payload, out->length - payload)};
+    return queued;
+}
+
+static void report(struct notices *notices, const struct event *event)
+{
+    const struct topic *own =
+        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC));
+    struct slice topic = {0};
+    char subject[32], name[128];
+    if (own == NULL)
+        return;
+    if (event->publisher_id != 0) {
+        const struct catalog_publisher *found =
+            catalog_publisher(notices->catalog, event->publisher_id);
+        if (found == NULL || found->publisher.topic_id == own->id)
+            return;
+        topic = catalog_topic(notices->catalog, found->publisher.topic_id)
+                    ->options.name;
+        snprintf(subject, sizeof subject, "publisher-%u", event->publisher_id);
+    } else {
+        snprintf(subject, sizeof subject, "node-%u", event->node_id);
+    }
+    snprintf(name, sizeof name, "%s %s %s %" PRIu64 " %u", subject, event->type,
+             event->certificate != NULL ? event->certificate : "-",
+             event->occurrence, own->id);
+    uint64_t hash = XXH3_64bits(name, strlen(name));
+    if (!is_queued(notices, hash))
+        push(notices, queued_new(event, topic, subject, name), hash);
+}
+
+/* ---- Applied commands ---- */
+
+static void report_circuit(struct notices *notices,
+                           const struct applied *applied, uint32_t publisher_id,
+                           const struct circuit *circuit)
+{
+    if (applied->result->count == 0)
+        return;
+    bool opened = circuit->state == CIRCUIT_OPEN;
+    report(notices,
+           &(struct event){.type = opened ? "circuit.opened" : "circuit.closed",
+                           .text =
+                               opened ? "holds its messages: its target is down"
+                                      : "delivers again",
+                           .at_ms = applied->time_ms,
+                           .occurrence = applied->time_ms,
+                           .publisher_id = publisher_id,
+                           .attempt = opened ? &circuit->error : NULL});
+}
+
+static void report_pause(struct notices *notices, const struct applied *applied)
+{
+    const struct command_pause *pause = &applied->pause;
+    const struct catalog_publisher *before =
+        catalog_publisher(notices->catalog, pause->publisher_id);
+    if (before == NULL || before->publisher.paused == pause->paused)
+        return;
+    report(notices,
+           &(struct event){.type = pause->paused ? "publisher.paused"
+                                                 : "publisher.resumed",
+                           .text = pause->paused ? "was paused" : "was resumed",
+                           .at_ms = applied->time_ms,
+                           .occurrence = applied->time_ms,
+                           .publisher_id = pause->publisher_id,
+                           .reason = pause->reason,
+                           .who = applied->who});
+}
+
+static void report_first(struct notices *notices, const struct applied *applied,
+                         enum delivery_state state, const char *type,
+                         const char *text)
+{
+    const struct command_outcomes *outcomes = &applied->outcomes;
+    for (uint32_t i = 0; i < outcomes->count; i++) {
+        if (outcomes->outcomes[i].state != state)
+            continue;
+        report(notices,
+               &(struct event){.type = type,
+                               .text = text,
+                               .at_ms = applied->time_ms,
+                               .occurrence = applied->time_ms / DEAD_LETTERS_MS,
+                               .publisher_id = outcomes->publisher_id,
+                               .attempt = &outcomes->outcomes[i].attempt});
+        return;
+    }
+}
+
+void notices_apply(struct notices *notices, const struct applied *applied)
+{
+    if (applied->result->code != 0)
+        return;
+    switch (applied->type) {
+    case COMMAND_CIRCUIT:
+        report_circuit(notices, applied, applied->circuit.publisher_id,
+                       &applied->circuit.circuit);
+        break;
+    case COMMAND_PUBLISHER_PAUSE:
+        report_pause(notices, applied);
+        break;
+    case COMMAND_OUTCOMES:
+        report_first(notices, applied, DELIVERY_DEAD, "delivery.dead",
+                     "has new dead letters");
+        report_first(notices, applied, DELIVERY_AMBIGUOUS, "delivery.ambiguous",
+                     "has new ambiguous deliveries");
+        break;
+    case COMMAND_PUBLISHER_UPDATE: /* A new target closes the circuit. */
+        report_circuit(notices, applied, applied->publisher_update.publisher_id,
+                       &(struct circuit){.state = CIRCUIT_CLOSED});
+        notices->search_ms = 0;
+        break;
+    case COMMAND_PUBLISHER_CREATE:
+        notices->search_ms = 0;
+        break;
+    default:
+        break;
+    }
+}
+
+/* ---- What only the leader watches ---- */
+
+/* The notice comes once a day, until the certificate is replaced. */
+static void watch_certificate(struct notices *notices, struct event event)
+{
+    if (event.expires_ms == 0 ||
+        event.expires_ms > event.at_ms + EXPIRES_SOON_MS)
+        return;
+    event.type = "certificate.expiring";
+    event.text = event.expires_ms > event.at_ms
+                     ? "has a certificate that expires within a week"
+                     : "has a certificate that has expired";
+    event.occurrence = event.at_ms / DAY_MS;
+    report(notices, &event);
+}
+
+static void watch_client_certificates(struct notices *notices, uint64_t now_ms)
+{
+    for (unsigned i = 0;
+         i < PUBLISHERS_PER_TICK && now_ms >= notices->search_ms; i++) {
+        struct client_certificate certificate;
+        const struct catalog_publisher *each =
+            catalog_next_publisher(notices->catalog, &notices->searched_id);
+        if (each == NULL) {
+            notices->searched_id = 0;
+            notices->search_ms = now_ms + HOUR_MS;
+        } else if (client_certificate_describe(
+                       each->publisher.options.client_certificate,
+                       &certificate)) {
+            watch_certificate(
+                notices, (struct event){.at_ms = now_ms,
+                                        .publisher_id = each->publisher.id,
+                                        .certificate = "client",
+                                        .expires_ms = certificate.expires_ms});
+        }
+    }
+}
+
+static void watch_node(struct notices *notices,
+                       const struct backend_member *member, uint64_t now_ms)
+{
+    struct event event = {
+        .at_ms = now_ms, .node_id = member->id, .certificate = "api"};
+    event.expires_ms = member->api_certificate_expires_s * 1000;
+    watch_certificate(notices, event);
+    event.certificate = "cluster";
+    event.expires_ms = member->cluster_certificate_expires_s * 1000;
+    watch_certificate(notices, event);
+    if (member->disk_total_bytes > 0 &&
+        member->disk_free_bytes / 2 < member->disk_reserve_bytes)
+        report(notices, &(struct event){.type = "disk.low",
+                                        .text = "has little free disk space",
+                                        .at_ms = now_ms,
+                                        .occurrence = now_ms / DAY_MS,
+                                        .node_id = member->id});
+}
+
+/* Returns the member's absence from now on; a member that takes part has none. */
+static struct absence watch_presence(struct notices *notices,
+                                     const struct backend_member *member,
+                                     uint64_t now_ms)
+{
+    struct absence absence = {.node_id = member->id, .since_ms = now_ms};
+    for (unsigned i = 0; i < BACKEND_MEMBERS_MAX; i++)
+        if (notices->absences[i].node_id == member->id)
+            absence = notices->absences[i];
+    bool away = strcmp(member->state, "unreachable") == 0 ||
+                strcmp(member->state, "quarantined") == 0;
+    bool missing = away && now_ms >= absence.since_ms + notices->missing_ms;
+    if (missing != absence.reported)
+        report(notices,
+               &(struct event){
+                   .type = missing ? "member.missing" : "member.back",
+                   .text = missing ? "is missing from the cluster" : "is back",
+                   .at_ms = now_ms,
+                   .occurrence = absence.since_ms,
+                   .node_id = member->id});
+    absence.reported = missing;
+    return away ? absence : (struct absence){0};
+}
+
+static void watch_members(struct notices *notices,
+                          const struct backend_status *status, uint64_t now_ms)
+{
+    struct absence absences[BACKEND_MEMBERS_MAX] = {{0}};
+    for (uint32_t i = 0; i < status->member_count; i++) {
+        absences[i] = watch_presence(notices, &status->members[i], now_ms);
+        if (absences[i].node_id == 0)
+            watch_node(notices, &status->members[i], now_ms);
+    }
+    memcpy(notices->absences, absences, sizeof absences);
+}
+
+void notices_tick(struct notices *notices, const struct backend_status *status,
+                  uint64_t now_ms)
+{
+    uint64_t term = status->leader ? status->term : 0;
+    if (term != notices->term)
+        notices->next = notices->first;
+    notices->term = term;
+    /* A notice stays beyond its time while no leader can have published it. */
+    while (status->leader_id != 0 &&
+           notices->first < (status->leader ? notices->next : notices->end) &&
+           notices->ring[notices->first % BOUND_NOTICES]->at_ms + KEPT_MS <
+               now_ms)
+        drop_first(notices);
+    if (!status->leader ||
+        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC)) ==
+            NULL) {
+        memset(notices->absences, 0, sizeof notices->absences);
+        notices->search_ms = 0;
+        return;
+    }
+    watch_members(notices, status, now_ms);
+    watch_client_certificates(notices, now_ms);
+}

@@ -1,0 +1,45 @@
+/* notices.h - turns the system's own events into messages for the topic NOTICES_TOPIC.
+ *
+ *     applied commands, on every node  --+
+ *                                        +--> queue --notices_next()--> the leader publishes
+ *     members and certificates, on the --+
+ *     leader
+ *
+ * Every node derives the same notices from the log and keeps them for ten minutes. A new leader
+ * publishes all that it has kept, and their idempotency keys drop those that its predecessor has
+ * published. So a change of leader neither loses nor doubles them.
+ * Nothing is queued while the topic does not exist, or about the topic's own publishers.
+ * No I/O, no clock. Thread: the loop. */
+#ifndef POSTOFFICE_EVENTS_NOTICES_H
+#define POSTOFFICE_EVENTS_NOTICES_H
+
+#include "http/backend.h"
+#include "storage/catalog.h"
+
+#define NOTICES_TOPIC "postoffice.events"
+
+struct notices;
+
+struct notice {
+    struct message message; /* It has a key, attributes and a payload. */
+    struct slice name;      /* Every node gives the same event the same name. */
+};
+
+/* The catalog is borrowed. A member is missing once it has been away for `missing_ms`. */
+struct notices *notices_new(const struct catalog *catalog, uint64_t missing_ms);
+void notices_free(struct notices *notices);
+
+/* Takes an applied command. Call it before the catalog applies the command. */
+void notices_apply(struct notices *notices, const struct applied *applied);
+
+/* Takes the cluster's status. Call it once a second, with wall-clock time. */
+void notices_tick(struct notices *notices, const struct backend_status *status,
+                  uint64_t now_ms);
+
+/* Returns the oldest notice that this leader has not published, or NULL. It is valid until the
+ * next call of another function. */
+const struct notice *notices_next(const struct notices *notices);
+/* Says that this notice has been proposed. */
+void notices_advance(struct notices *notices);
+
+#endif

@@ -1,0 +1,90 @@
+"""The topic postoffice.events: the system's own events, delivered like any message."""
+
+import json
+from datetime import datetime, timedelta, timezone
+
+from certificates import client_context
+from node import Node, free_port, wait_until
+from receiver import fail
+
+EVENTS = "postoffice.events"
+
+
+def subscribe(node, receiver, **options):
+    node.topic(EVENTS)
+    return node.publisher(receiver.url, topic=EVENTS, ordering="key", **options)["id"]
+
+
+def notices(receiver):
+    """A leader that is killed may repeat a request, so the id drops duplicates."""
+    by_id = {request.headers["webhook-id"]: request for request in receiver.arrived()}
+    return [json.loads(request.body) for request in by_id.values()]
+
+
+def wait_notice(receiver, kind, **fields):
+    def found():
+        wanted = {"type": kind, **fields}.items()
+        return next((each for each in notices(receiver) if wanted <= each.items()), None)
+
+    return wait_until(found, f"the notice {kind} {fields}")
+
+
+def test_publishers_in_trouble(node, receiver, new_receiver):
+    subscribe(node, receiver)
+    only_dead = new_receiver(fail(200))
+    node.publisher(only_dead.url, topic=EVENTS, filter={"attributes": {"type": "delivery.dead"}})
+    broken = node.publisher(new_receiver(fail(410)).url, topic=EVENTS, max_attempts=1)["id"]
+    node.topic("orders")
+    down = node.publisher(f"http://127.0.0.1:{free_port()}/?key=hidden")["id"]
+    refusing = node.publisher(new_receiver(fail(422, body=b"hidden")).url, max_attempts=1)["id"]
+    gone = node.publisher(new_receiver(fail(410)).url)["id"]
+    node.publish_many(list(range(3)))
+
+    opened = wait_notice(receiver, "circuit.opened", publisher=down, topic="orders")
+    assert opened["class"] == "connect"
+    assert opened["text"].startswith(f"Publisher {down} of topic orders holds its messages")
+    assert wait_notice(receiver, "delivery.dead", publisher=refusing)["status"] == 422
+    assert wait_notice(receiver, "publisher.paused", publisher=gone)["reason"].startswith("gone")
+    moved = node.request("PATCH", f"/api/publishers/{down}", {"target": only_dead.url + "/new"})
+    assert moved.status == 200, moved
+    wait_notice(receiver, "circuit.closed", publisher=down)
+
+    assert node.publisher_state(broken)["state"] == "paused"
+    assert broken not in [each["publisher"] for each in notices(receiver)]
+    assert [each["type"] for each in notices(receiver)].count("circuit.opened") == 1
+    assert "hidden" not in json.dumps(notices(receiver))
+    filtered = [each for each in only_dead.arrived() if not each.path.endswith("/new")]
+    assert {json.loads(each.body)["type"] for each in filtered} == {"delivery.dead"}
+
+
+def test_a_dead_leader_neither_loses_nor_doubles_them(new_cluster, receiver, authority):
+    soon = (datetime.now(timezone.utc) + timedelta(days=3)).strftime("%Y%m%d%H%M%SZ")
+    certificate, key = authority.issue("127.0.0.1", end=soon)
+    tls = [f"--tls-cert={certificate}", f"--tls-key={key}"]
+    cluster = new_cluster(
+        "--election-timeout-ms=300",
+        make=lambda _, *flags: Node(*flags, *tls, tls=client_context(authority)),
+    )
+    leader = cluster.wait_leader()
+    subscribe(leader, receiver)
+    leader.topic("orders")
+    shop = leader.publisher(
+        "https://127.0.0.1:1/",
+        client_certificate=certificate.read_text(),
+        client_key=key.read_text(),
+    )["id"]
+    assert leader.post(f"/api/publishers/{shop}/pause").status == 200
+    wait_notice(receiver, "publisher.paused", publisher=shop, who="anonymous")
+    wait_notice(receiver, "certificate.expiring", publisher=shop, certificate="client")
+    for number in (1, 2, 3):
+        wait_notice(receiver, "certificate.expiring", node=number, certificate="api")
+
+    # The leader publishes once a second, so it dies before it has published this one.
+    assert leader.post(f"/api/publishers/{shop}/resume").status == 200
+    leader.kill()
+    wait_notice(receiver, "publisher.resumed", publisher=shop)
+    wait_notice(receiver, "member.missing", node=cluster.id_of(leader))
+    leader.start()
+    wait_notice(receiver, "member.back", node=cluster.id_of(leader))
+    kinds = [each["type"] for each in notices(receiver) if each["type"].startswith("publisher.")]
+    assert kinds == ["publisher.paused", "publisher.resumed"]
