@@ -1,0 +1,181 @@
+/* serialize.h - describes a binary record once, for writing, reading and measuring.
+ *
+ * A description is a function that names the record's fields in their order:
+ *
+ *     static void pause_serialize(struct serializer *s, struct pause *pause)
+ *     {
+ *         serialize_u32(s, &pause->id);
+ *         serialize_bool(s, &pause->paused);
+ *         if (pause->paused)
+ *             serialize_string(s, &pause->reason);
+ *     }
+ *     DEFINE_ENCODER(pause_encode, struct pause, pause_serialize)
+ *     DEFINE_DECODER(pause_decode, struct pause, pause_serialize)
+ *
+ * It may branch on the fields that it has named so far. It changes the record only while it
+ * reads, so the record may be constant otherwise. Reading starts with a zeroed record, whose
+ * slices then borrow from the input. The byte order is that of codec.h.
+ *
+ * The first fault ends the reading: later fields are zero, and the caller checks once, at
+ * the end. Malformed input is ERR_CORRUPT; a value that only a newer program knows is
+ * ERR_VERSION. Thread: any. */
+#ifndef POSTOFFICE_BASE_SERIALIZE_H
+#define POSTOFFICE_BASE_SERIALIZE_H
+
+#include "base/codec.h"
+#include "base/error.h"
+
+struct arena;
+
+/* Set `in` to read, `out` to write, or neither to measure. */
+struct serializer {
+    struct decoder *in;
+    struct encoder *out;
+    size_t size;         /* The measured bytes. */
+    struct arena *arena; /* Holds the arrays that are read. */
+    int error;           /* Why `in` has failed; 0: its input is malformed. */
+};
+
+/* Returns 0, or the first fault. */
+int serializer_result(const struct serializer *s);
+/* Returns the same, or ERR_CORRUPT if input is left over. */
+int serializer_end(const struct serializer *s);
+
+/* ---- Checks, which apply only to reading ---- */
+
+/* Ends the reading with this error, unless it has failed already. */
+void serialize_fail(struct serializer *s, int error);
+
+static inline void serialize_check(struct serializer *s, bool well_formed)
+{
+    if (!well_formed)
+        serialize_fail(s, ERR_CORRUPT);
+}
+
+static inline void serialize_check_known(struct serializer *s, bool known)
+{
+    if (!known)
+        serialize_fail(s, ERR_VERSION);
+}
+
+/* Returns whether an optional part at the end of the record is there: `present` when
+ * writing, and whether input is left when reading. */
+static inline bool serialize_has_more(const struct serializer *s, bool present)
+{
+    return s->in != NULL ? decoder_left(s->in) > 0 : present;
+}
+
+/* ---- Numbers ---- */
+
+#define SERIALIZE_NUMBER(name, type, encode, decode)                           \
+    static inline void name(struct serializer *s, type value[static 1])        \
+    {                                                                          \
+        if (s->in != NULL)                                                     \
+            *value = decode(s->in);                                            \
+        else if (s->out != NULL)                                               \
+            encode(s->out, *value);                                            \
+        else                                                                   \
+            s->size += sizeof *value;                                          \
+    }
+SERIALIZE_NUMBER(serialize_u8, uint8_t, encoder_u8, decoder_u8)
+SERIALIZE_NUMBER(serialize_u16, uint16_t, encoder_u16, decoder_u16)
+SERIALIZE_NUMBER(serialize_u32, uint32_t, encoder_u32, decoder_u32)
+SERIALIZE_NUMBER(serialize_u64, uint64_t, encoder_u64, decoder_u64)
+#undef SERIALIZE_NUMBER
+
+/* Takes one byte, 0 or 1. */
+void serialize_bool(struct serializer *s, bool *value);
+
+/* Takes one byte. A value above `last` is that of a newer program. */
+static inline void serialize_enum(struct serializer *s, unsigned *value,
+                                  unsigned last)
+{
+    uint8_t byte = (uint8_t)*value;
+    serialize_u8(s, &byte);
+    serialize_check_known(s, byte <= last);
+    if (s->in != NULL)
+        *value = byte <= last ? byte : 0;
+}
+
+/* Takes one byte for up to eight `bool *`, of which the first is the lowest bit. Further
+ * bits are those of a newer program. */
+#define SERIALIZE_FLAGS(s, ...)                                                \
+    serialize_flags(s, (bool *const[]){__VA_ARGS__},                           \
+                    sizeof(bool *[]){__VA_ARGS__} / sizeof(bool *))
+static inline void serialize_flags(struct serializer *s, bool *const *flags,
+                                   unsigned count)
+{
+    uint8_t byte = 0;
+    for (unsigned i = 0; s->in == NULL && i < count; i++)
+        byte |= (uint8_t)(*flags[i] << i);
+    serialize_u8(s, &byte);
+    serialize_check_known(s, byte >> count == 0);
+    for (unsigned i = 0; s->in != NULL && i < count; i++)
+        *flags[i] = (byte >> i & 1) != 0;
+}
+
+/* ---- Bytes ---- */
+
+/* Takes `length` bytes, which must be the slice's length when writing. */
+void serialize_bytes(struct serializer *s, struct slice *bytes, size_t length);
+/* Takes a length u32 and that many bytes. */
+void serialize_string(struct serializer *s, struct slice *bytes);
+/* Takes all bytes up to the end of the record. */
+void serialize_rest(struct serializer *s, struct slice *bytes);
+/* Takes the bytes of an array of fixed size; reading copies them. */
+void serialize_fixed(struct serializer *s, void *array, size_t size);
+
+/* ---- Arrays ---- */
+
+/* Returns the `count` items that the caller is to describe next: `items` when writing, and
+ * zeroed ones in the arena when reading. Returns NULL if the input is too short for items of
+ * at least `encoded_min` bytes each, or after any other fault. */
+void *serialize_items(struct serializer *s, const void *items, uint32_t count,
+                      size_t item_size, size_t encoded_min);
+/* Takes `count` numbers, without the count. */
+void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
+                         uint32_t count);
+
+/* ---- Functions that are made from a description ---- */
+
+/* Passes a constant record to its description, for writing or measuring. */
+static inline void *serialize_const(const void *record)
+{
+    return (void *)(uintptr_t)record;
+}
+
+/* Defines a function that appends the record. */
+#define DEFINE_ENCODER(name, type, describe)                                   \
+    void name(struct encoder *out, const typeof(type) *record)                 \
+    {                                                                          \
+        describe(&(struct serializer){.out = out}, serialize_const(record));   \
+    }
+
+/* Defines a function that reads a record which fills `content`. It leaves *ret_record
+ * untouched on failure. */
+#define DEFINE_DECODER(name, type, describe)                                   \
+    int name(struct slice content, typeof(type) *ret_record)                   \
+    {                                                                          \
+        SERIALIZE_READ(content, NULL, type, describe, ret_record);             \
+    }
+
+/* Defines the same for a record with arrays, which are put into the arena. */
+#define DEFINE_ARENA_DECODER(name, type, describe)                             \
+    int name(struct slice content, struct arena *arena,                        \
+             typeof(type) *ret_record)                                         \
+    {                                                                          \
+        SERIALIZE_READ(content, arena, type, describe, ret_record);            \
+    }
+
+/* This is the body of both; it returns from the function. */
+#define SERIALIZE_READ(content, memory, type, describe, ret_record)            \
+    struct decoder in = decoder_of(content);                                   \
+    struct serializer s = {.in = &in, .arena = (memory)};                      \
+    typeof(type) record = {0};                                                 \
+    describe(&s, &record);                                                     \
+    int rc = serializer_end(&s);                                               \
+    if (rc == 0)                                                               \
+        *(ret_record) = record;                                                \
+    return rc
+
+#endif
