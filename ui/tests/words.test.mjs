@@ -37,6 +37,22 @@ test('counts keep all digits, rates have two', async () => {
     ])
 })
 
+test('the counts of a day say since when they count, and have the running minute', async () => {
+    const { lastDay } = await load('words/day.ts')
+    const ago = (seconds) => new Date(now - seconds * 1000).toISOString()
+    const stats = (age, ...ages) => ({
+        since: ago(age),
+        points: ages.map((each) => ({ at: ago(each), published: 2, dead: 1 })),
+    })
+    const day = (minutes, seconds) => Object.values(lastDay(minutes, seconds, now, local))
+    assert.deepEqual(day(stats(4), stats(4)), [0, 0, 'since 19:20:10'])
+    assert.deepEqual(day(stats(4), stats(4, 3, 2, 1)), [6, 3, 'since 19:20:10'])
+    // The last minute ended 14 seconds ago, and has the second that closed it.
+    assert.deepEqual(day(stats(90, 74, 14), stats(90, 14.5, 13.5, 12.5)), [6, 3, 'since 19:18:44'])
+    assert.deepEqual(day(stats(82_800, 14), undefined), [2, 1, 'since Thu 17 Dec 20:20:14'])
+    assert.deepEqual(day(stats(90_000, 86_414, 14), undefined), [2, 1, 'in 24 h'])
+})
+
 test('durations have two parts at most', async () => {
     const { age, duration } = await load('words/duration.ts')
     const cases = [

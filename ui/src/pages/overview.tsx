@@ -15,6 +15,7 @@ import { heldUp, useLongestWaiting } from '../state/overall.ts'
 import { useResource } from '../state/resource.ts'
 import { type Series, seriesOf, useStats } from '../state/series.ts'
 import { may, seesAll, session } from '../state/session.ts'
+import { lastDay } from '../words/day.ts'
 import { age, moment } from '../words/duration.ts'
 import { detailOf, happenedTo, type Happened } from '../words/happened.ts'
 import { count, counted, rate } from '../words/number.ts'
@@ -22,7 +23,6 @@ import { topicPage } from '../words/target.ts'
 
 const changesShown = 12
 const trendPoints = 30
-const dayMs = 24 * 3_600_000
 
 /** How fast the backlog grows, a second, over the last minute. */
 function trend(series: Series | undefined): number {
@@ -42,13 +42,7 @@ function Numbers(props: { page: PublisherPage }) {
     const seconds = useStats(10).data.value
     const hours = useStats(1440).data.value
     const recent = seconds === undefined ? undefined : seriesOf(seconds, 10)
-    const whole = hours === undefined ? undefined : seriesOf(hours, 1440).sums
-    // A node counts in its memory, so one that started today knows less than a day.
-    const began = new Date(hours?.since ?? 0)
-    const during =
-        now.value.getTime() - began.getTime() < dayMs
-            ? `since ${moment(began, now.value, zone.value)}`
-            : 'in 24 h'
+    const day = hours === undefined ? undefined : lastDay(hours, seconds, now.value, zone.value)
     const grows = trend(recent)
     const oldest = data[0]?.oldest_undelivered_at ?? null
     return (
@@ -77,7 +71,7 @@ function Numbers(props: { page: PublisherPage }) {
                               name: 'Published',
                               value: rate(lately(recent?.published)),
                               unit: '/s',
-                              remark: whole === undefined ? '' : `${count(whole.published)} ${during}`,
+                              remark: day === undefined ? '' : `${count(day.published)} ${day.during}`,
                           },
                           {
                               name: 'Delivered',
@@ -91,7 +85,7 @@ function Numbers(props: { page: PublisherPage }) {
                     name: 'Dead letters',
                     value:
                         totals.dead === 0 ? '0' : <a href="dead">{count(totals.dead)}</a>,
-                    remark: whole === undefined ? '' : `${count(whole.dead)} ${during}`,
+                    remark: day === undefined ? '' : `${count(day.dead)} new ${day.during}`,
                 },
                 {
                     name: 'In doubt',

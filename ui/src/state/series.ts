@@ -24,8 +24,6 @@ export interface Series {
     delivered: number[]
     failed: number[]
     backlog: number[]
-    /** Sums of the whole range. */
-    sums: { published: number; delivered: number; failed: number; dead: number }
 }
 
 const mostPoints = 360
@@ -41,7 +39,6 @@ export function seriesOf(stats: Stats, minutes: number): Series {
         delivered: [],
         failed: [],
         backlog: [],
-        sums: { published: 0, delivered: 0, failed: 0, dead: 0 },
     }
     for (let from = inside.length % every; from + every <= inside.length; from += every) {
         const group = inside.slice(from, from + every)
@@ -55,12 +52,6 @@ export function seriesOf(stats: Stats, minutes: number): Series {
         series.delivered.push(sum('delivered'))
         series.failed.push(sum('failed'))
         series.backlog.push(last.backlog)
-    }
-    for (const point of inside) {
-        series.sums.published += point.published
-        series.sums.delivered += point.delivered
-        series.sums.failed += point.failed
-        series.sums.dead += point.dead
     }
     return series
 }
