@@ -150,6 +150,8 @@ enum {
      * and body each. */
     BOUND_RESPONSE_KEPT = 4096,
     BOUND_RESPONSE_KEPT_OLD = 256,
+    /* Request headers that an attempt keeps. Ours take less than half of it. */
+    BOUND_HEADERS_KEPT = 2048,
     /* Classes and statuses by which one publisher's failures are counted, some
      * hundred bytes each: targets answer with a few, whatever is wrong. */
     BOUND_FAILURE_KINDS = 32,

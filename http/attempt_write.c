@@ -1,5 +1,4 @@
-/* The shapes of attempts, in JSON and in words. */
-#include "http/resources.h"
+#include "http/attempt_write.h"
 
 enum { CLAUSE_SIZE = 256 };
 
@@ -29,7 +28,27 @@ void attempt_write_error(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-void attempt_write(struct json_writer *json, const struct attempt *attempt)
+void headers_write(struct json_writer *json, struct slice headers,
+                   bool with_signature)
+{
+    struct slice name, value;
+    if (headers.length == 0) {
+        json_member_null(json, "headers");
+        return;
+    }
+    json_write_name(json, "headers");
+    json_write_begin(json, '{');
+    while (text_list_next(&headers, &name) == 0 &&
+           text_list_next(&headers, &value) == 0) {
+        bool hidden = !with_signature && slice_is(name, "webhook-signature");
+        json_write_name_slice(json, name);
+        json_write_text(json, hidden ? slice_text(SECRET_MASK) : value);
+    }
+    json_write_end(json, '}');
+}
+
+void attempt_write(struct json_writer *json, const struct attempt *attempt,
+                   enum role reader)
 {
     json_write_begin(json, '{');
     json_member_u64(json, "number", attempt->number);
@@ -42,6 +61,8 @@ void attempt_write(struct json_writer *json, const struct attempt *attempt)
                            : attempt_class_text(attempt->class));
     json_member_boolean(json, "maybe_duplicate", attempt->maybe_duplicate);
     json_member_text_or_null(json, "response", attempt->response);
+    headers_write(json, attempt->headers,
+                  reader == ROLE_OPERATE || reader == ROLE_ADMIN);
     json_write_end(json, '}');
 }
 

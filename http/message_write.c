@@ -9,20 +9,21 @@
 enum { PREVIEW_BYTES = 256 };
 
 static void write_history(struct json_writer *json,
-                          const struct delivery *delivery)
+                          const struct delivery *delivery, enum role reader)
 {
     json_write_name(json, "history");
     json_write_begin(json, '[');
     for (uint32_t i = 0; i < delivery->history_count; i++)
-        attempt_write(json, &delivery->history[i]);
+        attempt_write(json, &delivery->history[i], reader);
     json_write_end(json, ']');
 }
 
 /* What makes the delivery of a whole message more than that of a list. */
 static void write_account(struct json_writer *json,
-                          const struct backend_result *result, uint32_t index)
+                          const struct backend_result *result, uint32_t index,
+                          enum role reader)
 {
-    write_history(json, &result->messages[0].deliveries[index]);
+    write_history(json, &result->messages[0].deliveries[index], reader);
     json_write_name(json, "explanation");
     if (index < result->explanation_count)
         explanation_write(json, result, index);
@@ -99,7 +100,7 @@ static void write_replicas(struct json_writer *json,
 
 void message_write(struct json_writer *json,
                    const struct backend_result *result, uint32_t index,
-                   enum message_depth depth)
+                   enum message_depth depth, enum role reader)
 {
     const struct message_view *view = &result->messages[index];
     const struct message *message = &view->message;
@@ -134,7 +135,7 @@ void message_write(struct json_writer *json,
         json_write_begin(json, '{');
         write_delivery(json, view, i);
         if (depth == MESSAGE_WHOLE)
-            write_account(json, result, i);
+            write_account(json, result, i, reader);
         json_write_end(json, '}');
     }
     json_write_end(json, ']');

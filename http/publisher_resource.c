@@ -200,7 +200,7 @@ static void on_tested(struct request *request,
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, false);
     json_write_name(&json, "test");
-    attempt_write(&json, result->attempt);
+    attempt_write(&json, result->attempt, request->caller.role);
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);
 }

@@ -11,8 +11,6 @@
 #include "http/problem.h"
 #include "storage/model/model.h"
 
-#define SECRET_MASK "***"
-
 /* Finds a header by its name, in any case. `ret_value` may be NULL. */
 bool publisher_header_find(struct slice headers, struct slice name,
                            struct slice *ret_value);

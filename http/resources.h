@@ -3,6 +3,7 @@
 #ifndef POSTOFFICE_HTTP_RESOURCES_H
 #define POSTOFFICE_HTTP_RESOURCES_H
 
+#include "http/attempt_write.h"
 #include "http/request.h"
 
 /* All routes of the API, ended by a NULL method. Those that this version
@@ -129,18 +130,7 @@ enum message_depth {
 };
 void message_write(struct json_writer *json,
                    const struct backend_result *result, uint32_t index,
-                   enum message_depth depth);
-/* attempt_write.c */
-void attempt_write(struct json_writer *json, const struct attempt *attempt);
-/* The shape `last_error` of publishers and deliveries. */
-/* Why it failed, in one clause: class, status and what is kept of the answer,
- * cut where it is long. Nothing for an attempt that was never made. */
-void attempt_say(struct encoder *out, const struct attempt *attempt);
-void attempt_write_error(struct json_writer *json,
-                         const struct attempt *attempt, uint64_t at_ms);
-/* The member `last_error`. */
-void delivery_write_last_error(struct json_writer *json,
-                               const struct delivery *delivery);
+                   enum message_depth depth, enum role reader);
 
 /* The path's parameter as a message's id: by number, or by public id when it
  * is of this cluster. False: the request has been answered. */

@@ -51,8 +51,7 @@ static int row_take(struct store *store, const struct subject *subject,
     int rc = exception_get(&store->transaction, subject->publisher->id,
                            subject->position, ret_row, error);
     for (uint32_t i = 0; rc == 0 && i < ret_row->history.count; i++)
-        ret_row->history.attempts[i].response =
-            arena_copy(&store->arena, ret_row->history.attempts[i].response);
+        attempt_copy_texts(&ret_row->history.attempts[i], &store->arena);
     return rc;
 }
 

@@ -266,8 +266,7 @@ static int from_exception(struct store *store,
     if (*ret_counter == NULL)
         return 0;
     for (uint32_t i = 0; i < row->history.count; i++)
-        row->history.attempts[i].response =
-            arena_copy(&store->arena, row->history.attempts[i].response);
+        attempt_copy_texts(&row->history.attempts[i], &store->arena);
     int rc = exception_unindex(&store->transaction, publisher->id, position,
                                row, error);
     return rc == 0 ? order_free(store, publisher, position, row, error) : rc;

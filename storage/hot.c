@@ -193,6 +193,7 @@ static void take_response(struct attempt *attempt, uint8_t **text,
     if (length > 0)
         memmove(*text, response.data, length);
     attempt->response = length > 0 ? slice_of(*text, length) : slice_of("", 0);
+    attempt->headers = slice_of(NULL, 0);
 }
 
 void hot_set_error(struct hot *hot, uint64_t time_ms,

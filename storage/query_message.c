@@ -16,8 +16,7 @@ static void take_history(struct delivery *delivery,
     delivery->history_count = history->count;
     for (uint32_t i = 0; i < history->count; i++) {
         delivery->history[i] = history->attempts[i];
-        delivery->history[i].response =
-            arena_copy(arena, history->attempts[i].response);
+        attempt_copy_texts(&delivery->history[i], arena);
     }
 }
 

@@ -199,15 +199,17 @@ struct slice service_pause_reason(const struct service *service)
 
 /* ---- Tests ---- */
 
-/* Copies the attempt for the answer, with its response behind it. */
+/* Copies the attempt for the answer, with its texts behind it. */
 static struct attempt *attempt_keep(const struct attempt *attempt)
 {
-    struct attempt *kept =
-        memory_new(sizeof *kept + attempt->response.length + 1);
+    struct encoder block = {0};
+    encoder_extend(&block, sizeof *attempt);
+    encoder_bytes(&block, attempt->response);
+    encoder_bytes(&block, attempt->headers);
+    struct attempt *kept = (void *)block.data;
     *kept = *attempt;
-    if (attempt->response.length > 0)
-        memcpy(kept + 1, attempt->response.data, attempt->response.length);
-    kept->response = slice_of(kept + 1, attempt->response.length);
+    kept->response.data = block.data + sizeof *kept;
+    kept->headers.data = kept->response.data + kept->response.length;
     return kept;
 }
 

@@ -2,109 +2,26 @@
  * sends it, on a thread of the read pool, and never sent. */
 #include "service_internal.h"
 
-#include "base/endpoint.h"
 #include "base/json_write.h"
 #include "base/public_id.h"
-#include "http/publisher_secrets.h"
+#include "http/attempt_write.h"
 #include "src/targets/outgoing.h"
 #include "src/targets/pubsub_message.h"
 
-#include <stdio.h>
-#include <strings.h>
-
-/* ---- What libcurl adds ---- */
-
-/* The authority without the port that its scheme implies. */
-static struct slice host_of(struct slice url)
-{
-    char port[8];
-    int length = snprintf(port, sizeof port, ":%u", endpoint_take_scheme(&url));
-    struct slice host = slice_of(url.data, endpoint_authority_length(url));
-    size_t rest = host.length - (size_t)length;
-    if (host.length > (size_t)length &&
-        slice_is(slice_of(host.data + rest, (size_t)length), port))
-        host.length = rest;
-    return host;
-}
-
-/* ---- Headers ---- */
-
-/* Credentials are shown to nobody: of them only the scheme is told. */
-static void write_value(struct json_writer *json, const char *name,
-                        const char *value)
-{
-    const char *space = strchr(value, ' ');
-    struct encoder masked = {0};
-    if (strcasecmp(name, "authorization") != 0) {
-        json_write_text(json, slice_text(value));
-        return;
-    }
-    if (space != NULL)
-        encoder_bytes(&masked, slice_of(value, (size_t)(space + 1 - value)));
-    encoder_bytes(&masked, slice_text("***"));
-    json_write_text(json, encoder_slice(&masked));
-    encoder_close(&masked);
-}
-
-/* Lines are "name: value", or "name;" for an empty value. Returns whether it is
- * this header. The values of the publisher's `own` headers are masked. */
-static bool write_line(struct json_writer *json, const char *line,
-                       struct slice own, const char *looked_for)
-{
-    char name[BOUND_HEADER_NAME + 1];
-    size_t length = strcspn(line, ":;");
-    if (length >= sizeof name)
-        return false;
-    memcpy(name, line, length);
-    name[length] = '\0';
-    json_write_name(json, name);
-    if (strcasecmp(name, "authorization") != 0 &&
-        publisher_header_find(own, slice_text(name), NULL))
-        json_write_text(json, slice_text(SECRET_MASK));
-    else
-        write_value(json, name, line[length] == ':' ? line + length + 2 : "");
-    return strcasecmp(name, looked_for) == 0;
-}
-
-static void write_headers(struct json_writer *json,
-                          const struct outgoing *outgoing,
-                          const struct publisher_options *options)
-{
-    const char *line = (const char *)outgoing->headers.data;
-    bool accepts = false;
-    json_write_begin(json, '{');
-    json_member_text(json, "host", host_of(options->target));
-    for (uint32_t i = 0; i < outgoing->header_count; i++) {
-        accepts |= write_line(json, line, options->headers, "accept");
-        line += strlen(line) + 1;
-    }
-    if (!accepts)
-        json_member_string(json, "accept", "*/*");
-    if (options->oauth_token_url.length > 0)
-        json_member_string(json, "authorization", "Bearer ***");
-    json_write_name(json, "content-length");
-    struct encoder length = {0};
-    encoder_decimal(&length, outgoing->body.length);
-    json_write_text(json, encoder_slice(&length));
-    encoder_close(&length);
-    json_write_end(json, '}');
-}
-
-/* ---- The request ---- */
-
-/* Its members, all but those around them. */
 static void write_request(struct json_writer *json,
                           const struct outgoing *outgoing,
                           const struct publisher_options *options)
 {
+    struct encoder headers = {0};
+    outgoing_masked_headers(outgoing, options->target, SIZE_MAX, &headers);
     json_write_begin(json, '{');
     json_member_string(json, "method", "POST");
     json_member_text(json, "url", options->target);
-    json_write_name(json, "headers");
-    write_headers(json, outgoing, options);
+    headers_write(json, encoder_slice(&headers), true);
     json_member_text(json, "body", outgoing->body);
     json_member_null(json, "body_base64"); /* JSON is always text. */
     json_write_end(json, '}');
+    encoder_close(&headers);
 }
 
 /* Beside other waiting messages it would share its request with them. */

@@ -66,7 +66,26 @@ static void print_text(const json_t *text)
     encoder_close(&visible);
 }
 
-static void show_delivery(const json_t *delivery)
+static void show_headers(const json_t *attempt)
+{
+    json_t *headers = json_object_get(attempt, "headers");
+    struct encoder out = {0};
+    const char *name;
+    json_t *value;
+    if (!json_is_object(headers))
+        return;
+    encoder_print(&out, "\nattempt %lld was sent with",
+                  json_count_of(attempt, "number"));
+    json_object_foreach(headers, name, value)
+    {
+        encoder_print(&out, "\n  %s: ", name);
+        visible_add(&out, slice_text(json_text_of(headers, name)));
+    }
+    puts(encoder_text(&out));
+    encoder_close(&out);
+}
+
+static void show_delivery(const json_t *delivery, bool with_headers)
 {
     const json_t *explanation = json_object_get(delivery, "explanation");
     const json_t *history = json_object_get(delivery, "history");
@@ -75,9 +94,11 @@ static void show_delivery(const json_t *delivery)
         print_text(json_object_get(explanation, "text"));
     if (json_array_size(history) > 0)
         grid_print(attempt_columns, history);
+    for (size_t i = 0; with_headers && i < json_array_size(history); i++)
+        show_headers(json_array_get(history, i));
 }
 
-static void show_deliveries(const json_t *deliveries)
+static void show_deliveries(const json_t *deliveries, bool with_headers)
 {
     size_t i;
     json_t *delivery;
@@ -85,10 +106,11 @@ static void show_deliveries(const json_t *deliveries)
         return;
     putchar('\n');
     grid_print(delivery_columns, deliveries);
-    json_array_foreach(deliveries, i, delivery) show_delivery(delivery);
+    json_array_foreach(deliveries, i, delivery)
+        show_delivery(delivery, with_headers);
 }
 
-static void show_message(struct slice body)
+static void print_message(struct slice body, bool with_headers)
 {
     static const char *const apart[] = {"payload", "deliveries", NULL};
     struct slice payload = member_of(member_of(body, "data"), "payload");
@@ -99,8 +121,18 @@ static void show_message(struct slice body)
     visible_json(&visible, payload);
     printf("\n%s\n", encoder_text(&visible));
     encoder_close(&visible);
-    show_deliveries(json_object_get(data, "deliveries"));
+    show_deliveries(json_object_get(data, "deliveries"), with_headers);
     json_decref(answer);
+}
+
+static void show_message(struct slice body)
+{
+    print_message(body, false);
+}
+
+static void show_with_headers(struct slice body)
+{
+    print_message(body, true);
 }
 
 /* Not by client_ask(), for the answer holds a payload. */
@@ -131,13 +163,23 @@ static int ask(struct invocation *invocation, const char *method,
 
 static int show(struct invocation *invocation)
 {
-    return ask(invocation, "GET", NULL, show_message);
+    return ask(invocation, "GET", NULL,
+               flag_given(invocation, "headers") ? show_with_headers
+                                                 : show_message);
 }
+
+static const struct flag show_flags[] = {
+    {.name = "headers",
+     .kind = FLAG_SWITCH,
+     .help = "also show the headers that past attempts were sent with"},
+    {.name = NULL},
+};
 
 static const struct subcommand command_show = {
     .name = "show",
     .summary = "show one message with its payload and its deliveries",
     .arguments = "ID",
+    .flags = show_flags,
     .example = "postoffice message show 42",
     .talks = true,
     .lists = lists_messages,

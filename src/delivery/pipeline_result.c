@@ -165,15 +165,23 @@ static void decide(struct pipeline *pipeline, struct slot *slot,
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
 }
 
-static void copy_response(struct slot *slot, struct slice response)
+/* Gives the slot its own copy of the texts that its attempt has borrowed. */
+static void copy_texts(struct slot *slot)
 {
-    free(slot->response);
-    slot->response = NULL;
-    if (response.length > 0) {
-        slot->response = memory_new(response.length);
-        memcpy(slot->response, response.data, response.length);
-    }
-    slot->outcome.attempt.response = slice_of(slot->response, response.length);
+    struct attempt *attempt = &slot->outcome.attempt;
+    size_t response = attempt->response.length;
+    size_t headers = attempt->headers.length;
+    free(slot->texts);
+    slot->texts = NULL;
+    if (response + headers == 0)
+        return;
+    slot->texts = memory_new(response + headers);
+    if (response > 0)
+        memcpy(slot->texts, attempt->response.data, response);
+    if (headers > 0)
+        memcpy(slot->texts + response, attempt->headers.data, headers);
+    attempt->response = slice_of(slot->texts, response);
+    attempt->headers = slice_of(slot->texts + response, headers);
 }
 
 /* A stale connection counts as a failure the second time in a row, so that no
@@ -194,7 +202,7 @@ bool pipeline_report(struct pipeline *pipeline,
     slot->outcome.attempt = *attempt;
     slot->outcome.attempt.number = slot->attempt;
     slot->outcome.attempt.maybe_duplicate = slot->doubt;
-    copy_response(slot, attempt->response);
+    copy_texts(slot);
     bool stale = result->end == TARGET_STALE && !slot->repeated;
     bool doubt = attempt_may_have_arrived(attempt);
     if (stale && (pipeline->options.guarantee == AT_LEAST_ONCE || !doubt)) {
@@ -240,8 +248,9 @@ static void settle(struct pipeline *pipeline, struct slot *slot,
                          .attempt = {.number = slot->attempt,
                                      .class = class,
                                      .started_ms = now_ms,
-                                     .maybe_duplicate = slot->doubt}};
-    copy_response(slot, slice_text(words));
+                                     .maybe_duplicate = slot->doubt,
+                                     .response = slice_text(words)}};
+    copy_texts(slot);
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
     pipeline->metrics->dead += state == DELIVERY_DEAD;
     pipeline->metrics->ambiguous += state == DELIVERY_AMBIGUOUS;

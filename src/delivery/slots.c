@@ -71,9 +71,9 @@ void slots_send_again(struct slots *slots, struct slot *slot)
 void slots_release(struct slots *slots, struct slot *slot)
 {
     shared_message_unref(slot->shared);
-    free(slot->response);
+    free(slot->texts);
     slot->shared = NULL;
-    slot->response = NULL;
+    slot->texts = NULL;
     slot->generation++;
     slots_move(slots, slot, SLOT_FREE);
 }

@@ -44,7 +44,7 @@ struct slot {
     uint64_t dispatched_ms;   /* ... at this time. */
     uint32_t batch;           /* Of the command in flight. */
     struct outcome outcome;
-    char *response; /* Owned copy behind outcome.attempt.response. */
+    char *texts; /* Owned: the response and headers of outcome.attempt. */
 };
 
 /* Zero-initialised: empty. */

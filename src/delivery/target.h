@@ -11,7 +11,7 @@
 struct delivery_send {
     uint32_t epoch; /* Number of the leadership that sends. */
     uint32_t publisher_id;
-    uint64_t token;                          /* For scheduler_answered(). */
+    uint64_t token;                          /* Identifies it in the result. */
     const struct publisher_options *options; /* Borrowed, like topic. */
     struct slice topic;
     struct shared_message *shared; /* Take a reference to keep it. */
@@ -42,7 +42,7 @@ struct target_result {
     uint32_t publisher_id;
     uint64_t token;
     enum target_end end;
-    /* Its number is not filled in. Its response is valid during the call. */
+    /* Its number is not filled in. Its texts are valid during the call. */
     const struct attempt *attempt;
     /* The target wants no requests before this time, in wall-clock milliseconds
      * (Retry-After); 0: it did not say. */

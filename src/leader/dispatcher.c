@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "base/public_id.h"
+#include "storage/model/feature_level.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -212,6 +213,16 @@ static void on_result(void *context, const struct target_result *result)
                   FIELD_U64("publisher", publisher_id),
                   FIELD_TEXT("class", attempt_class_text(attempt->class)),
                   FIELD_U64("status", attempt->status));
+    struct target_result older = *result;
+    struct attempt without_headers;
+    if (attempt->headers.length > 0 &&
+        catalog_identity(dispatcher->parts.catalog)->level <
+            FEATURE_LEVEL_HEADERS) {
+        without_headers = *attempt;
+        without_headers.headers = slice_of(NULL, 0);
+        older.attempt = &without_headers;
+        result = &older;
+    }
     log_failure(
         leadership_report(dispatcher->leadership, result, clock_wall_ms()),
         publisher_id, attempt);

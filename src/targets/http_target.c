@@ -6,6 +6,7 @@
 #include "http_call.h"
 #include "oauth_tokens.h"
 #include "outgoing.h"
+#include "storage/model/attempt.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -22,7 +23,8 @@ struct request {
     struct http_target *target;
     LIST_ENTRY(request) link; /* In live or spare. */
     struct shared_message *shared;
-    bool allowed; /* Its first byte may have gone out. */
+    bool allowed;       /* Its first byte may have gone out. */
+    bool keeps_headers; /* Also if it succeeds: it is a retry or a test. */
     uint32_t publisher_id;
     uint32_t epoch;
     uint64_t token;
@@ -46,6 +48,7 @@ struct http_target {
     struct http_rules rules;
     struct http2_targets http2_targets;
     struct signer *signer;
+    struct encoder sent_headers; /* Of the attempt that is being reported. */
     struct oauth_tokens *tokens;
     struct request_list live;
     struct request_list spare;
@@ -134,6 +137,22 @@ static void end(struct request *request, struct target_result *result)
 
 static bool goes_again(struct request *request);
 
+/* Returns the headers that the attempt keeps: none if the request did not go out, or if
+ * it succeeded at once. */
+static struct slice sent_headers(struct request *request)
+{
+    const struct http_exchange *exchange = &request->call.exchange;
+    const struct attempt *attempt = &exchange->attempt;
+    struct encoder *out = &request->target->sent_headers;
+    out->length = 0;
+    if (attempt->class == ATTEMPT_OK
+            ? request->keeps_headers
+            : attempt->status != 0 || attempt_may_have_arrived(attempt))
+        outgoing_masked_headers(&request->outgoing, slice_text(exchange->url),
+                                BOUND_HEADERS_KEPT, out);
+    return encoder_slice(out);
+}
+
 static void report(struct http_call *call)
 {
     struct request *request = container_of(call, struct request, call);
@@ -141,6 +160,7 @@ static void report(struct http_call *call)
     if (goes_again(request))
         return;
     exchange->attempt.started_ms = request->started_ms;
+    exchange->attempt.headers = sent_headers(request);
     struct target_result result = {
         .end = exchange->not_sent ? TARGET_NOT_SENT
                : exchange->stale  ? TARGET_STALE
@@ -261,6 +281,7 @@ static void http_target_send(struct delivery_target *target,
     request->epoch = send->epoch;
     request->token = send->token;
     request->allowed = false;
+    request->keeps_headers = send->attempt > 1 || send->test;
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = send->options->timeout_seconds * 1000u;
@@ -365,6 +386,7 @@ static void http_target_close(struct delivery_target *target,
     LIST_FOREACH_SAFE(request, &http->spare, link, next)
     request_free(request);
     signer_free(http->signer);
+    encoder_close(&http->sent_headers);
     oauth_tokens_close(http->tokens, on_tokens_closed, http);
 }
 

@@ -1,5 +1,6 @@
 #include "outgoing.h"
 
+#include "base/endpoint.h"
 #include "base/json_scan.h"
 #include "base/json_write.h"
 #include "cloudevent.h"
@@ -8,6 +9,7 @@
 
 #include <openssl/evp.h>
 #include <stdio.h>
+#include <strings.h>
 
 /* ---- Bodies ---- */
 
@@ -248,6 +250,8 @@ static void make_headers(struct outgoing *outgoing,
     if (message->traceparent.length > 0 &&
         header_value_is_safe(message->traceparent))
         user_line(outgoing, slice_text("traceparent"), message->traceparent);
+    outgoing->public_count = outgoing->header_count;
+    outgoing->has_oauth = send->options->oauth_token_url.length > 0;
     credentials_line(outgoing, send->options);
     own_lines(outgoing, send->options);
 }
@@ -257,6 +261,73 @@ void outgoing_make(struct outgoing *outgoing, const struct delivery_send *send,
 {
     outgoing_body(outgoing, send, context->public_id);
     make_headers(outgoing, send, context);
+}
+
+/* ---- Headers as users see them ---- */
+
+/* Returns the authority without the port that its scheme implies. */
+static struct slice host_of(struct slice url)
+{
+    char port[8];
+    int length = snprintf(port, sizeof port, ":%u", endpoint_take_scheme(&url));
+    struct slice host = slice_of(url.data, endpoint_authority_length(url));
+    size_t rest = host.length - (size_t)length;
+    if (host.length > (size_t)length &&
+        slice_is(slice_of(host.data + rest, (size_t)length), port))
+        host.length = rest;
+    return host;
+}
+
+static void add_pair(struct encoder *out, size_t bytes_max, struct slice name,
+                     struct slice value)
+{
+    size_t length = out->length;
+    text_list_add(out, name);
+    text_list_add(out, value);
+    if (out->length > bytes_max)
+        out->length = length;
+}
+
+/* Of `authorization`, the scheme stays visible. */
+static struct slice masked(struct slice name, const char *value,
+                           struct encoder *scratch)
+{
+    const char *space = strchr(value, ' ');
+    scratch->length = 0;
+    if (is_authorization(name) && space != NULL)
+        encoder_bytes(scratch, slice_of(value, (size_t)(space + 1 - value)));
+    encoder_bytes(scratch, slice_text(SECRET_MASK));
+    return encoder_slice(scratch);
+}
+
+/* The HTTP client adds `host`, `accept` and `content-length` to our lines. */
+void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url,
+                             size_t bytes_max, struct encoder *out)
+{
+    const char *text = (const char *)outgoing->headers.data;
+    struct encoder scratch = {0};
+    bool has_accept = false;
+    add_pair(out, bytes_max, slice_text("host"), host_of(url));
+    for (uint32_t i = 0; i < outgoing->header_count; i++) {
+        struct slice name = slice_of(text, strcspn(text, ":;"));
+        const char *value =
+            text[name.length] == ':' ? text + name.length + 2 : "";
+        add_pair(out, bytes_max, name,
+                 i < outgoing->public_count ? slice_text(value)
+                                            : masked(name, value, &scratch));
+        has_accept |= name.length == 6 && strncasecmp(text, "accept", 6) == 0;
+        text += strlen(text) + 1;
+    }
+    if (!has_accept)
+        add_pair(out, bytes_max, slice_text("accept"), slice_text("*/*"));
+    if (outgoing->has_oauth)
+        add_pair(out, bytes_max, slice_text("authorization"),
+                 slice_text("Bearer " SECRET_MASK));
+    scratch.length = 0;
+    encoder_decimal(&scratch, outgoing->body.length);
+    add_pair(out, bytes_max, slice_text("content-length"),
+             encoder_slice(&scratch));
+    encoder_close(&scratch);
 }
 
 void outgoing_close(struct outgoing *outgoing)

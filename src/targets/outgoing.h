@@ -23,6 +23,8 @@ struct outgoing {
     /* Lines "name: value", each with a terminating NUL. */
     struct encoder headers;
     uint32_t header_count;
+    uint32_t public_count; /* The lines after these have secret values. */
+    bool has_oauth;
 };
 
 struct outgoing_context {
@@ -39,6 +41,10 @@ void outgoing_make(struct outgoing *outgoing, const struct delivery_send *send,
 struct slice outgoing_body(struct outgoing *outgoing,
                            const struct delivery_send *send,
                            const char *public_id);
+/* Appends the headers as the target gets them, with secrets masked, as a text list of
+ * names and values. Leaves out those that would make `out` longer than bytes_max. */
+void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url,
+                             size_t bytes_max, struct encoder *out);
 void outgoing_close(struct outgoing *outgoing);
 
 #endif

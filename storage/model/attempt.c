@@ -3,8 +3,9 @@
 
 #include "base/bounds.h"
 #include "base/error.h"
+#include "base/memory.h"
 
-enum { FLAG_MAYBE_DUPLICATE = 1 };
+enum { FLAG_MAYBE_DUPLICATE = 1, FLAG_HEADERS = 2 };
 
 bool attempt_class_known(uint8_t class)
 {
@@ -20,11 +21,15 @@ void attempt_encode(struct encoder *out, const struct attempt *attempt)
 {
     encoder_u32(out, attempt->number);
     encoder_u8(out, (uint8_t)attempt->class);
-    encoder_u8(out, attempt->maybe_duplicate ? FLAG_MAYBE_DUPLICATE : 0);
+    encoder_u8(out,
+               (uint8_t)((attempt->maybe_duplicate ? FLAG_MAYBE_DUPLICATE : 0) |
+                         (attempt->headers.length > 0 ? FLAG_HEADERS : 0)));
     encoder_u16(out, attempt->status);
     encoder_u64(out, attempt->started_ms);
     encoder_u32(out, attempt->duration_ms);
     encoder_string(out, attempt->response);
+    if (attempt->headers.length > 0)
+        encoder_string(out, attempt->headers);
 }
 
 int attempt_decode(struct decoder *in, struct attempt *ret_attempt)
@@ -36,14 +41,24 @@ int attempt_decode(struct decoder *in, struct attempt *ret_attempt)
     attempt.started_ms = decoder_u64(in);
     attempt.duration_ms = decoder_u32(in);
     attempt.response = decoder_string(in);
-    if (in->failed)
+    if ((flags & FLAG_HEADERS) != 0)
+        attempt.headers = decoder_string(in);
+    if (in->failed ||
+        ((flags & FLAG_HEADERS) != 0 && attempt.headers.length == 0))
         return ERR_CORRUPT;
-    if (!attempt_class_known(class) || (flags & ~FLAG_MAYBE_DUPLICATE) != 0)
+    if (!attempt_class_known(class) ||
+        (flags & ~(FLAG_MAYBE_DUPLICATE | FLAG_HEADERS)) != 0)
         return ERR_VERSION;
     attempt.class = (enum attempt_class) class;
     attempt.maybe_duplicate = (flags & FLAG_MAYBE_DUPLICATE) != 0;
     *ret_attempt = attempt;
     return 0;
+}
+
+void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
+{
+    attempt->response = arena_copy(arena, attempt->response);
+    attempt->headers = arena_copy(arena, attempt->headers);
 }
 
 bool attempt_may_have_arrived(const struct attempt *attempt)

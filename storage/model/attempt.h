@@ -4,7 +4,8 @@
  * Commands and rows use the same layout:
  *
  *     number u32 | class u8 | flags u8 | status u16 | started_ms u64 |
- *     duration_ms u32 | response length u32 | response
+ *     duration_ms u32 | response length u32 | response |
+ *     if a flag says so (FEATURE_LEVEL_HEADERS): headers length u32 | headers
  *
  * A history keeps the first and the last nine attempts. It keeps
  * BOUND_RESPONSE_KEPT bytes of the last failure's response,
@@ -21,7 +22,11 @@ void attempt_encode(struct encoder *out, const struct attempt *attempt);
  * of a newer program. */
 int attempt_decode(struct decoder *in, struct attempt *ret_attempt);
 
-/* The same for a circuit breaker: command_control.c. */
+/* Replaces the attempt's texts by copies in the arena. */
+struct arena;
+void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
+
+/* Encode and decode a circuit breaker (command_control.c). */
 void circuit_encode(struct encoder *out, const struct circuit *circuit);
 int circuit_decode(struct decoder *in, struct circuit *ret_circuit);
 
@@ -38,7 +43,7 @@ struct history {
 };
 
 /* Adds the newest attempt and applies the limits above. Borrows its
- * response. */
+ * texts. */
 void history_add(struct history *history, const struct attempt *attempt);
 /* Returns whether the target may have got the message in one of these attempts after
  * the one with this number. 0 stands for all: also for those that are no longer kept,

@@ -14,7 +14,7 @@
  *                     without writing the others again (storage/body.h); a clock
  *                     that was set back; idempotency keys of replays, and keys that
  *                     end with their topic; deleting a publisher only if it has no
- *                     backlog
+ *                     backlog; the request headers of attempts
  *
  * During an upgrade, members of several versions run together. New commands,
  * records and frames must not be used before every member knows them. The level
@@ -49,6 +49,7 @@ enum {
     FEATURE_LEVEL_CLOCK = 4,
     FEATURE_LEVEL_KEYS = 4,
     FEATURE_LEVEL_SETTLED = 4,
+    FEATURE_LEVEL_HEADERS = 4,
     FEATURE_LEVEL_KNOWN = 4, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

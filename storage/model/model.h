@@ -62,6 +62,9 @@ enum oauth_auth_method {
     CLIENT_SECRET_POST,  /* In the form. */
 };
 
+/* The text that is shown in place of a secret. */
+#define SECRET_MASK "***"
+
 /* After a rotation, the old secret still signs for this long. */
 enum { SECRET_OVERLAP_MS = 24 * 3600 * 1000 };
 
@@ -148,6 +151,9 @@ struct attempt {
     bool maybe_duplicate;
     struct slice
         response; /* Start of the response's body, or the error message. */
+    /* The request's headers with secrets masked, as a text list of names and values.
+     * Empty: nothing was sent, or they were not kept. */
+    struct slice headers;
 };
 
 enum { ATTEMPTS_KEPT = 10 }; /* The first and the last nine. */

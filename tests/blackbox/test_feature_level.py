@@ -3,6 +3,7 @@
 import json
 
 from node import run_program, wait_until
+from receiver import fail_first
 from released_data import told_of, unpack
 
 
@@ -57,7 +58,7 @@ def held_node(new_node, place):
     raise AssertionError("the level rose before it could be held")
 
 
-def test_nothing_new_begins_while_it_is_held(new_node, tmp_path):
+def test_nothing_new_begins_while_it_is_held(new_node, new_receiver, tmp_path):
     node = held_node(new_node, tmp_path)
     node.topic("orders", origin_host="http://127.0.0.1:9/", recovery_enabled=True)
     recovery = node.get("/api/topics/orders").json()["data"]["recovery"]
@@ -74,6 +75,10 @@ def test_nothing_new_begins_while_it_is_held(new_node, tmp_path):
     kept = node.publisher("http://127.0.0.1:9/", active=False)["id"]
     answer = node.request("PATCH", f"/api/publishers/{kept}", oauth)
     assert answer.status == 409 and "oauth_token_url" in answer.errors
+    node.publisher(new_receiver(fail_first(1)).url, max_attempts=1)
+    failed = node.publish(1)["id"]
+    wait_until(lambda: node.message(failed)["deliveries"][1]["history"], "it has failed")
+    assert node.message(failed)["deliveries"][1]["history"][0]["headers"] is None
     token = {"POSTOFFICE_TOKEN": node.token}
     done = run_program("cluster", "release-level", f"--url={node.url}", env=token)
     assert done.returncode == 0, done

@@ -1,4 +1,4 @@
-"""GET /api/messages/{id}/request tells what the target would get."""
+"""GET /api/messages/{id}/request tells what the target would get; attempts keep what it got."""
 
 import base64
 import json
@@ -19,6 +19,11 @@ def told(node, message, publisher, **options):
     )
     assert answer.status == 200, answer
     return answer.json()["data"]
+
+
+def attempts_when_delivered(node, message):
+    wait_until(lambda: node.message(message)["state"] == "delivered", "it is delivered")
+    return node.message(message)["deliveries"][0]["history"]
 
 
 def same(request, arrived):
@@ -66,7 +71,48 @@ def test_is_what_is_sent(node, new_receiver, options):
     second = told(node, message, publisher)
     assert second["headers"]["postoffice-attempt"] == "2"
     same(second, receiver.wait_requests(2)[1])
-    assert len(receiver.arrived()) == 2
+    history = attempts_when_delivered(node, message)
+    assert len(receiver.arrived()) == len(history) == 2
+    for attempt, arrived in zip(history, receiver.arrived()):
+        sent, shown = same({**second, "headers": attempt["headers"]}, arrived)
+        assert all(shown[name] == sent[name] for name in MOMENT)
+    assert "s3cret" not in json.dumps(history)
+
+
+def test_which_attempts_keep_headers_and_who_sees_them(node, new_receiver):
+    receiver = new_receiver(fail_first(1))
+    node.topic()
+    names = {f"x-{i}-{'n' * 100}": "s3cret" for i in range(32)}
+    secret = "whsec_" + base64.b64encode(b"k" * 24).decode()
+    publisher = node.publisher(receiver.url, seconds_retry=1, secret=secret, headers=names)
+    retried = node.publish(1)["id"]
+    failed = attempts_when_delivered(node, retried)[0]["headers"]
+    assert 0 < len(set(failed) & set(names)) < len(names)
+    assert sum(len(name + value) for name, value in failed.items()) <= 2048
+
+    done = run_program("message", "show", retried, "--headers", f"--url={node.url}")
+    assert "attempt 1 was sent with\n  host: 127." in done.stdout, done
+    assert "\n  postoffice-attempt: 2\n" in done.stdout, done
+    tested = node.post(f"/api/publishers/{publisher['id']}/test").json()["data"]["test"]
+    assert tested["headers"]["postoffice-test"] == "true"
+
+    node.topic("other")
+    node.publisher(new_receiver(fail_first(0)).url, "other")
+    node.publisher("http://127.0.0.1:1/", "other", max_attempts=1)
+    other = node.publish(1, topic="other")["id"]
+    wait_until(
+        lambda: [d["state"] for d in node.message(other)["deliveries"]] == ["delivered", "dead"],
+        "one is delivered at once, one finds no server",
+    )
+    assert [d["history"][0]["headers"] for d in node.message(other)["deliveries"]] == [None] * 2
+
+    node.kill()
+    node.start()
+    assert attempts_when_delivered(node, retried)[0]["headers"] == failed
+    node.token = node.post("/api/tokens", {"name": "a", "role": "admin"}).json()["data"]["token"]
+    node.token = node.post("/api/tokens", {"name": "r", "role": "read"}).json()["data"]["token"]
+    seen = attempts_when_delivered(node, retried)[0]["headers"]
+    assert seen == {**failed, "webhook-signature": "***"} != failed
 
 
 def test_who_may_and_what_is_there(node, receiver):

@@ -238,6 +238,33 @@ static void test_history_keeps_first_and_last_nine(void **state)
     assert_int_equal(history.attempts[9].response.length, 0);
 }
 
+static void test_attempt_has_headers_behind_a_flag(void **state)
+{
+    static const char golden[] = "\1\0\0\0\x08\2\xf7\1"
+                                 "\0\0\0\0\0\0\0\0"
+                                 "\0\0\0\0"
+                                 "\0\0\0\0"
+                                 "\6\0\0\0"
+                                 "\1\0a\1\0b";
+    const struct attempt attempt = {.number = 1,
+                                    .class = ATTEMPT_HTTP_5XX,
+                                    .status = 503,
+                                    .headers = slice_of("\1\0a\1\0b", 6)};
+    struct encoder out = {0};
+    struct attempt read;
+    (void)state;
+    attempt_encode(&out, &attempt);
+    assert_true(
+        slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden - 1)));
+    struct decoder in = decoder_of(encoder_slice(&out));
+    assert_int_equal(attempt_decode(&in, &read), 0);
+    assert_true(slice_equal(read.headers, attempt.headers));
+    out.data[24] = 0; /* The flag is set, but there are no headers. */
+    in = decoder_of(encoder_slice(&out));
+    assert_int_equal(attempt_decode(&in, &read), ERR_CORRUPT);
+    encoder_close(&out);
+}
+
 static void test_every_value_has_its_word(void **state)
 {
     (void)state;
@@ -260,6 +287,7 @@ int main(void)
         cmocka_unit_test(test_request_hash_is_frozen),
         cmocka_unit_test(test_deliveries_come_back),
         cmocka_unit_test(test_history_keeps_first_and_last_nine),
+        cmocka_unit_test(test_attempt_has_headers_behind_a_flag),
         cmocka_unit_test(test_every_value_has_its_word),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,7 @@ import type { Attempt, Publisher } from '../api/schema.ts'
 import { Trouble, useAction } from '../parts/action.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { Mark } from '../parts/mark.tsx'
+import { SentHeaders } from '../parts/sent-headers.tsx'
 import { outcome } from '../words/answer.ts'
 import { duration } from '../words/duration.ts'
 import { host } from '../words/target.ts'
@@ -39,6 +40,7 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                         {attempt.response === null || attempt.response === '' ? null : (
                             <pre class="said">{attempt.response}</pre>
                         )}
+                        <SentHeaders attempt={attempt} />
                         <p class="soft">
                             {good
                                 ? 'The target accepts requests.'

@@ -1364,6 +1364,10 @@ export interface components {
             maybe_duplicate: boolean;
             /** @description Up to 4 KiB of the last failure's answer, 256 bytes of earlier ones. */
             response: string | null;
+            /** @description The request's headers, up to 2 KiB. Credentials and the values of the publisher's own headers are `***`, and so is the signature for the role read. null: the request did not go out, succeeded at the first attempt, went to Pub/Sub, or was made below feature level 4. */
+            headers?: {
+                [key: string]: string;
+            } | null;
         };
         /** @enum {unknown} */
         DeliveryState: "scheduled" | "pending" | "retrying" | "ambiguous" | "dead" | "discarded" | "delivered" | "filtered";

@@ -6,6 +6,7 @@ import { ask } from '../api/request.ts'
 import type { Attempt, Delivery, Message, Replay } from '../api/schema.ts'
 import { ActionButton } from '../parts/action.tsx'
 import { deliveryMarks, Mark } from '../parts/mark.tsx'
+import { SentHeaders } from '../parts/sent-headers.tsx'
 import { Time } from '../parts/time.tsx'
 import { now, zone } from '../state/clock.ts'
 import { refreshAll } from '../state/resource.ts'
@@ -112,6 +113,7 @@ function Tried(props: { attempt: Attempt; before: Attempt | undefined }) {
                 {attempt.response === null || attempt.response === '' ? null : (
                     <pre class="said">{attempt.response}</pre>
                 )}
+                <SentHeaders attempt={attempt} />
             </li>
         </>
     )

@@ -75,6 +75,8 @@ test('a message that failed is tried, discarded, and sent again', async (t) => {
     })
     const page = await visit(t, `messages/${id}`, { as: 'operate' })
     await says(page, 'maintenance until noon')
+    await page.getByText('Request headers').click()
+    await says(page, 'postoffice-attempt: 1')
     receiver.answer('/retries', 200)
     await press(page, 'Try now')
     await says(page, 'to 1 of 1 publisher')
