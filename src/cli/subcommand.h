@@ -110,6 +110,7 @@ extern const struct subcommand command_publisher;
 extern const struct subcommand command_message;
 extern const struct subcommand command_message_request;
 extern const struct subcommand command_send;
+extern const struct subcommand command_listen;
 extern const struct subcommand command_search;
 extern const struct subcommand command_tail;
 extern const struct subcommand command_explain;
