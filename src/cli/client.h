@@ -63,6 +63,13 @@ struct client_request {
 struct answer client_call(struct client *client,
                           const struct client_request *request);
 
+/* Calls `visit` for each row of a list, page by page, until it returns false. `visit` may
+ * use the client. Returns false after an error, which is reported unless `invocation` is
+ * NULL. */
+typedef bool client_row(void *context, const json_t *row);
+bool client_each_row(struct client *client, const struct invocation *invocation,
+                     const char *path, client_row *visit, void *context);
+
 /* Takes a part of a long answer; false ends the request. */
 typedef bool client_part(void *context, struct slice bytes);
 /* The same as client_call() for a GET whose good answer goes to `part` as it comes.

@@ -31,6 +31,7 @@ struct walk {
     const struct invocation *invocation;
     struct client *client;
     struct grid grid;
+    bool prints_json;
     uint64_t left; /* How many more are wanted. */
     uint64_t shown;
     char cursor[CURSOR_SIZE]; /* Of the next page; empty: the last was it. */
@@ -65,7 +66,8 @@ static bool take_cursor(struct walk *walk, const json_t *answer)
     return true;
 }
 
-static bool take_page(struct walk *walk, const char *base)
+/* Fetches the next page. The caller releases it; NULL means an error. */
+static json_t *fetch_page(struct walk *walk, const char *base)
 {
     struct encoder path = {0};
     encoder_bytes(&path, slice_text(base));
@@ -78,18 +80,45 @@ static bool take_page(struct walk *walk, const char *base)
         !json_is_array(json_object_get(answer.json, "data")))
         answer_unreadable(&answer);
     if (answer.status != 200) {
-        client_report(walk->client, walk->invocation, &answer);
-        return false;
+        if (walk->invocation != NULL)
+            client_report(walk->client, walk->invocation, &answer);
+        return NULL;
     }
-    const json_t *rows = json_object_get(answer.json, "data");
+    if (walk->prints_json)
+        answer_print(&answer);
+    return json_incref((json_t *)answer.json);
+}
+
+bool client_each_row(struct client *client, const struct invocation *invocation,
+                     const char *path, client_row *visit, void *context)
+{
+    struct walk walk = {
+        .invocation = invocation, .client = client, .left = UINT64_MAX};
+    bool good;
+    bool more = true;
+    do {
+        json_t *page = fetch_page(&walk, path);
+        const json_t *rows = json_object_get(page, "data");
+        for (size_t i = 0; more && i < json_array_size(rows); i++)
+            more = visit(context, json_array_get(rows, i));
+        good = page != NULL && take_cursor(&walk, page);
+        json_decref(page);
+    } while (good && more && walk.cursor[0] != '\0');
+    return good;
+}
+
+static bool take_page(struct walk *walk, const char *base)
+{
+    json_t *page = fetch_page(walk, base);
+    const json_t *rows = json_object_get(page, "data");
     size_t count = json_array_size(rows);
     walk->shown += count;
     walk->left -= count < walk->left ? count : walk->left;
-    if (flag_given(walk->invocation, "json"))
-        answer_print(&answer);
-    else if (count > 0)
+    if (!walk->prints_json && count > 0)
         grid_rows(&walk->grid, rows);
-    return take_cursor(walk, answer.json);
+    bool good = page != NULL && take_cursor(walk, page);
+    json_decref(page);
+    return good;
 }
 
 static void say_end(const struct walk *walk, const char *none)
@@ -109,7 +138,8 @@ int client_list(const struct invocation *invocation, struct encoder *path,
 {
     struct walk walk = {.invocation = invocation,
                         .client = client_new(invocation),
-                        .grid = {.columns = columns}};
+                        .grid = {.columns = columns},
+                        .prints_json = flag_given(invocation, "json")};
     bool all = flag_given(invocation, "all");
     const char *cursor = flag_text(invocation, "cursor");
     walk.left = all ? UINT64_MAX : flag_number(invocation, "limit", 50);
@@ -124,7 +154,7 @@ int client_list(const struct invocation *invocation, struct encoder *path,
     bool good = take_page(&walk, encoder_text(path));
     while (good && walk.cursor[0] != '\0' && walk.left > 0)
         good = take_page(&walk, encoder_text(path));
-    if (good && !flag_given(invocation, "json"))
+    if (good && !walk.prints_json)
         say_end(&walk, none);
     client_free(walk.client);
     encoder_close(path);

@@ -1,7 +1,6 @@
 /* `postoffice publisher resume`: one, or all that are paused for one reason. */
 #include "client.h"
 #include "outcome.h"
-#include "path.h"
 #include "publisher.h"
 #include "terminal.h"
 
@@ -13,6 +12,7 @@ struct resumption {
     struct client *client;
     const char *reason;
     unsigned long long resumed;
+    bool failed;
 };
 
 static bool resume_id(struct resumption *resumption, json_int_t id)
@@ -31,46 +31,14 @@ static bool resume_id(struct resumption *resumption, json_int_t id)
     return answer.status == 200 || answer.status == 404;
 }
 
-static bool resume_page(struct resumption *resumption, const json_t *page)
+static bool resume_if_matching(void *context, const json_t *publisher)
 {
-    size_t i;
-    json_t *publisher;
-    json_array_foreach(json_object_get(page, "data"), i, publisher)
-    {
-        if (strcmp(json_text_of(publisher, "state_reason"),
-                   resumption->reason) == 0 &&
-            !resume_id(resumption, json_count_of(publisher, "id")))
-            return false;
-    }
-    return true;
-}
-
-static bool resume_all(struct resumption *resumption)
-{
-    json_t *page = json_object();
-    bool good = true;
-    do {
-        struct encoder path = {0};
-        const char *cursor =
-            json_string_value(json_object_get(page, "next_cursor"));
-        path_add(&path, "/api/publishers?state=paused&limit=1000", NULL, NULL);
-        if (cursor != NULL)
-            path_query(&path, "cursor", cursor);
-        struct answer answer =
-            client_call(resumption->client,
-                        &(struct client_request){.method = "GET",
-                                                 .path = encoder_text(&path)});
-        encoder_close(&path);
-        json_decref(page);
-        page = json_incref((json_t *)answer.json);
-        good = answer.status == 200;
-        if (good)
-            good = resume_page(resumption, page);
-        else
-            client_report(resumption->client, resumption->invocation, &answer);
-    } while (good && json_is_string(json_object_get(page, "next_cursor")));
-    json_decref(page);
-    return good;
+    struct resumption *resumption = context;
+    if (strcmp(json_text_of(publisher, "state_reason"), resumption->reason) ==
+        0)
+        resumption->failed =
+            !resume_id(resumption, json_count_of(publisher, "id"));
+    return !resumption->failed;
 }
 
 static void show_resumed(const struct invocation *invocation,
@@ -91,7 +59,10 @@ static int run(struct invocation *invocation)
         return client_ask(invocation, "POST", &path, NULL, show_resumed);
     }
     resumption.client = client_new(invocation);
-    bool good = resume_all(&resumption);
+    bool good = client_each_row(resumption.client, invocation,
+                                "/api/publishers?state=paused",
+                                resume_if_matching, &resumption) &&
+                !resumption.failed;
     printf(flag_given(invocation, "json") ? "{\"resumed\":%llu}\n"
                                           : "%llu publishers go on\n",
            resumption.resumed);

@@ -1,6 +1,7 @@
 /* `postoffice status`: how a running node is, for people and scripts. */
 #include "client.h"
 #include "member_words.h"
+#include "status_delays.h"
 #include "terminal.h"
 
 #include <stdio.h>
@@ -160,6 +161,7 @@ static void show_cluster(struct client *client, const json_t *data,
            terminal_unpaint(colour), (int)reason.length,
            reason.length == 0 ? "" : (const char *)reason.data);
     show_deliveries(client);
+    status_print_delays(client);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
     member_words_print(json_object_get(data, "members"));

@@ -48,5 +48,9 @@ struct slice visible_cut(struct slice text, size_t columns);
 /* Takes the next line of that many columns off visible text: up to a space,
  * which is dropped, where there is one; at least a character. */
 struct slice visible_line(struct slice *text, size_t columns);
+/* Appends escaped text in lines that fit the terminal. The first line is indented by
+ * `first_indent`, the others by `indent`. */
+void visible_wrap(struct encoder *out, struct slice text, size_t first_indent,
+                  size_t indent);
 
 #endif

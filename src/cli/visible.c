@@ -133,6 +133,16 @@ struct slice visible_line(struct slice *text, size_t columns)
     return line;
 }
 
+void visible_wrap(struct encoder *out, struct slice text, size_t first_indent,
+                  size_t indent)
+{
+    for (size_t margin = first_indent; text.length > 0; margin = indent) {
+        encoder_print(out, "%*s", (int)margin, "");
+        encoder_bytes(out, visible_line(&text, terminal_columns() - margin));
+        encoder_u8(out, '\n');
+    }
+}
+
 size_t visible_columns(struct slice text)
 {
     size_t columns = 0;
