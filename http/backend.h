@@ -491,8 +491,9 @@ struct backend {
     /* A new secret; the old one signs beside it for a while. */
     void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id,
                              struct slice if_match);
-    /* Sends one test message now; attempt. ERR_BUSY. */
-    void (*publisher_test)(void *context, uint64_t ticket, uint32_t id);
+    /* Sends the message now, as a test; attempt. ERR_BUSY. */
+    void (*publisher_test)(void *context, uint64_t ticket, uint32_t id,
+                           const struct message *message);
     /* failures[count], most attempts first; since_ms. ERR_NOT_FOUND. */
     void (*publisher_errors)(void *context, uint64_t ticket,
                              enum backend_consistency consistency, uint32_t id);

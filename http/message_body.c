@@ -7,7 +7,6 @@
 
 static const char *const names[] = {"topic", "payload",     "attributes",
                                     "key",   "schedule_at", NULL};
-enum { ATTRIBUTES = 2 }; /* Of these names. */
 
 struct attribute_walk {
     struct slice names[BOUND_ATTRIBUTES];
@@ -40,11 +39,7 @@ static const char *add_attribute(struct attribute_walk *walk, struct slice name,
 static size_t read_attributes(struct body_fields *fields, struct encoder *out)
 {
     const struct json_value *object = body_fields_filled(fields, "attributes");
-    if (object == NULL) {
-        problem_field(fields->problem, "attributes", PROBLEM_BLANK);
-        return 0;
-    }
-    if (body_fields_is_empty_list(object))
+    if (object == NULL || body_fields_is_empty_list(object))
         return 0;
     if (object->kind != KIND_OBJECT) {
         body_fields_expect(fields, "attributes", "an object of texts");
@@ -135,22 +130,27 @@ void request_body_message(struct slice body, enum body_schedule schedule,
                      ret_publish);
 }
 
-void request_body_recovered(struct slice body, const struct body_limits *limits,
-                            struct arena *arena, struct encoder *attributes,
-                            struct problem *problem,
-                            struct message *ret_message,
-                            struct backend_publish *ret_publish)
+void request_body_test(struct slice body, const struct body_limits *limits,
+                       struct arena *arena, struct problem *problem,
+                       struct message *ret_message)
 {
+    static const char *const known[] = {"payload", "attributes", "key", NULL};
     struct body_fields fields;
-    if (!body_fields_scan(&fields, body, names, arena, problem))
+    struct encoder attributes = {0};
+    *ret_message = (struct message){0};
+    if (!body_fields_scan_strict(&fields, body, known, arena, problem))
         return;
-    if (body_fields_filled(&fields, names[ATTRIBUTES]) == NULL) {
-        fields.values[ATTRIBUTES] =
-            (struct json_value){.kind = KIND_OBJECT, .span = slice_text("{}")};
-        fields.seen |= 1u << ATTRIBUTES;
-    }
-    read_message(&fields, BODY_NOW_OR_LATER, limits, attributes, ret_message,
-                 ret_publish);
+    size_t bytes = read_attributes(&fields, &attributes);
+    ret_message->attributes = arena_copy(arena, encoder_slice(&attributes));
+    encoder_close(&attributes);
+    body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY,
+                     &ret_message->key);
+    const struct json_value *payload = body_fields_value(&fields, "payload");
+    if (problem->status == 0)
+        set_payload(ret_message,
+                    payload != NULL ? payload->span
+                                    : slice_text("{\"test\":true}"),
+                    bytes + ret_message->key.length, limits, problem);
 }
 
 void request_body_line(struct slice line, const struct body_limits *limits,

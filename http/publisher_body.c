@@ -6,7 +6,7 @@
 static void read_type(struct body_fields *fields, enum publisher_type *ret_type)
 {
     struct slice type = {0};
-    if (!body_fields_text(fields, "type", BODY_REQUIRED, SIZE_MAX, &type))
+    if (!body_fields_text(fields, "type", BODY_OPTIONAL, SIZE_MAX, &type))
         return;
     if (slice_is(type, "pubsub"))
         *ret_type = PUBLISHER_PUBSUB;
@@ -31,7 +31,7 @@ void request_body_publisher(struct slice body, struct arena *arena,
                             struct backend_publisher_create *ret_create)
 {
     struct body_fields fields;
-    *ret_create = (struct backend_publisher_create){.active = false};
+    *ret_create = (struct backend_publisher_create){.active = true};
     publisher_options_init(&ret_create->options);
     if (!body_fields_scan(&fields, body, names, arena, problem))
         return;
@@ -40,7 +40,7 @@ void request_body_publisher(struct slice body, struct arena *arena,
     if (body_fields_value(&fields, "target") == NULL)
         problem_field(problem, "target", PROBLEM_BLANK);
     read_type(&fields, &ret_create->options.type);
-    body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_create->active);
+    body_fields_boolean(&fields, "active", BODY_OPTIONAL, &ret_create->active);
     body_fields_boolean(&fields, "from_now", BODY_OPTIONAL,
                         &ret_create->from_now);
     publisher_options_read(&fields, false, &ret_create->options);

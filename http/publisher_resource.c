@@ -167,8 +167,7 @@ static bool read_bare(struct request *request, uint32_t *ret_id,
     if (!request_small_id(request, ret_id))
         return false;
     request_body_none(request->body, &request->arena, &problem);
-    if (ret_if_match != NULL)
-        *ret_if_match = entity_tag_condition(request, &problem);
+    *ret_if_match = entity_tag_condition(request, &problem);
     return !request_failed(request, &problem);
 }
 
@@ -208,8 +207,14 @@ static void on_tested(struct request *request,
 void publisher_test(struct request *request)
 {
     const struct backend *backend = request_backend(request);
+    struct problem problem = {0};
+    struct message message;
     uint32_t id;
-    if (read_bare(request, &id, NULL))
+    if (!request_small_id(request, &id))
+        return;
+    request_body_test(request->body, request_limits(request), &request->arena,
+                      &problem, &message);
+    if (!request_failed(request, &problem))
         backend->publisher_test(backend->context,
-                                request_wait(request, on_tested), id);
+                                request_wait(request, on_tested), id, &message);
 }

@@ -62,13 +62,10 @@ void request_body_message(struct slice body, enum body_schedule schedule,
                           struct message *ret_message,
                           struct backend_publish *ret_publish);
 
-/* A message that an origin host has kept (src/recovery): like that of a POST, but
- * `attributes` may be null or missing. */
-void request_body_recovered(struct slice body, const struct body_limits *limits,
-                            struct arena *arena, struct encoder *attributes,
-                            struct problem *problem,
-                            struct message *ret_message,
-                            struct backend_publish *ret_publish);
+/* Reads the test message of a publisher. Every field is optional. */
+void request_body_test(struct slice body, const struct body_limits *limits,
+                       struct arena *arena, struct problem *problem,
+                       struct message *ret_message);
 
 /* One line of application/x-ndjson, a message that may be due later. What it
  * does not know is an error. */

@@ -60,7 +60,7 @@ static uint32_t read_options(struct body_fields *fields,
     uint32_t given = 0;
     if (body_fields_value(fields, "origin_host") != NULL) {
         given |= TOPIC_GIVES_ORIGIN_HOST;
-        if (body_fields_text(fields, "origin_host", BODY_REQUIRED, ORIGIN_MAX,
+        if (body_fields_text(fields, "origin_host", BODY_OPTIONAL, ORIGIN_MAX,
                              &options->origin_host) &&
             !is_visible(options->origin_host))
             body_fields_expect(fields, "origin_host", "a host or URL (ASCII)");
@@ -106,7 +106,9 @@ void request_body_topic(struct slice body, struct arena *arena,
         return;
     body_fields_topic(&fields, "name", &ret_options->name);
     body_fields_forbid_dots(&fields, "name", ret_options->name);
-    if (!(read_options(&fields, ret_options) & TOPIC_GIVES_ORIGIN_HOST))
+    read_options(&fields, ret_options);
+    if (ret_options->recovery_enabled &&
+        body_fields_filled(&fields, "origin_host") == NULL)
         problem_field(problem, "origin_host", PROBLEM_BLANK);
 }
 

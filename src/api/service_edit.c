@@ -195,6 +195,12 @@ static void start_topic(struct service_edit *edit)
         update.options.max_backlog_bytes = from->max_backlog_bytes;
     if (given & TOPIC_GIVES_INDEXED)
         update.options.indexed_fields = from->indexed_fields;
+    if (update.options.recovery_enabled &&
+        update.options.origin_host.length == 0) {
+        refuse(edit, ERR_INVALID, "origin_host",
+               "can't be blank while recovery is enabled");
+        return;
+    }
     command_topic_update_encode(begin_proposal(edit), clock_wall_ms(), &update);
     end_proposal(edit);
 }

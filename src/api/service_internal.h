@@ -172,7 +172,8 @@ const char *service_publisher_too_new(const struct service *service,
                                       const struct publisher_options *options,
                                       const char **ret_text);
 
-void service_publisher_test(void *context, uint64_t ticket, uint32_t id);
+void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
+                            const struct message *message);
 
 /* service_publisher_list.c */
 void service_publisher_list(void *context, uint64_t ticket,

@@ -224,11 +224,12 @@ static void on_tested(void *context, uint64_t ticket, uint32_t publisher_id,
     service_read_behind(read, read->job.waiter.index);
 }
 
-void service_publisher_test(void *context, uint64_t ticket, uint32_t id)
+void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
+                            const struct message *message)
 {
     struct service *service = context;
-    int rc = dispatcher_test(service->parts.dispatcher, id, on_tested, service,
-                             ticket);
+    int rc = dispatcher_test(service->parts.dispatcher, id, message, on_tested,
+                             service, ticket);
     if (rc != 0)
         service_refuse(service, ticket, rc, NULL,
                        rc == ERR_BUSY ? "so many tests are under way" : NULL);

@@ -50,9 +50,7 @@ static void name_credentials(json_t *entry, long long id)
 static json_t *topic_entry(const json_t *shown)
 {
     struct definition plain = {0};
-    json_t *entry =
-        json_pack("{s:O, s:O}", "name", json_object_get(shown, "name"),
-                  "origin_host", json_object_get(shown, "origin_host"));
+    json_t *entry = json_pack("{s:O}", "name", json_object_get(shown, "name"));
     if (definition_topic(entry, "topic", &plain, NULL) == 0)
         add_options(entry, shown, plain.state, definition_topic_fields);
     definition_close(&plain);

@@ -42,7 +42,7 @@ static int create(struct invocation *invocation)
 {
     struct encoder existing = {0};
     json_t *body = flag_body(invocation);
-    /* The two that the API wants said, with what most mean. */
+    /* Nodes of 0.2.0 and earlier require these two fields. */
     if (json_object_get(body, "type") == NULL)
         json_object_set_new(body, "type", json_string("http"));
     json_object_set_new(body, "active",

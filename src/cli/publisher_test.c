@@ -1,9 +1,11 @@
 /* `postoffice publisher test`: one message to a publisher's target, now. */
 #include "client.h"
 #include "publisher.h"
+#include "send.h"
 #include "terminal.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static void report_failure(const struct invocation *invocation,
                            const json_t *test)
@@ -22,13 +24,34 @@ static void report_failure(const struct invocation *invocation,
     encoder_close(&words);
 }
 
+/* Builds the request's body. The payload goes into it byte for byte. */
+static struct encoder make_body(const struct invocation *invocation)
+{
+    const char *payload = argument_at(invocation, 1);
+    struct encoder body = {0};
+    if (payload != NULL)
+        send_check_payload(invocation, payload);
+    json_t *fields = flag_body(invocation);
+    char *text = json_tree_text(fields);
+    encoder_bytes(&body, slice_of(text, strlen(text) - 1));
+    if (payload != NULL)
+        encoder_print(&body, "%s\"payload\":%s",
+                      json_object_size(fields) > 0 ? "," : "", payload);
+    encoder_u8(&body, '}');
+    free(text);
+    json_decref(fields);
+    return body;
+}
+
 static int run(struct invocation *invocation)
 {
+    struct encoder body = make_body(invocation);
     struct encoder path = publisher_path(invocation, "/test");
     struct client *client = client_new(invocation);
-    struct answer answer =
-        client_call(client, &(struct client_request){
-                                .method = "POST", .path = encoder_text(&path)});
+    struct answer answer = client_call(
+        client, &(struct client_request){.method = "POST",
+                                         .path = encoder_text(&path),
+                                         .body = encoder_slice(&body)});
     const json_t *test = json_below(answer.json, "data.test");
     bool arrived = json_is_null(json_object_get(test, "class"));
     if (answer.status != 200)
@@ -40,6 +63,7 @@ static int run(struct invocation *invocation)
     (void)output_flush();
     if (answer.status == 200 && !arrived)
         report_failure(invocation, test);
+    encoder_close(&body);
     encoder_close(&path);
     client_free(client);
     return answer.status == 200 && arrived ? STATUS_DONE : STATUS_FAILED;
@@ -48,11 +72,15 @@ static int run(struct invocation *invocation)
 const struct subcommand command_publisher_test = {
     .name = "test",
     .summary = "send one test message to a publisher's target",
-    .detail = "It is sent now, even while the publisher is paused, and is "
+    .detail = "PAYLOAD is a JSON text (default: {\"test\":true}). It is sent "
+              "now, even while the publisher is paused, and is "
               "marked as a test. Nothing is stored. The exit status is 1 if "
               "the target did not accept it.",
-    .arguments = "ID",
-    .example = "postoffice publisher test 3",
+    .arguments = "ID [PAYLOAD]",
+    .flags = send_message_flags,
+    .example =
+        "postoffice publisher test 3\n"
+        "postoffice publisher test 3 '{\"order\": 17}' --attribute kind=new",
     .talks = true,
     .lists = lists_publishers,
     .run = run,

@@ -4,11 +4,14 @@
 
 #include "base/clock.h"
 #include "base/json_scan.h"
+#include "base/quantity.h"
+#include "base/setting_text.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -105,15 +108,21 @@ bool send_is_json(struct slice text)
     return json_scan_value(&scan, &value) && json_scan_end(&scan);
 }
 
+void send_check_payload(const struct invocation *invocation,
+                        const char *payload)
+{
+    if (!send_is_json(slice_text(payload)))
+        usage_error(invocation,
+                    "PAYLOAD is not JSON; a text is written '\"so\"'");
+}
+
 static int send_one(const struct invocation *invocation, struct client *client,
                     struct slice begun, const char *payload)
 {
     char key[BOOKMARK_KEY_SIZE];
     struct encoder body = {0};
     struct answer answer;
-    if (!send_is_json(slice_text(payload)))
-        usage_error(invocation,
-                    "PAYLOAD is not JSON; a text is written '\"so\"'");
+    send_check_payload(invocation, payload);
     send_make_key(invocation, key);
     send_wrap(&body, begun, slice_text(payload));
     struct client_request request = {.method = "POST",
@@ -137,6 +146,36 @@ static int send_one(const struct invocation *invocation, struct client *client,
     return delivery == SENT ? STATUS_DONE : STATUS_FAILED;
 }
 
+/* Replaces a relative --schedule-at, such as +5m, by the time that it means. */
+static void resolve_schedule(const struct invocation *invocation,
+                             json_t *message)
+{
+    const char *text = flag_text(invocation, "schedule-at");
+    char due[sizeof "2026-01-31T12:00:00.000Z"];
+    uint64_t seconds;
+    struct tm parts;
+    if (text == NULL || text[0] != '+')
+        return;
+    if (!quantity_parse(text + 1, QUANTITY_SECONDS, &seconds) ||
+        seconds > UINT32_MAX)
+        usage_error(invocation,
+                    "--schedule-at is '%s', expected a time, or a duration "
+                    "such as +90s, +5m or +1h30m",
+                    setting_text_shown(text));
+    /* A second run would compute another time, and so send other messages. */
+    if (flag_given(invocation, "resume") ||
+        flag_given(invocation, "idempotency-key"))
+        usage_error(invocation,
+                    "--resume and --idempotency-key need the same "
+                    "--schedule-at in every run: give a time, not a duration");
+    uint64_t now_ms = clock_wall_ms();
+    time_t at = (time_t)(now_ms / 1000 + seconds);
+    size_t length = strftime(due, sizeof due, "%FT%T", gmtime_r(&at, &parts));
+    snprintf(due + length, sizeof due - length, ".%03uZ",
+             (unsigned)(now_ms % 1000));
+    json_object_set_new(message, "schedule_at", json_string(due));
+}
+
 /* The message up to its payload, which goes in as it is: its bytes are the
  * message. Empty without a topic: lines are whole messages. */
 static struct encoder begin_message(const struct invocation *invocation)
@@ -144,6 +183,8 @@ static struct encoder begin_message(const struct invocation *invocation)
     struct encoder begun = {0};
     json_t *object = flag_body(invocation);
     if (flag_given(invocation, "topic")) {
+        resolve_schedule(invocation, object);
+        /* Nodes of 0.2.0 and earlier require this field. */
         if (json_object_get(object, "attributes") == NULL)
             json_object_set_new(object, "attributes", json_object());
         char *text = json_tree_text(object);
@@ -182,6 +223,24 @@ static int run(struct invocation *invocation)
     return status;
 }
 
+const struct flag send_message_flags[] = {
+    {.name = "attribute",
+     .letter = 'a',
+     .kind = FLAG_PAIR,
+     .value = "NAME=VALUE",
+     .place = PLACE_BODY,
+     .member = "attributes",
+     .repeated = true,
+     .help = "an attribute; repeatable"},
+    {.name = "key",
+     .letter = 'k',
+     .kind = FLAG_TEXT,
+     .value = "KEY",
+     .place = PLACE_BODY,
+     .help = "the ordering key"},
+    {.name = NULL},
+};
+
 static const struct flag send_flags[] = {
     {.name = "topic",
      .letter = 't',
@@ -199,25 +258,12 @@ static const struct flag send_flags[] = {
     {.name = "whole-lists",
      .kind = FLAG_SWITCH,
      .help = "with --file: a list is one message"},
-    {.name = "attribute",
-     .letter = 'a',
-     .kind = FLAG_PAIR,
-     .value = "NAME=VALUE",
-     .place = PLACE_BODY,
-     .member = "attributes",
-     .repeated = true,
-     .help = "an attribute; repeatable"},
-    {.name = "key",
-     .letter = 'k',
-     .kind = FLAG_TEXT,
-     .value = "KEY",
-     .place = PLACE_BODY,
-     .help = "the ordering key"},
+    {.include = send_message_flags},
     {.name = "schedule-at",
      .kind = FLAG_TEXT,
      .value = "TIME",
      .place = PLACE_BODY,
-     .help = "when to deliver, such as 2026-01-31T12:00:00Z"},
+     .help = "when to deliver, such as 2026-01-31T12:00:00Z, or +5m from now"},
     {.name = "idempotency-key",
      .kind = FLAG_TEXT,
      .value = "KEY",

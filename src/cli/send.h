@@ -12,6 +12,12 @@ void send_wrap(struct encoder *body, struct slice begun, struct slice payload);
 
 /* Whether it is one JSON value and nothing more. */
 bool send_is_json(struct slice text);
+/* Exits with a usage error unless the argument PAYLOAD is JSON. */
+void send_check_payload(const struct invocation *invocation,
+                        const char *payload);
+
+/* --attribute and --key. */
+extern const struct flag send_message_flags[];
 
 /* Why a request is not to be sent again as it was. */
 enum delivery {

@@ -96,6 +96,12 @@ static void show_changed(const struct invocation *invocation,
 }
 
 static const struct flag topic_flags[] = {
+    {.name = "origin-host",
+     .kind = FLAG_TEXT,
+     .value = "HOST",
+     .place = PLACE_BODY,
+     .help = "the application from which recovery fetches messages (default: "
+             "none)"},
     {.name = "recovery-enabled",
      .kind = FLAG_BOOLEAN,
      .value = "true|false",
@@ -143,26 +149,14 @@ static int create(struct invocation *invocation)
     return status;
 }
 
-static const struct flag create_flags[] = {
-    {.name = "origin-host",
-     .kind = FLAG_TEXT,
-     .value = "HOST",
-     .place = PLACE_BODY,
-     .required = true,
-     .help = "application that publishes its messages; they are fetched from "
-             "there if recovery is enabled"},
-    {.include = topic_flags},
-    {.name = NULL},
-};
-
 static const struct subcommand command_create = {
     .name = "create",
     .summary = "create a topic",
     .detail = "If there already is one with these options, nothing changes.",
     .arguments = "NAME",
     .argument_member = "name",
-    .flags = create_flags,
-    .example = "postoffice topic create orders --origin-host shop.example.com",
+    .flags = topic_flags,
+    .example = "postoffice topic create orders",
     .talks = true,
     .run = create,
 };
@@ -176,22 +170,12 @@ static int change(struct invocation *invocation)
     return client_ask(invocation, "PATCH", &path, body, show_changed);
 }
 
-static const struct flag change_flags[] = {
-    {.name = "origin-host",
-     .kind = FLAG_TEXT,
-     .value = "HOST",
-     .place = PLACE_BODY,
-     .help = "where its messages come from"},
-    {.include = topic_flags},
-    {.name = NULL},
-};
-
 static const struct subcommand command_change = {
     .name = "change",
     .summary = "change options of a topic",
     .detail = "An empty value restores the default.",
     .arguments = "NAME",
-    .flags = change_flags,
+    .flags = topic_flags,
     .example = "postoffice topic change orders --retention-seconds 30d",
     .talks = true,
     .lists = lists_topics,

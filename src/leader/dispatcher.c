@@ -265,18 +265,13 @@ static void port_random(void *context, uint8_t *bytes, size_t length)
 /* ---- Tests ---- */
 
 static void send_test(struct dispatcher *dispatcher,
-                      const struct publisher *publisher, uint32_t slot)
+                      const struct publisher *publisher,
+                      struct shared_message *shared, uint32_t slot)
 {
-    const struct message message = {.received_ms = clock_wall_ms(),
-                                    .topic_id = publisher->topic_id,
-                                    .payload = slice_text("{\"test\":true}")};
     char id[PUBLIC_ID_SIZE + sizeof "test_"];
     uint64_t chance;
     port_random(dispatcher, (uint8_t *)&chance, sizeof chance);
     snprintf(id, sizeof id, "test_%016" PRIx64, chance);
-    struct shared_message *shared = shared_message_new(0, &message);
-    if (shared == NULL)
-        abort(); /* A few bytes. */
     struct delivery_send send = {
         .epoch = TEST_EPOCH,
         .publisher_id = publisher->id,
@@ -289,11 +284,11 @@ static void send_test(struct dispatcher *dispatcher,
         .test = true,
     };
     send_to_target(dispatcher, &send, id);
-    shared_message_unref(shared);
 }
 
 int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
-                    dispatcher_tested done, void *context, uint64_t token)
+                    const struct message *message, dispatcher_tested done,
+                    void *context, uint64_t token)
 {
     const struct catalog_publisher *known =
         catalog_publisher(dispatcher->parts.catalog, publisher_id);
@@ -306,9 +301,16 @@ int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
         slot++;
     if (slot == TESTS_MAX)
         return ERR_BUSY;
+    struct message stamped = *message;
+    stamped.received_ms = clock_wall_ms();
+    stamped.topic_id = known->publisher.topic_id;
+    struct shared_message *shared = shared_message_new(0, &stamped);
+    if (shared == NULL)
+        return ERR_NO_MEMORY;
     dispatcher->tests[slot] =
         (struct test){.done = done, .context = context, .token = token};
-    send_test(dispatcher, &known->publisher, slot);
+    send_test(dispatcher, &known->publisher, shared, slot);
+    shared_message_unref(shared);
     return 0;
 }
 

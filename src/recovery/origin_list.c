@@ -91,8 +91,8 @@ static void read_message(const struct origin_list *list, struct slice json,
     struct problem problem = {0};
     struct backend_publish publish = {0};
     *ret = (struct origin_message){.problem = NULL};
-    request_body_recovered(json, &limits, arena, &attributes, &problem,
-                           &ret->message, &publish);
+    request_body_message(json, BODY_NOW_OR_LATER, &limits, arena, &attributes,
+                         &problem, &ret->message, &publish);
     ret->topic = publish.topic;
     ret->message.attributes = arena_copy(arena, encoder_slice(&attributes));
     encoder_close(&attributes);

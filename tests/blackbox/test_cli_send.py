@@ -9,6 +9,7 @@ import socket
 import subprocess
 import threading
 import time
+from datetime import datetime
 from functools import partial
 
 import pytest
@@ -52,6 +53,18 @@ def test_one_message_with_all_flags(run, shared, name):
     assert (message["key"], message["payload"]) == ("k", {"a": 1})
     later = good(run("-t", name, "--schedule-at=2100-01-01T00:00:00Z", "1", "--json"))
     assert shared.message(json.loads(later)["id"])["schedule_at"].startswith("2100")
+
+
+def test_a_relative_time(run, shared, name):
+    shared.topic(name)
+    before = time.time()
+    identity = good(run("-t", name, "--schedule-at", "+1h5m", "1")).strip()
+    after = time.time()
+    due = datetime.fromisoformat(shared.message(identity)["schedule_at"]).timestamp()
+    assert before - 0.001 <= due - 3900 <= after
+    for wrong in (["--schedule-at=+soon"], ["--schedule-at=+5m", "--idempotency-key=k"]):
+        done = run("-t", name, *wrong, "1")
+        assert (done.returncode, "--schedule-at" in done.stderr) == (2, True)
 
 
 def test_the_same_key_stores_once(run, shared, name):

@@ -2,6 +2,7 @@
 
 import json
 import re
+import socket
 import socketserver
 import threading
 
@@ -79,7 +80,7 @@ def test_missing_topic_says_how_to_list_them(run):
 
 
 def test_refused_topic_names_what_is_wrong(run, name):
-    done = run("topic", "create", name, "--origin-host=")
+    done = run("topic", "create", name, "--recovery-enabled=true")
     assert done.returncode == 1
     assert "--origin-host can't be blank" in done.stderr
     assert "can't be blank" in done.stderr
@@ -195,6 +196,23 @@ def test_test_of_a_target_that_fails_is_a_failure(shared, run, name, new_receive
     assert json.loads(done.stdout)["data"]["test"]["status"] == 503
 
 
+def test_a_test_message_with_a_payload(run, shared, name, receiver):
+    shared.topic(name)
+    plain_id = shared.publisher(receiver.url, topic=name)["id"]
+    wrapped_id = shared.publisher(receiver.url + "b", topic=name, body_format="envelope")["id"]
+    good(run("publisher", "test", plain_id))
+    good(run("publisher", "test", plain_id, '{"price":  1.10}'))
+    good(run("publisher", "test", wrapped_id, "null", "-a", "kind=new", "--key=k"))
+    standard, own, wrapped = receiver.arrived()
+    assert (standard.body, own.body) == (b'{"test":true}', b'{"price":  1.10}')
+    sent = json.loads(wrapped.body)
+    assert (sent["payload"], sent["attributes"], sent["key"]) == (None, {"kind": "new"}, "k")
+    assert run("publisher", "test", plain_id, "{").returncode == 2
+    path = f"/api/publishers/{plain_id}/test"
+    assert shared.post(path, {"payload": "x" * 2**20}).status == 413
+    assert list(shared.post(path, {"paylod": 1}).errors) == ["paylod"]
+
+
 @pytest.mark.parametrize("verb", ["show", "pause", "resume", "test", "delete", "rotate-secret"])
 def test_missing_publisher_says_how_to_list_them(run, verb):
     done = run("publisher", verb, "9999999")
@@ -284,7 +302,7 @@ def test_what_is_taken_can_be_looked_at(run, shared, name):
         (["topic", "list", "--limit=0"], "--limit"),
         (["topic", "list", "--consistency=none"], "--consistency"),
         (["topic", "show"], "NAME"),
-        (["topic", "create", "x"], "--origin-host"),
+        (["publisher", "create", "--topic=x"], "--target"),
         (["topic", "change", "x", "--retention-seconds=5GiB"], "or with s, m, h, d or w"),
         (["publisher", "change", "1", "--max-in-flight=5s"], "expected a whole number\n"),
         (["topic", "create", "x", "--recovery-enabled=yes"], "--recovery-enabled"),
@@ -418,6 +436,66 @@ def test_status_tells_what_needs_attention(node, new_receiver):
     for _ in range(5):
         node.publish(3)
     wait_until(lambda: facts()["open circuits"].startswith("1 "), "the circuit opens")
+
+
+def test_status_names_each_reason_with_a_command(node, new_receiver):
+    def holds():
+        shown = good(run_program("status", f"--url={node.url}"))
+        found = re.findall(r"^  (\w+ \w+).*?: (.*)\n    \(`(.*)'\)$", shown, re.M)
+        return {who: rest for who, *rest in found}
+
+    def target(reply):
+        return new_receiver(lambda request: reply).url
+
+    node.topic()
+    node.topic("lonely")
+    assert holds() == {}
+    slow = {"seconds_retry": 3600, "retry_max_seconds": 3600}
+    first_fails = new_receiver(lambda request: Reply(500 if request.body == b"0" else 200)).url
+    silent = socket.create_server(("127.0.0.1", 0))
+    node.publisher(target(Reply(200)))
+    node.post("/api/publishers/1/pause", {"reason": "release \x1b[2J"})
+    node.publisher(f"http://127.0.0.1:{free_port()}/", **slow)
+    node.publisher(target(Reply(429, headers={"Retry-After": "3600"})), **slow)
+    node.publisher(target(Reply(200)), rate_limit_per_second=1)
+    node.publisher(first_fails + "a", **slow)
+    node.publisher(first_fails + "b", ordering="strict", **slow)
+    node.publisher(f"http://127.0.0.1:{silent.getsockname()[1]}/", max_in_flight=1)
+    healthy = node.publisher(target(Reply(200)))["id"]
+    node.publish_many(range(100))
+    node.publish(1, topic="lonely")
+    later = {"topic": "orders", "payload": 1, "schedule_at": "2100-01-01T00:00:00Z"}
+    node.post("/api/messages", later)
+    node.wait_backlog(healthy)
+    wanted = {
+        "publisher 1": ("100 messages wait; it is paused (release \\x1b[2J)", "publisher resume 1"),
+        "publisher 2": ("its circuit is open", "publisher errors 2"),
+        "publisher 3": ("Retry-After", "publisher errors 3"),
+        "publisher 4": ("rate limit", "publisher change 4 --rate-limit-per-second N"),
+        "publisher 5": ("1 message waits; failed attempts", "publisher errors 5"),
+        "publisher 6": ("order", "search --state retrying --publisher 6"),
+        "publisher 7": ("answers slowly", "publisher change 7 --max-in-flight N"),
+        "topic lonely": ("no publisher", "publisher create --topic lonely --target URL"),
+        "topic orders": ("the scheduled time", "search --topic orders --state scheduled"),
+    }
+
+    def all_named():
+        found = holds()
+        return found.keys() == wanted.keys() and all(
+            why in found[who][0] and found[who][1] == f"postoffice {command}"
+            for who, (why, command) in wanted.items()
+        )
+
+    with silent:
+        wait_until(all_named, "every reason is named")
+    for number in range(6):
+        node.publisher(f"http://127.0.0.1:1/{number}", active=False)
+    _, narrow = run_on_terminal("status", f"--url={node.url}", columns=40)
+    assert_harmless(narrow)
+    assert all(columns_of(line) <= 40 for line in narrow.splitlines() if "(" not in line)
+    shown = good(run_program("status", f"--url={node.url}"))
+    assert shown.count("it is paused") == 3
+    assert "  and 4 more like this  (`postoffice publisher list --state paused')" in shown
 
 
 def test_status_tells_why_no_messages_are_taken(new_node):

@@ -83,8 +83,8 @@ def test_help_is_found_however_it_is_asked_for():
         assert run_program("help", *path).stdout == wanted, path
         if children(*path):
             assert run_program(*path, "help").stdout == wanted, path
-    assert run_program("topic", "create", "--usage").stdout == (
-        "Usage: postoffice topic create NAME --origin-host=HOST [OPTION...]\n"
+    assert run_program("publisher", "create", "--usage").stdout == (
+        "Usage: postoffice publisher create --topic=NAME --target=URL [OPTION...]\n"
     )
     done = run_program("topic", "craete")
     assert (done.returncode, "postoffice topic --help" in done.stderr) == (2, True)

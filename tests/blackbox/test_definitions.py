@@ -353,7 +353,7 @@ def test_a_leader_applies_its_file(new_node, tmp_path, receiver):
     assert not node.publisher_state(1)["active"]
     assert node.get("/api/topics/by-hand").status == 200
 
-    path.write_text('{"topics": [{"name": "late"}]}')
+    path.write_text('{"topics": [{"name": "late", "recovery_enabled": true}]}')
     wait_until(lambda: "topics[0].origin_host" in node.log(), "the fault is told")
 
 

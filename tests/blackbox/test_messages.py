@@ -80,8 +80,18 @@ def test_blank_fields_all_at_once(shared):
     assert answer.errors == {
         "topic": ["can't be blank"],
         "payload": ["can't be blank"],
-        "attributes": ["can't be blank"],
     }
+
+
+@pytest.mark.parametrize("blank", [{}, {"attributes": None}])
+def test_attributes_are_optional(shared, name, blank):
+    shared.topic(name)
+    body = {"topic": name, "payload": [1], **blank}
+    answer = shared.post("/api/messages", body)
+    assert shared.message(answer.json()["id"])["attributes"] == {}
+    assert shared.post("/api/bulk_messages", body).status == 201
+    later = {**body, "schedule_at": "2100-01-01T00:00:00Z"}
+    assert shared.post("/api/schedule_messages", later).status == 201
 
 
 def test_unknown_topic(shared):

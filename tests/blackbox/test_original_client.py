@@ -162,7 +162,7 @@ def test_a_message_of_no_topic(client):
 
 def test_a_message_without_anything(client):
     answer = client.node.post("/api/messages/", "{}")
-    refused(answer, 400, {field: BLANK for field in ("topic", "payload", "attributes")})
+    refused(answer, 400, {field: BLANK for field in ("topic", "payload")})
 
 
 def test_a_scheduled_message_without_a_time(client, name):

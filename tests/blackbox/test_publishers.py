@@ -42,7 +42,14 @@ def test_create_with_defaults(shared, name):
     assert shared.publisher_state(publisher["id"])["target"] == TARGET
 
 
-@pytest.mark.parametrize("field", ["topic", "target", "type", "active"])
+@pytest.mark.parametrize("blank", [{}, {"type": None, "active": None}, {"type": "", "active": ""}])
+def test_type_and_active_have_defaults(shared, name, blank):
+    shared.topic(name)
+    made = shared.post("/api/publishers", {"topic": name, "target": TARGET, **blank}).json()["data"]
+    assert (made["type"], made["active"]) == ("http", True)
+
+
+@pytest.mark.parametrize("field", ["topic", "target"])
 @pytest.mark.parametrize("blank", ["missing", None, ""])
 def test_blank_fields(shared, name, field, blank):
     shared.topic(name)

@@ -33,7 +33,7 @@ def test_name_is_unique(shared, name):
 @pytest.mark.parametrize("blank", ["missing", None, ""])
 @pytest.mark.parametrize("field", ["name", "origin_host"])
 def test_blank_fields(shared, name, field, blank):
-    body = {"name": name, "origin_host": "example.com"}
+    body = {"name": name, "origin_host": "example.com", "recovery_enabled": True}
     if blank == "missing":
         del body[field]
     else:
@@ -44,8 +44,20 @@ def test_blank_fields(shared, name, field, blank):
     assert [error["pointer"] for error in problem["errors"]] == [f"/{field}"]
 
 
+def test_only_recovery_needs_an_origin_host(shared, name):
+    def change(**fields):
+        return shared.request("PATCH", f"/api/topics/{name}", fields)
+
+    assert shared.post("/api/topics", {"name": name}).json()["data"]["origin_host"] is None
+    needed = {"origin_host": ["can't be blank while recovery is enabled"]}
+    assert change(recovery_enabled=True).errors == needed
+    assert change(recovery_enabled=True, origin_host="http://127.0.0.1:1/").status == 200
+    assert change(origin_host=None).errors == needed
+    assert change(recovery_enabled=False, origin_host=None).json()["data"]["origin_host"] is None
+
+
 def test_all_errors_are_told_at_once(shared):
-    answer = shared.post("/api/topics", {})
+    answer = shared.post("/api/topics", {"recovery_enabled": True})
     assert_problem(answer, 400)
     assert answer.errors == {
         "name": ["can't be blank"],
@@ -137,7 +149,7 @@ def test_get_and_change(shared, name):
     [
         ({"name": "other"}, "name"),
         ({"colour": "red"}, "colour"),
-        ({"origin_host": ""}, "origin_host"),
+        ({"origin_host": "a b"}, "origin_host"),
         ({"retention_seconds": 0}, "retention_seconds"),
         ({"retention_seconds": "a"}, "retention_seconds"),
         ({"max_backlog_bytes": -1}, "max_backlog_bytes"),

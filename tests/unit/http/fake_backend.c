@@ -304,7 +304,8 @@ static void on_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
     answer_publisher(context, ticket);
 }
 
-static void on_publisher_test(void *context, uint64_t ticket, uint32_t id)
+static void on_publisher_test(void *context, uint64_t ticket, uint32_t id,
+                              const struct message *message)
 {
     static const struct attempt attempt = {
         .number = 1,
@@ -313,6 +314,7 @@ static void on_publisher_test(void *context, uint64_t ticket, uint32_t id)
         .started_ms = 1700000000000,
         .duration_ms = 3,
         .response = {.data = (const uint8_t *)"where?", .length = 6}};
+    (void)message;
     NOTE((struct fake_backend *)context, "test %u\n", id);
     answer(context, ticket,
            (struct backend_result){.count = 1,

@@ -72,8 +72,7 @@ static void test_publisher_errors(void **state)
 {
     (void)state;
     read_publisher("{}");
-    body_expect("400 topic: can't be blank; target: can't be blank; "
-                "type: can't be blank; active: can't be blank");
+    body_expect("400 topic: can't be blank; target: can't be blank");
     read_publisher("{\"topic\":\"t\",\"target\":\"ftp://h\",\"type\":\"http\","
                    "\"active\":1}");
     body_expect("400 active: is invalid: true or false is expected; target: is "

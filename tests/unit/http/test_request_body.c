@@ -64,7 +64,7 @@ static void test_topic(void **state)
     assert_true(slice_is(topic.origin_host, "x.org"));
     assert_true(topic.recovery_enabled);
     read_topic("{\"name\":\"\",\"origin_host\":null}");
-    body_expect("400 name: can't be blank; origin_host: can't be blank");
+    body_expect("400 name: can't be blank");
     read_topic("{\"name\":\"a b\",\"origin_host\":\"a\\nb\","
                "\"recovery_enabled\":\"maybe\"}");
     body_expect("400 name: " NAME_FAULT "; origin_host: is invalid: a host or "
@@ -124,7 +124,7 @@ static void test_topic_change(void **state)
         slice_text("{\"name\":\"a\",\"colour\":1,\"origin_host\":\"\"}"),
         &body_arena, &body_problem, &change);
     body_expect("400 colour: is not a field of this request; name: cannot be "
-                "changed; origin_host: can't be blank");
+                "changed");
 }
 
 static void test_topic_name_length(void **state)
@@ -210,8 +210,7 @@ static void test_message_errors(void **state)
 {
     (void)state;
     read_message("{}");
-    body_expect("400 topic: can't be blank; payload: can't be blank; "
-                "attributes: can't be blank");
+    body_expect("400 topic: can't be blank; payload: can't be blank");
     read_message("{\"topic\":\"no topic\",\"payload\":1,\"attributes\":[1]}");
     body_expect("400 topic: " NAME_FAULT "; attributes: is invalid: an object "
                 "of texts is expected");

@@ -258,7 +258,7 @@ static void test_topics(void **state)
            409);
     assert_non_null(strstr(last, "\"name\":[\"has already been taken\"]"));
     expect("POST", "/api/topics", "{}", 400);
-    assert_non_null(strstr(last, "\"origin_host\":[\"can't be blank\"]"));
+    assert_non_null(strstr(last, "\"name\":[\"can't be blank\"]"));
 }
 
 /* Follows the cursors to the end and counts. */

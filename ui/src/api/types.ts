@@ -914,8 +914,8 @@ export interface components {
         /** @description Unknown fields are ignored. */
         TopicCreate: {
             name: components["schemas"]["TopicName"];
-            /** @description Host from which messages that could not be published are fetched. */
-            origin_host: string;
+            /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
+            origin_host?: string | null;
             /** @description Whether to fetch messages that wait at the origin host. Default: false. */
             recovery_enabled?: (boolean | null) | ("true" | "false" | "");
             /** @description How long settled messages are kept. Default: the node's --retention. */
@@ -927,8 +927,8 @@ export interface components {
         };
         /** @description Absent fields are not changed; a blank one is set to its default. */
         TopicChange: {
-            /** @description Host from which messages that could not be published are fetched. */
-            origin_host?: string;
+            /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
+            origin_host?: string | null;
             /** @description Whether to fetch messages that wait at the origin host. Default: false. */
             recovery_enabled?: (boolean | null) | ("true" | "false" | "");
             /** @description How long settled messages are kept. Default: the node's --retention. */
@@ -1003,12 +1003,12 @@ export interface components {
         PublisherCreate: {
             topic: components["schemas"]["TopicName"];
             /**
-             * @description http: HTTP POST to a URL. pubsub: Google Cloud Pub/Sub; needs feature level 3.
+             * @description http: HTTP POST to a URL. pubsub: Google Cloud Pub/Sub; needs feature level 3. Default: http.
              * @enum {unknown}
              */
-            type: "http" | "pubsub";
-            /** @description false: the publisher is created paused. */
-            active: boolean | ("true" | "false");
+            type?: "http" | "pubsub" | "" | null;
+            /** @description false: the publisher is created paused. Default: true. */
+            active?: (boolean | null) | ("true" | "false" | "");
             /** @description true: deliver only new messages; false: also those that the topic has. Default: false. */
             from_now?: (boolean | null) | ("true" | "false" | "");
             /**
@@ -1402,9 +1402,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            };
+            } | null;
             /** @description Any JSON value, byte for byte as it was published. */
             payload: unknown;
             /** @description Where recovery found it; null: it was published here. */
@@ -1431,9 +1432,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
+            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            };
+            } | null;
             /** @description The payload's first 256 bytes as text. */
             preview: string;
             /** @description Bytes of the payload. */
@@ -1457,9 +1459,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
             payload: unknown;
-            attributes: {
+            /** @description Default: none. */
+            attributes?: {
                 [key: string]: string;
-            };
+            } | null;
             /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
             key?: string | null;
             /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
@@ -1470,9 +1473,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description One message per element; at most --max-bulk-messages (3,000). */
             payload: unknown[];
-            attributes: {
+            /** @description Default: none. */
+            attributes?: {
                 [key: string]: string;
-            };
+            } | null;
             /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
             key?: string | null;
             /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
@@ -1483,9 +1487,10 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description Any JSON value, including null. Its bytes are kept and delivered unchanged. */
             payload: unknown;
-            attributes: {
+            /** @description Default: none. */
+            attributes?: {
                 [key: string]: string;
-            };
+            } | null;
             /** @description Messages with the same key are delivered in order by publishers with `ordering: key`. */
             key?: string | null;
             /** @description When to deliver: RFC 3339. Without an offset it is UTC; a space may replace the `T`. */
@@ -1802,16 +1807,18 @@ export interface components {
             key: string | null;
             /** Format: date-time */
             received_at: string;
+            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            };
+            } | null;
             payload: unknown;
         };
         /** @description body_format: payload_with_attributes, for payloads that are objects; others are unchanged. */
         PayloadWithAttributes: {
+            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            };
+            } | null;
         } & {
             [key: string]: unknown;
         };
@@ -3165,8 +3172,21 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                /** @example {} */
-                "application/json": Record<string, never>;
+                /**
+                 * @example {
+                 *       "payload": {
+                 *         "order": 17
+                 *       }
+                 *     }
+                 */
+                "application/json": {
+                    /** @description Any JSON value. Default: {"test":true}. */
+                    payload?: unknown;
+                    attributes?: {
+                        [key: string]: string;
+                    } | null;
+                    key?: string | null;
+                };
             };
         };
         responses: {

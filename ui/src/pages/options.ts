@@ -230,8 +230,7 @@ export const topicOptions: Option[] = [
         label: 'Origin host',
         hint: 'Where the program runs that publishes; for fetching, the URL where it lists what it could not publish.',
         kind: 'text',
-        usual: 'shop.example.com',
-        required: true,
+        usual: 'none',
         first: true,
     },
     {
