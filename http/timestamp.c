@@ -1,160 +1,91 @@
-/* Field by field; no locale, no time zone of the machine. A leap second
- * (23:59:60 in UTC) is the second behind it. */
+/* strptime() and timegm() are lenient: they accept missing digits and February 30. So a time
+ * counts only if it is written back as the same text. A leap second (23:59:60 in UTC)
+ * means the second after it. */
 #include "http/timestamp.h"
 
-/* Behind it a year has five digits, and our times would be none (RFC 3339). */
-static const uint64_t last_ms = UINT64_C(253402300799999);
+#include <ctype.h>
+#include <time.h>
 
-struct reader {
-    struct slice text;
-    size_t at;
-    bool failed;
-};
+/* Later years have five digits, which RFC 3339 does not allow. */
+static const int64_t last_ms = INT64_C(253402300799999);
 
-static uint8_t peek(const struct reader *reader)
+enum { SECONDS_END = sizeof "2026-01-02T03:04:05" - 1 };
+
+/* Reads the date and time up to the whole seconds. */
+static bool read_seconds(struct slice text, int64_t *ret_seconds,
+                         bool *ret_leap)
 {
-    return reader->at < reader->text.length ? reader->text.data[reader->at] : 0;
-}
-
-static bool take(struct reader *reader, char expected)
-{
-    if (peek(reader) != (uint8_t)expected)
+    static const char format[] = "%Y-%m-%dT%H:%M:%S";
+    char given[SECONDS_END + 1] = "", written[SECONDS_END + 1];
+    struct tm parts = {0};
+    if (text.length < SECONDS_END)
         return false;
-    reader->at++;
-    return true;
+    memcpy(given, text.data, SECONDS_END);
+    if (given[10] == ' ' || given[10] == 't')
+        given[10] = 'T';
+    *ret_leap = strcmp(given + 17, "60") == 0;
+    if (*ret_leap)
+        memcpy(given + 17, "59", sizeof "59");
+    if (strptime(given, format, &parts) == NULL || parts.tm_year < 70)
+        return false;
+    *ret_seconds = timegm(&parts) + *ret_leap;
+    return strftime(written, sizeof written, format, &parts) == SECONDS_END &&
+           strcmp(written, given) == 0;
 }
 
-static void expect(struct reader *reader, char expected)
+/* Reads ".123" if it is there. Returns milliseconds, rounded up. */
+static int64_t take_fraction(struct slice *rest)
 {
-    if (!take(reader, expected))
-        reader->failed = true;
-}
-
-static uint32_t digits(struct reader *reader, unsigned count, uint32_t lowest,
-                       uint32_t highest)
-{
-    uint32_t number = 0;
-    for (unsigned i = 0; i < count; i++) {
-        uint8_t byte = peek(reader);
-        if (byte < '0' || byte > '9') {
-            reader->failed = true;
-            return lowest;
-        }
-        number = number * 10 + (uint32_t)(byte - '0');
-        reader->at++;
-    }
-    if (number >= lowest && number <= highest)
-        return number;
-    reader->failed = true;
-    return lowest;
-}
-
-static bool is_leap(uint32_t year)
-{
-    return (year % 4 == 0 && year % 100 != 0) || year % 400 == 0;
-}
-
-static uint32_t days_in(uint32_t year, uint32_t month)
-{
-    static const uint8_t days[] = {31, 28, 31, 30, 31, 30,
-                                   31, 31, 30, 31, 30, 31};
-    return month == 2 && is_leap(year) ? 29 : days[month - 1];
-}
-
-static uint64_t days_since_epoch(uint32_t year, uint32_t month, uint32_t day)
-{
-    uint32_t before = year - 1;
-    uint64_t days = before * UINT64_C(365) + before / 4 - before / 100 +
-                    before / 400 - UINT64_C(719162);
-    for (uint32_t i = 1; i < month; i++)
-        days += days_in(year, i);
-    return days + day - 1;
-}
-
-static uint64_t read_date(struct reader *reader)
-{
-    uint32_t year = digits(reader, 4, 1970, 9999);
-    expect(reader, '-');
-    uint32_t month = digits(reader, 2, 1, 12);
-    expect(reader, '-');
-    uint32_t day = digits(reader, 2, 1, 31);
-    if (reader->failed || day > days_in(year, month)) {
-        reader->failed = true;
-        return 0;
-    }
-    return days_since_epoch(year, month, day) * 86400;
-}
-
-/* *ret_leap: it has a second 60. */
-static uint64_t read_time(struct reader *reader, bool *ret_leap)
-{
-    uint64_t hour = digits(reader, 2, 0, 23);
-    expect(reader, ':');
-    uint64_t minute = digits(reader, 2, 0, 59);
-    expect(reader, ':');
-    uint64_t second = digits(reader, 2, 0, 60);
-    *ret_leap = second == 60;
-    return hour * 3600 + minute * 60 + second;
-}
-
-/* In milliseconds, rounded up. */
-static uint64_t read_fraction(struct reader *reader)
-{
-    uint64_t ms = 0;
-    uint64_t weight = 100;
+    int64_t ms = 0, weight = 100;
     bool finer = false;
-    if (!take(reader, '.') && !take(reader, ','))
+    size_t at = 1;
+    if (rest->length < 2 || (rest->data[0] != '.' && rest->data[0] != ',') ||
+        !isdigit(rest->data[1]))
         return 0;
-    if (peek(reader) < '0' || peek(reader) > '9')
-        reader->failed = true;
-    while (peek(reader) >= '0' && peek(reader) <= '9') {
-        uint64_t digit = (uint64_t)(peek(reader) - '0');
-        ms += digit * weight;
-        finer |= weight == 0 && digit != 0;
-        weight /= 10;
-        reader->at++;
+    for (; at < rest->length && isdigit(rest->data[at]); at++, weight /= 10) {
+        ms += (rest->data[at] - '0') * weight;
+        finer |= weight == 0 && rest->data[at] != '0';
     }
+    *rest = slice_of(rest->data + at, rest->length - at);
     return ms + finer;
 }
 
-static bool at_end(const struct reader *reader)
+/* Reads `Z`, `+hh:mm`, `+hhmm`, `+hh` or nothing, as seconds east of UTC. */
+static bool read_offset(struct slice text, int64_t *ret_seconds)
 {
-    return reader->at == reader->text.length;
-}
-
-/* In seconds east of UTC: `Z`, `+hh:mm`, `+hhmm`, `+hh` or nothing. In a URL an
- * unescaped plus has become a space. */
-static int64_t read_offset(struct reader *reader)
-{
-    bool west = peek(reader) == '-';
-    if (at_end(reader) || take(reader, 'Z') || take(reader, 'z'))
-        return 0;
-    if (!west && peek(reader) != '+' && peek(reader) != ' ')
-        reader->failed = true;
-    reader->at++;
-    int64_t hours = digits(reader, 2, 0, 23);
-    int64_t minutes = 0;
-    if (take(reader, ':') || !at_end(reader))
-        minutes = digits(reader, 2, 0, 59);
-    return (west ? -1 : 1) * (hours * 3600 + minutes * 60);
+    char given[sizeof "+hh:mm"] = "";
+    struct tm parts = {0};
+    *ret_seconds = 0;
+    if (text.length == 0 || slice_is(text, "Z") || slice_is(text, "z"))
+        return true;
+    if (text.length >= sizeof given)
+        return false;
+    memcpy(given, text.data, text.length);
+    if (given[0] == ' ') /* An unescaped plus in a URL arrives as a space. */
+        given[0] = '+';
+    bool digits_at_ends =
+        isdigit((uint8_t)given[1]) && isdigit((uint8_t)given[text.length - 1]);
+    if (!digits_at_ends || strptime(given, "%z", &parts) != given + text.length)
+        return false;
+    *ret_seconds = parts.tm_gmtoff;
+    return *ret_seconds > -24 * 3600 && *ret_seconds < 24 * 3600;
 }
 
 bool timestamp_parse(struct slice text, uint64_t *ret_ms)
 {
-    struct reader reader = {.text = text};
-    uint64_t seconds = read_date(&reader);
+    int64_t seconds, offset;
     bool leap;
-    if (!take(&reader, ' ') && !take(&reader, 'T') && !take(&reader, 't'))
+    if (!read_seconds(text, &seconds, &leap))
         return false;
-    seconds += read_time(&reader, &leap);
-    uint64_t ms = read_fraction(&reader);
-    int64_t offset = read_offset(&reader);
-    if (reader.failed || !at_end(&reader) ||
-        (offset > 0 && seconds < (uint64_t)offset))
+    struct slice rest =
+        slice_of(text.data + SECONDS_END, text.length - SECONDS_END);
+    int64_t ms = take_fraction(&rest);
+    if (!read_offset(rest, &offset))
         return false;
-    seconds -= (uint64_t)offset;
-    if (leap && seconds % 86400 != 0)
+    seconds -= offset;
+    ms += seconds * 1000;
+    if (seconds < 0 || ms > last_ms || (leap && seconds % 86400 != 0))
         return false;
-    *ret_ms = seconds * 1000 + ms;
-    return *ret_ms <= last_ms;
+    *ret_ms = (uint64_t)ms;
+    return true;
 }

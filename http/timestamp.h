@@ -1,7 +1,7 @@
 /* timestamp.h - times as clients write them: RFC 3339, and the forms of ISO
  * 8601 that clients of the original write: an offset without a colon or
- * minutes, a decimal comma. Without an offset a time is UTC, whether date and
- * time are parted by a `T` or by a space. Thread: any. */
+ * minutes, a decimal comma. A time without an offset is UTC. A space may
+ * replace the `T`. Thread: any. */
 #ifndef POSTOFFICE_HTTP_TIMESTAMP_H
 #define POSTOFFICE_HTTP_TIMESTAMP_H
 
@@ -9,9 +9,8 @@
 
 enum { TIMESTAMP_LENGTH_MAX = 48 };
 
-/* Milliseconds since the Unix epoch, of the years 1970 to 9999; what is finer
- * is rounded up, so that nothing happens too early. False: it is no such time.
- */
+/* Returns false unless the text is a time of the years 1970 to 9999. Fractions of a
+ * millisecond are rounded up, so that nothing happens too early. */
 bool timestamp_parse(struct slice text, uint64_t *ret_ms);
 
 #endif
