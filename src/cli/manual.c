@@ -1,5 +1,5 @@
 /* The manual page, in the macros of man(7). */
-#include "completion.h"
+#include "invocation.h"
 
 #include <ctype.h>
 
@@ -54,8 +54,6 @@ static void add_command(struct encoder *out, const char *path,
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(command, flags);
-    if (command->children != NULL)
-        return;
     encoder_print(out, ".SS \"");
     add_text(out, path);
     encoder_print(out, " [OPTION...]");
@@ -91,7 +89,21 @@ static void add_common(struct encoder *out)
             add_flag(out, flags[i]);
 }
 
-void manual_page(struct encoder *out, const struct subcommand *root)
+/* Adds the command at `path`, or all commands below it. */
+static void add_commands(struct encoder *out, struct encoder *path,
+                         const struct subcommand *command)
+{
+    size_t length = path->length;
+    encoder_print(path, "%s%s", length > 0 ? " " : "", command->name);
+    if (command->children == NULL)
+        add_command(out, encoder_text(path), command);
+    for (const struct subcommand *const *child = command->children;
+         child != NULL && *child != NULL; child++)
+        add_commands(out, path, *child);
+    path->length = length;
+}
+
+static void add_page(struct encoder *out, const struct subcommand *root)
 {
     static const char description[] =
         ".SH DESCRIPTION\n"
@@ -127,6 +139,25 @@ void manual_page(struct encoder *out, const struct subcommand *root)
     encoder_bytes(out, slice_text(description));
     add_common(out);
     encoder_print(out, ".SH COMMANDS\n");
-    words_walk(out, root, add_command);
+    struct encoder path = {0};
+    add_commands(out, &path, root);
+    encoder_close(&path);
     encoder_bytes(out, slice_text(end));
 }
+
+static int run_manual(struct invocation *invocation)
+{
+    struct encoder out = {0};
+    add_page(&out, invocation->root);
+    fputs(encoder_text(&out), stdout);
+    encoder_close(&out);
+    return STATUS_DONE;
+}
+
+const struct subcommand command_manual = {
+    .name = "manual",
+    .summary = "print the manual page",
+    .detail = "It is roff: `postoffice manual | man -l -' shows it.",
+    .example = "postoffice manual | man -l -",
+    .run = run_manual,
+};

@@ -198,78 +198,56 @@ def scripts(tmp_path_factory):
     return folder
 
 
-def bash_completes(scripts, words, folder=None):
-    """What bash offers for the last word, as its completion asks for it."""
+def bash_completes(scripts, line, folder=None, env=None):
+    """What bash offers at the end of the line. It passes the word after the last = or space."""
     script = f"""
         compopt() {{ :; }}
         source {scripts}/bash
-        COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _postoffice
+        COMP_LINE="postoffice $2" COMP_POINT=$((${{#2}} + 11))
+        _postoffice "$1" "${{2##*[ =]}}"
         printf '%s\\n' "${{COMPREPLY[@]}}"
     """
     done = subprocess.run(
-        ["bash", "-c", script, "bash", "postoffice", *words],
-        capture_output=True, text=True, check=True, cwd=folder,
+        ["bash", "-c", script, "bash", BINARY, line],
+        capture_output=True, text=True, check=True, cwd=folder, env=env or environment(),
     )
     assert not done.stderr
-    return set(done.stdout.split())
+    return set(done.stdout.splitlines()) - {""}
 
 
-def test_bash_completes_every_command_and_flag(scripts):
+def test_every_command_and_flag_is_a_candidate():
     for path in commands():
-        # What has no dash may be a file or a name.
-        offered = bash_completes(scripts, [*path, "" if children(*path) else "-"])
-        wanted = {f"--{name}" for name in flags(*path)} if not children(*path) else {"--help"}
-        assert offered == wanted | set(children(*path)), path
+        typed = "\n".join([*path, "" if children(*path) else "-", ""])
+        lines = run_program("completion", "candidates", stdin=typed).stdout.splitlines()
+        wanted = children(*path) or [f"--{name}" for name in flags(*path)]
+        assert [line.split("\t")[0] for line in lines] == wanted, path
 
 
 def test_bash_completes_values(scripts, tmp_path):
     (tmp_path / "a file").touch()
     (tmp_path / "folder").mkdir()
     some = {"delivered", "dead", "discarded"}
-    assert bash_completes(scripts, ["search", "--state", "d"]) == some
-    assert bash_completes(scripts, ["search", "-s", "d"]) == some
-    assert bash_completes(scripts, ["search", "--state", "=", "d"]) == some
-    assert bash_completes(scripts, ["search", "--state", "="]) > some
-    assert bash_completes(scripts, ["search", "--topic", ""]) == set()
-    assert bash_completes(scripts, ["send", "--resume", "a"], tmp_path) == {"a", "file"}
-    assert bash_completes(scripts, ["serve", "--data-dir", "="], tmp_path) == {"folder"}
-    assert bash_completes(scripts, ["backup", "fo"], tmp_path) == {"folder"}
-    assert bash_completes(scripts, ["serve", "--target-policy", "s"]) == {"strict"}
-    assert bash_completes(scripts, ["pub"]) == {"publisher"}
+    assert bash_completes(scripts, "search --state d") == some
+    assert bash_completes(scripts, "search -s d") == some
+    assert bash_completes(scripts, "search --all --state=d") == some
+    assert bash_completes(scripts, "search --state=") > some
+    assert bash_completes(scripts, "search --q --state --sta") == {"--state", "--status"}
+    assert bash_completes(scripts, "search --key ") == set()
+    assert bash_completes(scripts, "send --resume a", tmp_path) == {"a file"}
+    assert bash_completes(scripts, "serve --data-dir=", tmp_path) == {"folder"}
+    assert bash_completes(scripts, "backup fo", tmp_path) == {"folder"}
+    assert bash_completes(scripts, "serve --target-policy s") == {"strict"}
+    assert bash_completes(scripts, "pub") == {"publisher"}
 
 
-def test_bash_completes_in_a_real_shell(scripts, tmp_path):
-    """Loaded by bash itself, tried with its own compgen."""
-    script = f"source {scripts}/bash; complete -p postoffice"
-    done = subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True)
-    assert done.stdout == "complete -F _postoffice postoffice\n"
-
-
-def zsh_offers(scripts, words):
-    """What is handed to zsh's own _arguments and _describe."""
-    script = f"""
-        _arguments() {{ print -rl -- "$@" }}
-        _describe() {{ print -rl -- $commands }}
-        words=(postoffice "$@"); CURRENT=$(($# + 1))
-        source {scripts}/zsh
-    """
-    done = subprocess.run(
-        ["zsh", "-f", "-c", script, "zsh", *words], capture_output=True, text=True, check=True
-    )
-    assert not done.stderr, done.stderr
-    return done.stdout.splitlines()
-
-
-def test_zsh_completes_every_command_and_flag(scripts):
-    for path in commands():
-        offered = zsh_offers(scripts, [*path, ""])
-        if children(*path):
-            assert [line.split(":")[0] for line in offered] == children(*path)
-            continue
-        names = {m[1] for line in offered if (m := re.match(r"\*?--([a-z0-9-]+)=?\[", line))}
-        letters = {m[1] for line in offered if (m := re.match(r"\*?-(\w)\[", line))}
-        assert names == set(flags(*path)), path
-        assert letters == {flag[0] for flag in flags(*path).values() if flag[0]} - {"h"}, path
+def typed_in(shell, lines, folder):
+    """A person types the lines, with tab keys, into an interactive shell."""
+    env = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "TERM": "dumb", "HOME": str(folder)}
+    answer = "\n".join([f"cd {folder}", *lines, "exit 0"])
+    flag = "-f" if shell == "zsh" else "--norc"
+    code, text = run_on_terminal(flag, program=shell, answer=answer, env=env, columns=200)
+    assert code == 0, text
+    return text
 
 
 @pytest.fixture(scope="module")
@@ -292,54 +270,35 @@ NAMED = [
 def test_bash_completes_what_the_node_has(scripts, named):
     node, publisher = named
     wanted = {"topic": "completed.topic-1", "publisher": publisher, None: None}
-    script = f"""
-        compopt() {{ :; }}
-        source {scripts}/bash
-        COMP_LINE=$1 COMP_POINT=${{#1}}
-        read -ra COMP_WORDS <<< "$1"
-        [[ $1 == *' ' ]] && COMP_WORDS+=('')
-        COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); _postoffice
-        printf '%s\\n' "${{COMPREPLY[@]}}"
-    """
     for text, kind in NAMED:
-        for url in (f"--url {node.url}", f"--url={node.url}"):
-            verb, rest = text.rsplit(" ", 1)
-            line = f"{BINARY} {verb} {rest}"
-            env = {**environment(), "POSTOFFICE_URL": node.url}
-            if " --" not in text and " -t" not in text:
-                line = f"{BINARY} {verb} {url} {rest}"
-                env = environment()
-            done = subprocess.run(
-                ["bash", "-c", script, "bash", line],
-                capture_output=True, text=True, check=True, env=env,
-            )
-            offered = set(done.stdout.split())
-            assert not done.stderr
-            if kind is None:
-                assert not offered & set(wanted.values()), line
-            else:
-                assert wanted[kind] in offered, line
+        verb, rest = text.rsplit(" ", 1)
+        at = {**environment(), "POSTOFFICE_URL": node.url}
+        offers = [bash_completes(scripts, text, env=at)]
+        if " -" not in text:
+            offers.append(bash_completes(scripts, f"{verb} --url {node.url} {rest}"))
+            offers.append(bash_completes(scripts, f"{verb} --url={node.url} {rest}"))
+        for offered in offers:
+            assert wanted[kind] in offered if kind else not offered, text
 
 
-def test_zsh_completes_what_the_node_has(scripts, named, tmp_path):
-    """A person types half a name, the tab key and return."""
+@pytest.mark.parametrize("shell", ["bash", "zsh"])
+def test_the_tab_key_in_a_real_shell(scripts, named, tmp_path, shell):
     node, publisher = named
-    shutil.copy(scripts / "zsh", tmp_path / "_postoffice")
+    shutil.copy(scripts / shell, tmp_path / "_postoffice")
+    (tmp_path / "payload.json").write_text("7")
+    load = f"fpath=({tmp_path} $fpath); autoload -Uz compinit; compinit -u -d dump"
     typed = [
-        f"fpath=({tmp_path} $fpath); autoload -Uz compinit; compinit -u -d {tmp_path}/dump",
-        f"postoffice topic show --url={node.url} completed.to\t",
-        f"postoffice search --url {node.url} --topic completed.to\t",
+        load if shell == "zsh" else "source ./_postoffice",
+        f"postoffice top\tsh\t --url={node.url} completed.to\t",
+        f"postoffice search --url {node.url} --state=dea\t --topic completed.to\t",
         f"postoffice publisher show --url {node.url} {publisher}\t",
-        "exit",
+        f"postoffice send --url {node.url} --js\t --topic=completed.to\t --file=payl\t",
     ]
-    env = {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "TERM": "dumb"}
-    code, text = run_on_terminal(
-        "-f", program="zsh", answer="\n".join(typed), env=env, columns=200
-    )
-    assert code == 0, text
+    text = typed_in(shell, typed, tmp_path)
     assert re.search(r"^name +completed.topic-1$", text, re.M), text
     assert "no message is like that" in text
     assert re.search(r"^topic +completed.topic-1$", text, re.M), text
+    assert '"public_id"' in text
 
 
 @pytest.mark.skipif(shutil.which("fish") is None, reason="fish is not installed")
@@ -355,16 +314,13 @@ def test_fish_completes(scripts, named, tmp_path):
         assert not done.stderr, done
         return {each.split("\t")[0] for each in done.stdout.splitlines()}
 
-    for path in commands():
-        line = " ".join(["postoffice", *path, ""])
-        if children(*path):
-            assert offered(line) == set(children(*path)), path
-        else:
-            wanted = {f"--{name}" for name in flags(*path)}
-            assert {each.rstrip("=") for each in offered(line + "--")} == wanted, path
+    assert offered("postoffice topic ") == set(children("topic"))
+    assert offered("postoffice send --") == {f"--{name}" for name in flags("send")}
+    assert offered("postoffice search --state=dea") == {"--state=dead"}
     (tmp_path / "a-file").touch()
     assert offered("postoffice search --state d") == {"delivered", "dead", "discarded"}
     assert offered("postoffice send --topic x --file a") == {"a-file"}
+    assert offered("postoffice send --file=a") == {"--file=a-file"}
     assert offered("postoffice backup a") == {"a-file"}
     assert "completed.topic-1" in offered(f"postoffice topic show --url {node.url} ")
     assert publisher in offered(f"postoffice explain 7 --url={node.url} --publisher ")
