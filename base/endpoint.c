@@ -1,5 +1,7 @@
 #include "endpoint.h"
 
+#include "base/slice_parse.h"
+
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -150,21 +152,11 @@ const char *endpoint_fault(struct slice authority)
 
 /* ---- Lenient ---- */
 
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-    size_t length = strlen(prefix);
-    if (text->length < length ||
-        strncasecmp((const char *)text->data, prefix, length) != 0)
-        return false;
-    *text = slice_of(text->data + length, text->length - length);
-    return true;
-}
-
 uint16_t endpoint_take_scheme(struct slice *url)
 {
-    return take_prefix(url, "https://")  ? 443
-           : take_prefix(url, "http://") ? 80
-                                         : 0;
+    return slice_take_prefix(url, "https://")  ? 443
+           : slice_take_prefix(url, "http://") ? 80
+                                               : 0;
 }
 
 static bool ends_authority(uint8_t byte)

@@ -1,6 +1,7 @@
 #include "setting_text.h"
 
 #include "base/memory.h"
+#include "base/slice_parse.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -10,15 +11,6 @@
 #include <unistd.h>
 
 static struct arena texts;
-
-static struct slice trim(struct slice text)
-{
-    while (text.length > 0 && isspace(text.data[0]))
-        text = slice_of(text.data + 1, text.length - 1);
-    while (text.length > 0 && isspace(text.data[text.length - 1]))
-        text.length--;
-    return text;
-}
 
 static struct slice without_quotes(struct slice text)
 {
@@ -39,7 +31,7 @@ static bool is_in_home(struct slice text)
 const char *setting_text_clean(const char *text, bool path)
 {
     struct slice whole = slice_text(text);
-    struct slice meant = trim(without_quotes(trim(whole)));
+    struct slice meant = slice_trim(without_quotes(slice_trim(whole)));
     const char *home = getenv("HOME");
     bool expand = path && home != NULL && is_in_home(meant);
     if ((meant.length == whole.length && !expand) ||

@@ -3,25 +3,15 @@
 #include "base/bounds.h"
 #include "base/codec.h"
 #include "base/endpoint.h"
+#include "base/slice_parse.h"
 #include "storage/model/target_place.h"
 
 #include <assert.h>
-#include <strings.h>
 
 static_assert(BOUND_TARGET == 2048, "it is told in words below");
 
 static const char *const no_scheme = "it begins with neither http:// nor "
                                      "https://";
-
-static bool take_prefix(struct slice *text, const char *prefix)
-{
-    size_t length = strlen(prefix);
-    if (text->length < length ||
-        strncasecmp((const char *)text->data, prefix, length) != 0)
-        return false;
-    *text = slice_of(text->data + length, text->length - length);
-    return true;
-}
 
 /* ---- White space around it ---- */
 
@@ -44,7 +34,8 @@ static bool take_suffix(struct slice *text, const char *suffix)
 static struct slice trim(struct slice text)
 {
     for (unsigned i = 0; i < BLANKS; i++)
-        if (take_prefix(&text, blanks[i]) || take_suffix(&text, blanks[i]))
+        if (slice_take_prefix(&text, blanks[i]) ||
+            take_suffix(&text, blanks[i]))
             i = UINT32_MAX; /* From the first one again. */
     return text;
 }

@@ -1,7 +1,7 @@
 #include "bookmark.h"
 
 #include "base/codec.h"
-#include "base/memory.h"
+#include "new_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -100,24 +100,6 @@ static int write_synced(const char *place, const char *text,
     return rc;
 }
 
-/* A name counts once its directory is synced. */
-static int sync_directory(const char *path, struct error *error)
-{
-    const char *slash = strrchr(path, '/');
-    char *folder = slash == NULL ? memory_text(".")
-                                 : memory_text(slash == path ? "/" : path);
-    if (slash != NULL && slash != path)
-        folder[slash - path] = '\0';
-    int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = 0;
-    if (fd < 0 || fsync(fd) != 0)
-        rc = error_system(error, errno, "sync %s", folder);
-    if (fd >= 0)
-        close(fd);
-    free(folder);
-    return rc;
-}
-
 int bookmark_save(const char *path, const struct bookmark *bookmark,
                   struct error *error)
 {
@@ -128,7 +110,7 @@ int bookmark_save(const char *path, const struct bookmark *bookmark,
     if (rc == 0 && rename(encoder_text(&place), path) != 0)
         rc = error_system(error, errno, "rename to %s", path);
     if (rc == 0)
-        rc = sync_directory(path, error);
+        rc = sync_parent_directory(path, error);
     free(text);
     encoder_close(&place);
     return rc;

@@ -4,9 +4,7 @@
 #include "invocation.h"
 
 #include "src/offline/inspect.h"
-
-#include "base/endpoint.h"
-#include "base/memory.h"
+#include "src/offline/restore.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,30 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { READ_BYTES = 1024 * 1024 };
-
 /* ---- A backup ---- */
-
-static int read_copy(struct copy_loader *loader, int file, const char *path,
-                     struct error *error)
-{
-    uint8_t *bytes = memory_new(READ_BYTES);
-    struct copy_meter meter = {0};
-    ssize_t length = 1;
-    int rc = 0;
-    while (rc == 0 && length != 0) {
-        length = read(file, bytes, READ_BYTES);
-        if (length > 0)
-            rc = copy_loader_take(loader, slice_of(bytes, (size_t)length),
-                                  error);
-        else if (length < 0 && errno != EINTR)
-            rc = error_system(error, errno, "read %s", path);
-        copy_meter_show(&meter, copy_loader_progress(loader));
-    }
-    copy_meter_clear(&meter);
-    free(bytes);
-    return rc == 0 ? copy_loader_finish(loader, error) : rc;
-}
 
 static int check_file(const struct invocation *invocation, const char *path)
 {
@@ -47,15 +22,15 @@ static int check_file(const struct invocation *invocation, const char *path)
     bool json = flag_given(invocation, "json");
     int file = strcmp(path, "-") == 0 ? STDIN_FILENO
                                       : open(path, O_RDONLY | O_CLOEXEC);
-    int rc = 0;
+    struct copy_meter meter = {0};
     if (file < 0) {
         fprintf(stderr, "postoffice: open %s: %s\n", path, strerror(errno));
         return STATUS_FAILED;
     }
+    int rc = copy_loader_new(NULL, 0, &loader, &error);
     if (rc == 0)
-        rc = copy_loader_new(NULL, 0, &loader, &error);
-    if (rc == 0)
-        rc = read_copy(loader, file, path, &error);
+        rc = backup_file_read(file, loader, copy_meter_show, &meter, &error);
+    copy_meter_clear(&meter);
     json_t *told = rc == 0 ? copy_json(loader) : json_object();
     json_object_set_new(told, "sound", json_boolean(rc == 0));
     if (rc != 0)

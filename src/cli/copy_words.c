@@ -42,8 +42,9 @@ void object_print(const json_t *object, bool json)
     putchar('\n');
 }
 
-void copy_meter_show(struct copy_meter *meter, struct copy_progress progress)
+void copy_meter_show(void *context, struct copy_progress progress)
 {
+    struct copy_meter *meter = context;
     uint64_t now_ms = clock_ms();
     if (meter->began_ms == 0)
         meter->began_ms = now_ms;

@@ -21,7 +21,7 @@ struct copy_meter {
     uint64_t began_ms;
     uint64_t shown_ms;
 };
-void copy_meter_show(struct copy_meter *meter, struct copy_progress progress);
+void copy_meter_show(void *context, struct copy_progress progress);
 void copy_meter_clear(const struct copy_meter *meter);
 
 #endif

@@ -1,10 +1,25 @@
 /* `postoffice health`: a node's probes as an exit code, for containers without curl. */
 #include "client.h"
+
+#include "base/slice_parse.h"
 #include "terminal.h"
 
 #include <stdio.h>
 
 enum { PATIENCE_MS = 5000 };
+
+static void print_first_failure(struct slice checks)
+{
+    struct encoder reason = {0};
+    while (checks.length > 0 && reason.length == 0) {
+        struct slice line = slice_take_until(&checks, '\n');
+        if (slice_take_prefix(&line, "[-]"))
+            visible_add(&reason, line);
+    }
+    if (reason.length > 0)
+        fprintf(stderr, "postoffice: %s\n", encoder_text(&reason));
+    encoder_close(&reason);
+}
 
 static int run(struct invocation *invocation)
 {
@@ -24,21 +39,8 @@ static int run(struct invocation *invocation)
         printf("{\"%s\":%s}\n", word, good ? "true" : "false");
     else
         printf("%s%s\n", good ? "" : "not ", word);
-    if (answer.status == 503) {
-        struct encoder reason = {0};
-        const char *failed =
-            memmem(answer.body.data, answer.body.length, "[-]", 3);
-        const char *end = (const char *)answer.body.data + answer.body.length;
-        const char *line_end =
-            failed == NULL ? NULL
-                           : memchr(failed, '\n', (size_t)(end - failed));
-        if (line_end != NULL) {
-            visible_add(&reason,
-                        slice_of(failed + 3, (size_t)(line_end - failed - 3)));
-            fprintf(stderr, "postoffice: %s\n", encoder_text(&reason));
-        }
-        encoder_close(&reason);
-    }
+    if (answer.status == 503)
+        print_first_failure(answer.body);
     client_free(client);
     return good ? STATUS_DONE : STATUS_FAILED;
 }

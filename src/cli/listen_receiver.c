@@ -1,5 +1,7 @@
 #include "listen_receiver.h"
 
+#include "base/slice_parse.h"
+
 #include "invocation.h"
 #include "terminal.h"
 
@@ -18,17 +20,6 @@ static struct slice header(const struct head *head, const char *name)
 {
     int index = head_find(head->fields, head->field_count, name);
     return index < 0 ? slice_text("") : head->fields[index].value;
-}
-
-/* Cuts the text before the next separator off `*rest` and returns it. */
-static struct slice take_until(struct slice *rest, char separator)
-{
-    const uint8_t *end = memchr(rest->data, separator, rest->length);
-    struct slice part = slice_of(
-        rest->data, end == NULL ? rest->length : (size_t)(end - rest->data));
-    size_t taken = part.length + (end != NULL);
-    *rest = slice_of(rest->data + taken, rest->length - taken);
-    return part;
 }
 
 /* ---- Checks ---- */
@@ -63,7 +54,7 @@ static const char *signature_error(struct listen_receiver *receiver,
         signer_sign(receiver->signer, receiver->keys, id, sent, body, expected);
     bool matches = false;
     while (signatures.length > 0 && !matches) {
-        struct slice one = take_until(&signatures, ' ');
+        struct slice one = slice_take_until(&signatures, ' ');
         matches = one.length == length &&
                   CRYPTO_memcmp(one.data, expected, length) == 0;
     }
@@ -203,7 +194,7 @@ static void add_body(struct encoder *out, struct slice body)
 {
     while (body.length > 0) {
         encoder_print(out, "    ");
-        visible_add(out, take_until(&body, '\n'));
+        visible_add(out, slice_take_until(&body, '\n'));
         encoder_u8(out, '\n');
     }
 }

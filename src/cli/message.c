@@ -55,14 +55,11 @@ static const struct grid_column attempt_columns[] = {
 /* As one line; on a terminal, as lines that fit. */
 static void print_text(const json_t *text)
 {
-    size_t columns = terminal_columns();
-    struct encoder visible = {0};
+    struct encoder visible = {0}, lines = {0};
     cell_add(&visible, CELL_TEXT, text);
-    struct slice rest = encoder_slice(&visible);
-    while (rest.length > 0) {
-        struct slice line = visible_line(&rest, columns);
-        printf("%.*s\n", (int)line.length, (const char *)line.data);
-    }
+    visible_wrap(&lines, encoder_slice(&visible), 0, 0);
+    fputs(encoder_text(&lines), stdout);
+    encoder_close(&lines);
     encoder_close(&visible);
 }
 

@@ -71,7 +71,7 @@ int new_file_write(struct new_file *file, struct slice bytes,
     return 0;
 }
 
-static int sync_directory(const char *path, struct error *error)
+int sync_parent_directory(const char *path, struct error *error)
 {
     char *copy = memory_text(path);
     int directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -96,7 +96,7 @@ int new_file_commit(struct new_file *file, struct error *error)
     free(file->place);
     file->place = NULL;
     close(file->file);
-    return sync_directory(file->path, error);
+    return sync_parent_directory(file->path, error);
 }
 
 void new_file_close(struct new_file *file)

@@ -24,4 +24,7 @@ int new_file_commit(struct new_file *file, struct error *error);
 /* Deletes what was not committed. */
 void new_file_close(struct new_file *file);
 
+/* Makes the name of a new or renamed file durable. */
+int sync_parent_directory(const char *path, struct error *error);
+
 #endif

@@ -12,11 +12,6 @@
 
 enum { UUID_SIZE = 37 };
 
-static void show_progress(void *context, struct copy_progress progress)
-{
-    copy_meter_show(context, progress);
-}
-
 static json_t *uuid_json(const uint8_t bytes[16])
 {
     char text[UUID_SIZE];
@@ -91,7 +86,7 @@ static int run(struct invocation *invocation)
         .node_id = flag_node_id(invocation),
         .raft_address = address_of(invocation),
         .hold = !flag_given(invocation, "deliver"),
-        .progress = show_progress,
+        .progress = copy_meter_show,
         .context = &meter,
     };
     bool json = flag_given(invocation, "json");

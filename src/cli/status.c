@@ -1,5 +1,7 @@
 /* `postoffice status`: how a running node is, for people and scripts. */
 #include "client.h"
+
+#include "base/slice_parse.h"
 #include "member_words.h"
 #include "status_delays.h"
 #include "terminal.h"
@@ -127,25 +129,18 @@ struct writable {
 /* Asks the probe, whose answer has the reason: "[-]write failed: REASON". */
 static struct writable ask_writable(struct client *client)
 {
-    static const char before[] = "[-]write failed: ";
     struct answer answer =
         client_call(client, &(struct client_request){.method = "GET",
                                                      .path = "/readyz/write",
                                                      .any_body = true});
     struct writable writable = {.yes = answer.status == 200};
-    const char *found = answer.status != 503
-                            ? NULL
-                            : memmem(answer.body.data, answer.body.length,
-                                     before, sizeof before - 1);
-    if (found == NULL)
-        return writable;
-    const char *reason = found + sizeof before - 1;
-    const char *end = (const char *)answer.body.data + answer.body.length;
-    const char *line_end = memchr(reason, '\n', (size_t)(end - reason));
-    encoder_bytes(&writable.reason, slice_text(": "));
-    visible_add(&writable.reason,
-                slice_of(reason, (size_t)((line_end == NULL ? end : line_end) -
-                                          reason)));
+    while (answer.status == 503 && answer.body.length > 0) {
+        struct slice line = slice_take_until(&answer.body, '\n');
+        if (slice_take_prefix(&line, "[-]write failed: ")) {
+            encoder_print(&writable.reason, ": ");
+            visible_add(&writable.reason, line);
+        }
+    }
     return writable;
 }
 

@@ -4,6 +4,8 @@
  * one (?group=topic). Each line has its own if the key is the user's, who may repeat the
  * command with more lines, or with lines that were refused. */
 #include "stream.h"
+
+#include "base/slice_parse.h"
 #include "terminal.h"
 
 #include <inttypes.h>
@@ -50,18 +52,6 @@ static bool pass(struct stream *stream, unsigned count)
 
 /* ---- One request ---- */
 
-/* The next line of an answer. */
-static struct slice next_outcome(struct slice *answer)
-{
-    const uint8_t *end =
-        answer->length == 0 ? NULL : memchr(answer->data, '\n', answer->length);
-    size_t length = end == NULL ? answer->length : (size_t)(end - answer->data);
-    struct slice outcome = slice_of(answer->data, length);
-    size_t step = length + (end != NULL);
-    *answer = slice_of(answer->data + step, answer->length - step);
-    return outcome;
-}
-
 /* Whether it may be taken when it is sent again. */
 static bool is_put_off(const json_t *problem)
 {
@@ -95,7 +85,7 @@ static enum outcomes show_outcomes(struct stream *stream, unsigned count,
 {
     enum outcomes result = ALL_KNOWN;
     for (unsigned i = 0; i < count; i++) {
-        struct slice text = next_outcome(&answer);
+        struct slice text = slice_take_until(&answer, '\n');
         json_t *outcome = json_tree_read(text, false, NULL);
         const json_t *problem = json_object_get(outcome, "error");
         if (problem == NULL && json_object_get(outcome, "id") == NULL)
@@ -145,7 +135,8 @@ static json_t *find_put_off(struct slice answer, bool *ret_all_full)
     json_t *found = NULL;
     *ret_all_full = true;
     while (answer.length > 0) {
-        json_t *outcome = json_tree_read(next_outcome(&answer), false, NULL);
+        json_t *outcome =
+            json_tree_read(slice_take_until(&answer, '\n'), false, NULL);
         json_t *problem = json_object_get(outcome, "error");
         if (problem == NULL || is_put_off(problem))
             *ret_all_full &= json_count_of(problem, "status") == 507;

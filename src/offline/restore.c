@@ -41,8 +41,9 @@ static int open_source(const char *path, struct source *ret,
     return 0;
 }
 
-static int read_file(const struct restore_options *options, int file,
-                     struct copy_loader *loader, struct error *error)
+int backup_file_read(int file, struct copy_loader *loader,
+                     backup_progress *progress, void *context,
+                     struct error *error)
 {
     uint8_t *bytes = memory_new(READ_BYTES);
     ssize_t length = 1;
@@ -54,8 +55,8 @@ static int read_file(const struct restore_options *options, int file,
                                   error);
         else if (length < 0 && errno != EINTR)
             rc = error_system(error, errno, "read");
-        if (options->progress != NULL)
-            options->progress(options->context, copy_loader_progress(loader));
+        if (progress != NULL)
+            progress(context, copy_loader_progress(loader));
     }
     free(bytes);
     return rc == 0 ? copy_loader_finish(loader, error) : rc;
@@ -72,7 +73,8 @@ static int load(const struct restore_options *options,
     int rc = copy_loader_new(directory, offline_map_bytes(source->bytes),
                              &loader, error);
     if (rc == 0)
-        rc = read_file(options, source->file, loader, error);
+        rc = backup_file_read(source->file, loader, options->progress,
+                              options->context, error);
     if (rc == 0) {
         summary->created_ms = copy_loader_head(loader)->created_ms;
         summary->bytes = copy_loader_progress(loader).bytes;

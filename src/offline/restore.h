@@ -14,6 +14,14 @@
 #include "storage/copy.h"
 #include "storage/restore.h"
 
+typedef void backup_progress(void *context, struct copy_progress progress);
+
+/* Feeds the file to the loader up to its end, and finishes the loader. `progress` may be
+ * NULL. */
+int backup_file_read(int file, struct copy_loader *loader,
+                     backup_progress *progress, void *context,
+                     struct error *error);
+
 struct restore_options {
     const char *file; /* "-": standard input. */
     const char *data_dir;
@@ -22,7 +30,7 @@ struct restore_options {
     bool hold;                /* restoration.hold */
     /* May be NULL: called often, with what was read of the file in this round: unless it is
      * a pipe, it is read twice. */
-    void (*progress)(void *context, struct copy_progress progress);
+    backup_progress *progress;
     void *context;
 };
 

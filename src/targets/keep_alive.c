@@ -1,5 +1,7 @@
 #include "keep_alive.h"
 
+#include "base/slice_parse.h"
+
 #include <stdbool.h>
 #include <strings.h>
 
@@ -12,32 +14,6 @@ static bool is_timeout(struct slice name)
     static const char timeout[] = "timeout";
     return name.length == sizeof timeout - 1 &&
            strncasecmp((const char *)name.data, timeout, name.length) == 0;
-}
-
-static bool is_space(uint8_t byte)
-{
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
-static struct slice trim(struct slice text)
-{
-    while (text.length > 0 && is_space(text.data[0]))
-        text = slice_of(text.data + 1, text.length - 1);
-    while (text.length > 0 && is_space(text.data[text.length - 1]))
-        text.length--;
-    return text;
-}
-
-/* Removes and returns the text before the first `end`, which is removed too. */
-static struct slice take_until(struct slice *rest, char end)
-{
-    const uint8_t *at =
-        rest->length > 0 ? memchr(rest->data, end, rest->length) : NULL;
-    size_t length = at == NULL ? rest->length : (size_t)(at - rest->data);
-    struct slice taken = slice_of(rest->data, length);
-    length += at != NULL;
-    *rest = slice_of(rest->data + length, rest->length - length);
-    return taken;
 }
 
 static bool read_seconds(struct slice text, uint64_t *ret_seconds)
@@ -57,9 +33,10 @@ uint32_t keep_alive_ms(struct slice value)
 {
     while (value.length > 0) {
         uint64_t seconds;
-        struct slice parameter = take_until(&value, ',');
-        struct slice name = take_until(&parameter, '=');
-        if (!is_timeout(trim(name)) || !read_seconds(trim(parameter), &seconds))
+        struct slice parameter = slice_take_until(&value, ',');
+        struct slice name = slice_take_until(&parameter, '=');
+        if (!is_timeout(slice_trim(name)) ||
+            !read_seconds(slice_trim(parameter), &seconds))
             continue;
         /* Use half of a very short timeout. */
         uint64_t rest_ms = seconds * 1000 >= 2 * MARGIN_MS

@@ -1,5 +1,7 @@
 #include "retry_after.h"
 
+#include "base/slice_parse.h"
+
 #include <time.h>
 
 enum { SOON_MS = 1000 };
@@ -47,15 +49,6 @@ static bool is_utc(const char *zone)
            strcmp(zone, " UTC") == 0 || strcmp(zone, " +0000") == 0;
 }
 
-static struct slice trim(struct slice value)
-{
-    while (value.length > 0 && (value.data[0] == ' ' || value.data[0] == '\t'))
-        value = slice_of(value.data + 1, value.length - 1);
-    while (value.length > 0 && (value.data[value.length - 1] <= ' '))
-        value.length--;
-    return value;
-}
-
 uint64_t retry_after_ms(struct slice value, uint64_t now_ms)
 {
     static const char *const forms[] = {
@@ -64,7 +57,7 @@ uint64_t retry_after_ms(struct slice value, uint64_t now_ms)
         "%a %b %d %H:%M:%S %Y",  /* asctime() */
     };
     char text[64];
-    value = trim(value);
+    value = slice_trim(value);
     uint64_t after_ms = seconds_after(value, now_ms);
     if (after_ms != 0)
         return after_ms;
