@@ -56,7 +56,10 @@ static const struct subcommand command_serve = {
     .detail = "Each setting can also be given as an environment variable: "
               "--raft-listen is POSTOFFICE_RAFT_LISTEN. A flag beats a "
               "variable, a variable beats the default. Sizes and durations may "
-              "have a unit, such as 64GiB, 7d, 30s or 500ms.",
+              "have a unit, such as 64GiB, 7d, 30s or 500ms. Files that "
+              "settings name are read again within seconds after they change, "
+              "and on SIGHUP. Open connections stay, and a node keeps the old "
+              "content if the new one is invalid.",
     .flags = settings_flags,
     .example = "postoffice serve --data-dir /var/lib/postoffice\n"
                "postoffice serve --listen 0.0.0.0:4000 --api-tokens-file "

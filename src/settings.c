@@ -68,24 +68,26 @@ static const struct setting table[] = {
     {"data-dir", "DIR", "./data", KIND_PATH, AT(data_dir), 0, 0,
      "directory of all the node's data; one process at a time", NULL},
     {"node-id", "N", NULL, KIND_U32, AT(node_id), 1, 65535,
-     "the node's id, kept for life (default: that of the data directory; of a "
-     "new node 1, in Kubernetes by its name in --initial-cluster)",
+     "id of the node, which never changes (default: the id stored in the data "
+     "directory; a new node gets 1, or in Kubernetes the id that "
+     "--initial-cluster gives to its host name)",
      NULL},
     {"raft-listen", "HOST:PORT", "127.0.0.1:4001", KIND_ADDRESS,
      AT(raft_listen), 0, 0, "address of the Raft transport", NULL},
     {"raft-advertise", "HOST:PORT", NULL, KIND_ADDRESS, AT(raft_advertise), 0,
-     0, "address that the other nodes connect to (default: the listen address)",
+     0, "address that the other nodes connect to (default: --raft-listen)",
      NULL},
     {"advertise-url", "http://HOST:PORT", NULL, KIND_URL, AT(advertise_url), 0,
      0, "this node's API as others see it (default: from --listen)", NULL},
     {"initial-cluster", "1=HOST:PORT,2=...", NULL, KIND_MEMBERS, AT(members), 0,
      0,
-     "the first members, the same on each of them; not used once the cluster "
-     "has begun (default: this node alone; needed in Kubernetes)",
+     "the first members, the same on each of them; a node that it does not "
+     "name joins them (default: this node alone; needed in Kubernetes)",
      NULL},
     {"join", "URL", NULL, KIND_URL, AT(join_url), 0, 0,
      "API of a running cluster that a new node joins; not needed if "
-     "--initial-cluster names members of it",
+     "--initial-cluster names members of it. For https, --target-ca, "
+     "--cluster-tls-ca and POSTOFFICE_CA_FILE are trusted",
      NULL},
     {"rejoin", NULL, "false", KIND_SWITCH, AT(rejoin), 0, 0,
      "a member that was removed, and is started again, joins as an empty one",
@@ -95,8 +97,7 @@ static const struct setting table[] = {
     {"cluster-secret-file", "FILE", NULL, KIND_PATH, AT(cluster_secret_file), 0,
      0,
      "secret with which nodes authenticate to each other; "
-     "POSTOFFICE_CLUSTER_SECRET may hold the secret itself. Read again when it "
-     "changes",
+     "POSTOFFICE_CLUSTER_SECRET may hold the secret itself",
      NULL},
     {"cluster-secret-also-file", "FILE", NULL, KIND_PATH,
      AT(cluster_secret_also_file), 0, 0,
@@ -106,7 +107,7 @@ static const struct setting table[] = {
     {"cluster-tls-cert", "FILE", NULL, KIND_PATH, AT(cluster_tls_certificate),
      0, 0,
      "encrypt the traffic between nodes: this node's certificate, then the "
-     "intermediate ones, PEM; read again when it changes",
+     "intermediate ones, PEM",
      NULL},
     {"cluster-tls-key", "FILE", NULL, KIND_PATH, AT(cluster_tls_key), 0, 0,
      "the private key of --cluster-tls-cert, PEM, without a passphrase", NULL},
@@ -122,14 +123,15 @@ static const struct setting table[] = {
      60000, "time without the leader after which the others elect a new one",
      NULL},
     {"heartbeat-ms", "MS", "100", KIND_U32, AT(heartbeat_ms), 5, 10000,
-     "interval of the leader's heartbeats", NULL},
+     "interval of the leader's heartbeats; at most a third of the election "
+     "timeout",
+     NULL},
     {"api-tokens-file", "FILE", NULL, KIND_PATH, AT(api_tokens_file), 0, 0,
      "tokens that may use the API, one per line, as `postoffice token create "
-     "--file` writes them; read again when it changes",
+     "--file` writes them",
      NULL},
     {"tls-cert", "FILE", NULL, KIND_PATH, AT(tls_certificate), 0, 0,
-     "serve the API with TLS: the certificate, then the intermediate ones, "
-     "PEM; read again when it or the key changes",
+     "serve the API with TLS: the certificate, then the intermediate ones, PEM",
      NULL},
     {"tls-key", "FILE", NULL, KIND_PATH, AT(tls_key), 0, 0,
      "the private key of --tls-cert, PEM, without a passphrase", NULL},
@@ -161,21 +163,23 @@ static const struct setting table[] = {
      "SSL_CERT_FILE"},
     {"definitions", "FILE", NULL, KIND_PATH, AT(definitions), 0, 0,
      "file of topics and publishers that the leader creates and changes, as "
-     "`postoffice export' writes them",
+     "`postoffice export` writes them",
      NULL},
     {"target-proxy", "http://[USER:PASSWORD@]HOST:PORT", NULL, KIND_PROXY,
-     AT(target_proxy), 0, 0, "proxy through which deliveries reach targets",
+     AT(target_proxy), 0, 0,
+     "proxy through which deliveries reach targets; http_proxy and https_proxy "
+     "are not read",
      NULL},
     {"target-proxy-file", "FILE", NULL, KIND_PATH, AT(target_proxy_file), 0, 0,
-     "a file that holds what --target-proxy takes; read again when it changes",
-     NULL},
+     "a file that holds what --target-proxy takes", NULL},
     {"target-no-proxy", "HOST|.SUFFIX|CIDR", NULL, KIND_HOSTS,
      AT(target_no_proxy), 0, BOUND_TARGET_RANGES,
      "targets that are reached without the proxy; repeatable", NULL},
     {"pubsub-credentials", "FILE|metadata", NULL, KIND_PATH,
      AT(pubsub_credentials), 0, 0,
-     "credentials for Google Cloud Pub/Sub: a file, or the metadata server of "
-     "GKE and Compute Engine",
+     "credentials for Google Cloud Pub/Sub: a file "
+     "(GCLOUD_PUBSUB_CREDENTIALS_PATH names one, too), or the metadata server "
+     "of GKE and Compute Engine",
      "GOOGLE_APPLICATION_CREDENTIALS"},
     {"pubsub-project", "PROJECT", NULL, KIND_TEXT, AT(pubsub_project), 0, 255,
      "the Google Cloud project of Pub/Sub targets that name none (default: "
@@ -184,14 +188,15 @@ static const struct setting table[] = {
     {"pubsub-endpoint", "URL", PUBSUB_ENDPOINT, KIND_URL, AT(pubsub_endpoint),
      0, 0,
      "where Pub/Sub is reached: a region's endpoint keeps the order of keys "
-     "outside Google Cloud",
+     "outside Google Cloud. PUBSUB_EMULATOR_HOST replaces it",
      NULL},
     {"drain-seconds", "S", "10", KIND_U32, AT(drain_seconds), 0, 3600,
      "how long deliveries in flight may take to end at SIGTERM", NULL},
     {"shutdown-delay-seconds", "S", NULL, KIND_U32, AT(shutdown_delay_seconds),
      0, 3600,
      "how long the API still answers after SIGTERM, with /readyz at 503, so "
-     "that clients go elsewhere (default: 5 in a cluster, else 0)",
+     "that clients go elsewhere (default: 5 in a cluster and in Kubernetes, "
+     "else 0)",
      NULL},
     {"idle-timeout-seconds", "S", "620", KIND_U32, AT(idle_timeout_seconds), 1,
      86400,
@@ -199,16 +204,18 @@ static const struct setting table[] = {
      "load balancer in front keeps it",
      NULL},
     {"max-bulk-messages", "N", "3000", KIND_U32, AT(max_bulk_messages), 1,
-     100000, "messages in one bulk request", "MAX_BULK_MESSAGES"},
+     100000, "most messages in one bulk request, 47 MiB in all; more get 406",
+     "MAX_BULK_MESSAGES"},
     {"max-body-bytes", "BYTES", "16MiB", KIND_U64, AT(max_body_bytes), 1024,
-     32 * 1024 * 1024, "a request's body; larger ones get 413", NULL},
+     32 * 1024 * 1024, "largest body of a request; larger ones get 413", NULL},
     {"max-message-bytes", "BYTES", "1MiB", KIND_U64, AT(max_message_bytes), 64,
      16 * 1024 * 1024,
-     "one message's payload, attributes and key; larger ones get 413", NULL},
+     "largest payload, attributes and key of one message; larger ones get 413",
+     NULL},
     {"retention", "SECONDS", "7d", KIND_U64, AT(retention_seconds), 1,
      36500 * 86400ull,
-     "how long settled messages are kept and can be found; a topic may have "
-     "its own",
+     "how long delivered, discarded and filtered messages are kept, unless "
+     "their topic says otherwise",
      "CLEAN_MESSAGES_THRESHOLD"},
     {"max-store-bytes", "BYTES", "64GiB", KIND_U64, AT(max_store_bytes),
      16 * 1024 * 1024, 64 * 1024 * GIB,
@@ -529,12 +536,16 @@ struct flag settings_flags[SETTINGS + 1];
 
 void settings_init(void)
 {
-    static char helps[SETTINGS][256];
+    static char helps[SETTINGS][320];
     for (unsigned i = 0; i < SETTINGS; i++) {
         const char *standard = table[i].standard;
         bool shown = standard != NULL && table[i].kind != KIND_SWITCH;
-        snprintf(helps[i], sizeof helps[i], shown ? "%s (default: %s)" : "%s",
-                 table[i].help, standard);
+        char also[80] = "";
+        if (table[i].also != NULL)
+            snprintf(also, sizeof also, "; also read from %s", table[i].also);
+        snprintf(helps[i], sizeof helps[i],
+                 shown ? "%s%s (default: %s)" : "%s%s", table[i].help, also,
+                 standard);
         settings_flags[i] = (struct flag){
             .name = table[i].name,
             .kind = table[i].kind == KIND_SWITCH ? FLAG_SWITCH : FLAG_TEXT,

@@ -1,13 +1,5 @@
-# Alert rules for Postoffice. Scrape every node under one job:
-#
-#     scrape_configs:
-#       - job_name: postoffice
-#         static_configs:
-#           - targets: [node1:4000, node2:4000, node3:4000]
-#     rule_files: [alerts.yml]
-#
-# Several clusters: one job or namespace each, with "postoffice" in the name of the job.
-# docs/monitoring.md says what to do about each alert.
+# Alert rules for Postoffice. docs/monitoring.md has the scrape configuration, and says what to
+# do about each alert. Give each cluster a job or namespace of its own.
 # `page`: now; `ticket`: today.
 groups:
   - name: postoffice

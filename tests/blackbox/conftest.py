@@ -10,6 +10,7 @@ from certificates import Authority
 from cluster import Cluster
 from node import Node
 from receiver import Receiver
+from sandbox import Sandbox
 
 
 def pytest_report_header():
@@ -145,6 +146,13 @@ def new_receiver():
     yield make
     for each in made:
         each.down()
+
+
+@pytest.fixture
+def machine(tmp_path):
+    made = Sandbox(tmp_path)
+    yield made
+    made.close()
 
 
 @pytest.fixture

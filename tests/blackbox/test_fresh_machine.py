@@ -102,11 +102,11 @@ def test_quick_start(machine, record_property, tmp_path):
         lambda: node.poll() is not None or answers(), "the node is ready", timeout=30 * MINUTES
     )
     assert node.poll() is None, log.read_text()[-4000:]
-    _, received = machine(f"PYTHONUNBUFFERED=1 {receive}")
+    _, received = machine(f"cd postoffice; {receive}")
     wait_until(lambda: listens(8000), "the receiver listens")
     sender, told = machine(f"cd postoffice; {send}")
     assert sender.wait(60) == 0, told.read_text()
-    wait_until(lambda: """b'{"hello": "world"}'""" in received.read_text(), "it arrives")
+    wait_until(lambda: '{"hello": "world"}' in received.read_text(), "it arrives")
     seconds = round(time.monotonic() - began)
     record_property("seconds", seconds)
     print(f"from git clone to the first message: {seconds} s")

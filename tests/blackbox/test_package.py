@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from debian_system import ADDRESS, DebianSystem, run
+from manual import blocks, replace
 from node import PATIENCE, wait_until
 
 PACKAGE = os.environ.get("POSTOFFICE_PACKAGE")
@@ -77,18 +78,11 @@ def told(system, name):
     return system.run("systemctl", "show", "--value", f"--property={name}", "postoffice").strip()
 
 
-def start(system):
-    """As docs/operations.md says. Returns a client's command line."""
-    created = system.run(
-        "postoffice", "token", "create", "--name=me", "--role=admin",
-        "--file=/etc/postoffice/tokens",
-    )  # fmt: skip
-    settings = system.tree / "etc" / "postoffice" / "postoffice.env"
-    settings.write_text(
-        re.sub("(?m)^#(POSTOFFICE_(LISTEN|API_TOKENS_FILE)=)", r"\1", settings.read_text())
-    )
-    system.run("systemctl", "enable", "--now", "postoffice")
-    return ["env", f"POSTOFFICE_TOKEN={created.split()[-1]}", "postoffice"]
+def follow(system, package, block, token=""):
+    """Runs a block of docs/operations.md in root's home, where the package is."""
+    shutil.copy(package, system.tree / "root" / "postoffice_0_amd64.deb")
+    commands = f"exec 2>&1; cd /root\n{block}"
+    return system.run("env", f"POSTOFFICE_TOKEN={token}", "sh", "-e", "-c", commands)
 
 
 def deliver(system, client, receiver, payload):
@@ -97,10 +91,14 @@ def deliver(system, client, receiver, payload):
 
 
 def test_its_life(system, receiver, tmp_path):
-    install(system, PACKAGE)
+    first, _, upgrade, _, _ = blocks("docs/operations.md")
+    installing, starting = first.split("\n", 1)
+    follow(system, PACKAGE, installing)
     assert told(system, "ActiveState") == "inactive"
 
-    client = start(system)
+    edit = r"sed -i -E 's/^#(POSTOFFICE_(LISTEN|API_TOKENS_FILE)=)/\1/'"
+    token = re.search(r"po_\S+", follow(system, PACKAGE, replace(starting, editor=edit)))[0]
+    client = ["env", f"POSTOFFICE_TOKEN={token}", "postoffice"]
     assert told(system, "ActiveState") == "active"
     system.run(*client, "topic", "create", "orders", "--origin-host=example.com")
     system.run(
@@ -109,9 +107,12 @@ def test_its_life(system, receiver, tmp_path):
     deliver(system, client, receiver, '{"number": 1}')
 
     process = told(system, "MainPID")
-    assert "systemctl restart postoffice" in install(system, newer(tmp_path))
+    package = newer(tmp_path)
+    installing, restarting = upgrade.split("\n", 1)
+    assert "systemctl restart postoffice" in follow(system, package, installing)
     assert told(system, "MainPID") == process, "an upgrade leaves the node running"
-    system.run("systemctl", "restart", "postoffice")
+    follow(system, package, restarting, token)
+    assert told(system, "MainPID") != process
     process = told(system, "MainPID")
     wait_until(
         lambda: "delivered" in system.run(*client, "message", "show", "1"),
@@ -128,7 +129,7 @@ def test_its_life(system, receiver, tmp_path):
 
 
 def test_a_cluster_of_three(system):
-    """As docs/operations.md says: two files on each machine, and the lines under "A
+    """As docs/cluster.md says: two files on each machine, and the lines under "A
     cluster"."""
     systems = [system, DebianSystem([], like=system), DebianSystem([], like=system)]
     try:

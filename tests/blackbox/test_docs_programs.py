@@ -1,0 +1,77 @@
+"""The manual's commands that need PostgreSQL, Prometheus or the simulation, with the real ones."""
+
+import json
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from manual import blocks, replace, wait_ready
+from node import ROOT, wait_until
+from sandbox import why_not
+
+pytestmark = [
+    pytest.mark.skipif("POSTOFFICE_SLOW" not in os.environ, reason="scripts/test --slow"),
+    pytest.mark.skipif(why_not() is not None, reason=str(why_not())),
+]
+
+# The columns of the original's tables that the page reads.
+ORIGINAL = """
+CREATE TABLE topics (id bigint, name varchar, origin_host varchar);
+CREATE TABLE publishers (id bigint, topic_id bigint, type varchar, target varchar, active boolean,
+  seconds_timeout integer, seconds_retry integer, chunk_size integer, deleted boolean);
+CREATE TABLE oban_jobs (id bigint, queue text, state text, args jsonb, scheduled_at timestamp);
+INSERT INTO topics VALUES (1, 'orders', 'shop.example'), (2, 'unused', NULL);
+INSERT INTO publishers VALUES (7, 1, 'http', 'http://127.0.0.1:8000/', true, 5, 30, 20, false),
+  (8, 1, 'http', 'http://127.0.0.1:8000/deleted', true, 5, 30, 20, true);
+INSERT INTO oban_jobs VALUES
+  (1, 'http', 'retryable', '{"consumer_id": 7, "payload": {"n": 1}, "attributes": {}}', now()),
+  (2, 'http', 'completed', '{"consumer_id": 7, "payload": {"n": 2}, "attributes": {}}', now());
+"""
+
+
+def test_migrate(machine):
+    definitions, finished, recovery, waiting = blocks("docs/migrate.md")
+    for name, text in zip(("definitions", "waiting"), blocks("docs/migrate.md", "sql")):
+        (machine.home / f"{name}.sql").write_text(text)
+    (machine.home / "original.sql").write_text(ORIGINAL)
+    machine.run(
+        "cd /tmp; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH; mkdir -m 777 sockets;"
+        "runuser -u nobody -- initdb -A trust -U original -D /tmp/database;"
+        "runuser -u nobody -- pg_ctl -D /tmp/database -l /tmp/log -o '-k /tmp/sockets' start;"
+        "psql -h 127.0.0.1 -U original -v ON_ERROR_STOP=1 -f ~/original.sql postgres"
+    )
+    machine.start("postoffice serve")
+    _, received = machine.start("postoffice listen")
+    wait_ready(machine)
+    filled = {"HOST=...": "HOST=localhost", "USER=...": "USER=original", "SE=...": "SE=postgres"}
+    copy, delete = waiting.rstrip().rsplit("\n", 1)
+    assert "retryable" in machine.run(replace(definitions, **filled) + finished + recovery + copy)
+    wait_until(lambda: '"n"' in received(), "the waiting message arrives")
+    machine.run(delete)
+    assert received().count('"n"') == 1
+    known = json.loads(machine.run("postoffice export"))
+    assert {each["name"] for each in known["topics"]} == {"orders", "unused"}
+    assert [each["target"] for each in known["publishers"]] == ["http://127.0.0.1:8000/"]
+
+
+def test_prometheus_finds_nodes_with_tokens_up(machine):
+    (machine.home / "prometheus.yml").write_text(
+        "global: {scrape_interval: 1s}\n" + blocks("docs/monitoring.md", "yaml")[0]
+    )
+    shutil.copy(ROOT / "deploy/prometheus/alerts.yml", machine.home)
+    machine.run("postoffice token create --name p --role read --file tokens | tail -n 1 > token")
+    machine.run("mv token postoffice-token")
+    machine.start("postoffice serve --listen 0.0.0.0:4000 --api-tokens-file tokens")
+    wait_ready(machine)
+    machine.start("/usr/local/bin/prometheus --config.file prometheus.yml")
+    ask = "curl -s '127.0.0.1:9090/api/v1/query?query=sum(up)' || true"
+    wait_until(lambda: ',"3"]' in machine.run(ask), "all three addresses are up")
+
+
+def test_a_rule_that_is_switched_off_fails():
+    passes, fails = blocks("docs/promises.md")[0].splitlines()
+    subprocess.run(passes, shell=True, cwd=ROOT, check=True)
+    done = subprocess.run(fails, shell=True, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "--trace" in done.stdout + done.stderr
