@@ -155,51 +155,100 @@ struct backend_page {
         reach; /* Of topics: only those with these names; empty: all. */
 };
 
+/* ---- Results ---- */
+
+struct backend_published {
+    uint64_t id; /* This is the first of `count` consecutive ids. */
+    uint32_t count;
+    bool
+        replayed; /* An earlier request with the same key has published them. */
+};
+
+struct backend_batch {
+    const struct backend_outcome *outcomes;
+    uint32_t count;
+};
+
+struct backend_topics {
+    const struct topic *all;
+    uint32_t count;
+    /* These have one element for each topic. They are NULL after a local read. */
+    const double *published_per_second;
+    const struct backend_recovery *recoveries;
+};
+
+struct backend_publishers {
+    const struct publisher_view *all;
+    const struct publisher_activity
+        *activities; /* There is one for each publisher. */
+    uint32_t count;
+    /* Some operations add one of these. */
+    union {
+        const struct publisher_page *page;
+        const struct attempt *test;
+        const struct backend_metrics *metrics;
+        const struct replay_page
+            *replays; /* `all` has the publishers of those that run. */
+    };
+    bool
+        replayed; /* An earlier request with the same key has started the replay. */
+};
+
+struct backend_messages {
+    const struct message_view *all;
+    uint32_t count;
+
+    /* A search sets these. */
+    struct search_cursor next; /* Its id is 0 on the last page. */
+    bool incomplete;           /* The search, or a dry run, ran out of time. */
+    uint64_t searched_ms;      /* See storage/search.h. */
+    uint64_t
+        matched; /* A dry run counts all messages, and `all` is a sample. */
+
+    /* These describe a single message. */
+    const uint32_t
+        *replicas; /* These members certainly have it; NULL: that is unknown. */
+    uint32_t replica_count;
+    const struct backend_explanation *explanations;
+    const struct publisher_activity
+        *activities; /* There is one for each explanation. */
+    uint32_t explanation_count;
+};
+
+struct backend_tokens {
+    const struct token *all;
+    uint32_t count;
+    struct slice secret; /* Only a new token has one. */
+};
+
+struct backend_failures {
+    const struct failure *all;
+    uint32_t count;
+    uint64_t since_ms; /* Counting began then. */
+};
+
 struct backend_result {
     uint64_t ticket;
-    int code;           /* 0 or ERR_*; http/problem.c maps it to a status. */
-    const char *field;  /* Of the request, that the error is about; or NULL. */
-    const char *detail; /* Words; or NULL for the code's own. */
-    const struct id_spaces *id_spaces; /* For public ids. */
-    uint64_t id; /* Of what was created; the first of `count`. */
-    uint32_t count;
-    bool replayed; /* id and count are those of an earlier request under the
-                    * same key; nothing was published. */
-    uint64_t applied_index; /* A read: of the state that it saw. */
-    /* Of these, by operation. */
-    const struct backend_outcome *outcomes; /* `count` of them. */
-    const struct topic *topics;
-    const double *topic_rates; /* Messages published per second, one per topic;
-                                * NULL: not told. */
-    const struct backend_recovery *recoveries; /* The same. */
-    const struct publisher_view *publishers;
-    const struct publisher_page *publisher_page;
-    const struct publisher_activity *activities; /* One per publisher, or per
-                                                  * explanation. */
-    const struct message_view *messages;
-    /* Of messages[0]: members on whose disks it is for certain; NULL: this node
-     * cannot tell. */
-    const uint32_t *replicas;
-    uint32_t replica_count;
-    struct search_cursor next; /* Messages: `cursor` of the next page; id 0: the
-                               * last. */
-    bool cut;                  /* Messages: the search's budget was spent. */
-    uint64_t searched_ms;      /* Messages: as in search.h. */
-    bool incomplete;           /* A count that was given up before its end. */
-    const struct backend_explanation *explanations; /* activities: ... and what
-                                                     * delivery knows. */
-    uint32_t explanation_count;
-    const struct replay_page *replays; /* `publishers` are its own. */
-    const struct token *tokens;
-    struct slice secret; /* A new token. */
-    const struct audit_page *audit;
-    const struct history_page *history;
-    const struct attempt *attempt; /* Of a test. */
-    const struct failure *failures;
-    uint64_t since_ms; /* Failures: when counting began. */
-    const struct backend_metrics *metrics;
-    struct slice outgoing;  /* A request to a target, as JSON. */
-    struct slice forwarded; /* The leader's answer, encoded. */
+    int code; /* 0 or ERR_*; http/problem.c maps it to a status. */
+    const char *
+        field; /* The error is about this field of the request; NULL: about none. */
+    const char *detail; /* NULL: the code's own text describes the error. */
+    const struct id_spaces *id_spaces; /* Public ids are made from them. */
+    uint64_t applied_index; /* A read has seen the state up to this entry. */
+    /* Each operation of struct backend names the member that it sets. */
+    union {
+        struct backend_published published;
+        struct backend_batch batch;
+        struct backend_topics topics;
+        struct backend_publishers publishers;
+        struct backend_messages messages;
+        struct backend_tokens tokens;
+        struct backend_failures failures;
+        const struct audit_page *audit;
+        const struct history_page *history;
+        struct slice outgoing;  /* This is a request to a target, as JSON. */
+        struct slice forwarded; /* This is the leader's answer, encoded. */
+    };
 };
 
 /* What only the leader's delivery knows; not kept in the store. */

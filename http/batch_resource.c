@@ -71,9 +71,9 @@ static void write_outcome(struct request *request,
 static bool all_replayed(const struct backend_result *result)
 {
     uint32_t stored = 0, replayed = 0;
-    for (uint32_t i = 0; i < result->count; i++) {
-        stored += result->outcomes[i].code == 0;
-        replayed += result->outcomes[i].replayed;
+    for (uint32_t i = 0; i < result->batch.count; i++) {
+        stored += result->batch.outcomes[i].code == 0;
+        replayed += result->batch.outcomes[i].replayed;
     }
     return stored > 0 && replayed == stored;
 }
@@ -89,7 +89,7 @@ static void on_published(struct request *request,
             continue;
         }
         write_outcome(request, result->id_spaces,
-                      &result->outcomes[place->publish], place->offset);
+                      &result->batch.outcomes[place->publish], place->offset);
         place++;
     }
     if (all_replayed(result))
@@ -257,7 +257,7 @@ void message_publish_batch(struct request *request)
         group_by_topic(&request->arena, batch);
     if (batch->publish_count == 0)
         /* Nothing to store, so nothing to wait for. */
-        on_published(request, &(struct backend_result){.count = 0});
+        on_published(request, &(struct backend_result){0});
     else
         backend->publish_each(backend->context,
                               request_wait(request, on_published),

@@ -18,12 +18,12 @@ static struct account account_of(const struct backend_result *result,
                                  uint32_t index)
 {
     const struct backend_explanation *explanation =
-        &result->explanations[index];
+        &result->messages.explanations[index];
     struct account account = {.explanation = explanation,
                               .facts = &explanation->facts,
                               .reason = explanation->facts.reason,
                               .next_ms = explanation->facts.next_attempt_ms};
-    uint64_t limited_ms = result->activities[index].limited_until_ms;
+    uint64_t limited_ms = result->messages.activities[index].limited_until_ms;
     if (account.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
         account.reason = REASON_RATE_LIMITED;
         account.next_ms = limited_ms;

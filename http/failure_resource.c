@@ -20,11 +20,11 @@ static void on_errors(struct request *request,
 {
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    json_member_time(&json, "since", result->since_ms);
+    json_member_time(&json, "since", result->failures.since_ms);
     json_write_name(&json, "data");
     json_write_begin(&json, '[');
-    for (uint32_t i = 0; i < result->count; i++)
-        write_failure(&json, &result->failures[i]);
+    for (uint32_t i = 0; i < result->failures.count; i++)
+        write_failure(&json, &result->failures.all[i]);
     json_write_end(&json, ']');
     json_write_end(&json, '}');
     request_send_json(request, 200);

@@ -224,7 +224,7 @@ static void on_topic_known(struct request *request,
                            const struct backend_result *result)
 {
     struct problem problem = {0};
-    if (identity_reaches(request, result->topics[0].options.name)) {
+    if (identity_reaches(request, result->topics.all[0].options.name)) {
         request->route->handle(request);
         return;
     }

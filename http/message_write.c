@@ -23,9 +23,9 @@ static void write_account(struct json_writer *json,
                           const struct backend_result *result, uint32_t index,
                           enum role reader)
 {
-    write_history(json, &result->messages[0].deliveries[index], reader);
+    write_history(json, &result->messages.all[0].deliveries[index], reader);
     json_write_name(json, "explanation");
-    if (index < result->explanation_count)
+    if (index < result->messages.explanation_count)
         explanation_write(json, result, index);
     else
         json_write_null(json);
@@ -88,13 +88,13 @@ static void write_replicas(struct json_writer *json,
                            const struct backend_result *result)
 {
     json_write_name(json, "replicated_to");
-    if (result->replicas == NULL) {
+    if (result->messages.replicas == NULL) {
         json_write_null(json);
         return;
     }
     json_write_begin(json, '[');
-    for (uint32_t i = 0; i < result->replica_count; i++)
-        json_write_number(json, result->replicas[i]);
+    for (uint32_t i = 0; i < result->messages.replica_count; i++)
+        json_write_number(json, result->messages.replicas[i]);
     json_write_end(json, ']');
 }
 
@@ -102,7 +102,7 @@ void message_write(struct json_writer *json,
                    const struct backend_result *result, uint32_t index,
                    enum message_depth depth, enum role reader)
 {
-    const struct message_view *view = &result->messages[index];
+    const struct message_view *view = &result->messages.all[index];
     const struct message *message = &view->message;
     char public_id[PUBLIC_ID_SIZE];
     public_id_format(public_id, id_space_of(result->id_spaces, message->id),

@@ -172,13 +172,13 @@ static void on_metrics(struct request *request,
 {
     const struct backend *backend = request_backend(request);
     struct backend_status status;
-    bool measured = result->metrics->process.started_us != 0;
+    bool measured = result->publishers.metrics->process.started_us != 0;
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         uint64_t value;
         if (!measured &&
             all[i].offset >= offsetof(struct backend_metrics, process))
             continue;
-        memcpy(&value, (const char *)result->metrics + all[i].offset,
+        memcpy(&value, (const char *)result->publishers.metrics + all[i].offset,
                sizeof value);
         write_series(&request->answer, &all[i], value);
     }

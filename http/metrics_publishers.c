@@ -30,7 +30,7 @@ static void say_labels(const struct telling *telling, const char *name,
                        uint32_t index)
 {
     const struct publisher *publisher =
-        &telling->result->publishers[index].publisher;
+        &telling->result->publishers.all[index].publisher;
     encoder_print(telling->out,
                   "postoffice_publisher_%s{publisher=\"%" PRIu32
                   "\",topic=\"%.*s\"",
@@ -67,10 +67,10 @@ static const struct gauge gauges[] = {
 static void tell_gauge(const struct telling *telling, const struct gauge *gauge)
 {
     say_family(telling, gauge->name, "gauge", gauge->help);
-    for (uint32_t i = 0; i < telling->result->count; i++) {
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
         uint64_t value;
         memcpy(&value,
-               (const char *)&telling->result->publishers[i].counts +
+               (const char *)&telling->result->publishers.all[i].counts +
                    gauge->offset,
                sizeof value);
         say_labels(telling, gauge->name, i);
@@ -84,9 +84,9 @@ static void tell_age(const struct telling *telling)
     say_family(telling, name, "gauge",
                "Age of the oldest message not yet settled, since it came or "
                "was due; 0: none.");
-    for (uint32_t i = 0; i < telling->result->count; i++) {
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
         uint64_t since_ms =
-            telling->result->publishers[i].counts.oldest_undelivered_ms;
+            telling->result->publishers.all[i].counts.oldest_undelivered_ms;
         say_labels(telling, name, i);
         encoder_print(telling->out, "} ");
         say_seconds(telling, since_ms != 0 && since_ms < telling->now_ms
@@ -101,10 +101,10 @@ static void tell_state(const struct telling *telling)
     static const char *const states[] = {"active", "paused", "throttled",
                                          "circuit_open"};
     say_family(telling, "state", "gauge", "1 for the state that it is in.");
-    for (uint32_t i = 0; i < telling->result->count; i++) {
-        const char *state =
-            publisher_state(&telling->result->publishers[i],
-                            &telling->result->activities[i], telling->now_ms);
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
+        const char *state = publisher_state(
+            &telling->result->publishers.all[i],
+            &telling->result->publishers.activities[i], telling->now_ms);
         for (size_t j = 0; j < sizeof states / sizeof *states; j++) {
             say_labels(telling, "state", i);
             encoder_print(telling->out, ",state=\"%s\"} %d\n", states[j],
@@ -115,7 +115,7 @@ static void tell_state(const struct telling *telling)
 
 static void tell_halted(const struct telling *telling)
 {
-    const struct backend_metrics *metrics = telling->result->metrics;
+    const struct backend_metrics *metrics = telling->result->publishers.metrics;
     say_family(
         telling, "halted", "gauge",
         "1 for a publisher that Postoffice has paused, with the reason.");
@@ -134,9 +134,9 @@ static void tell_certificates(const struct telling *telling)
 {
     static const char name[] = "certificate_expiry_timestamp_seconds";
     say_family(telling, name, "gauge", "When the client certificate expires.");
-    for (uint32_t i = 0; i < telling->result->count; i++) {
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
         const struct publisher *publisher =
-            &telling->result->publishers[i].publisher;
+            &telling->result->publishers.all[i].publisher;
         struct client_certificate certificate;
         if (!client_certificate_describe(publisher->options.client_certificate,
                                          &certificate))
@@ -152,12 +152,12 @@ static void tell_certificates(const struct telling *telling)
 static void tell_in_flight(const struct telling *telling)
 {
     say_family(telling, "in_flight", "gauge", "Requests under way.");
-    for (uint32_t i = 0; i < telling->result->count; i++) {
-        if (!telling->result->activities[i].known)
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
+        if (!telling->result->publishers.activities[i].known)
             continue;
         say_labels(telling, "in_flight", i);
         encoder_print(telling->out, "} %" PRIu32 "\n",
-                      telling->result->activities[i].in_flight);
+                      telling->result->publishers.activities[i].in_flight);
     }
 }
 
@@ -167,9 +167,9 @@ static void tell_classes(const struct telling *telling)
     say_family(telling, "attempts_total", "counter",
                "Attempts by the class of their outcome, since this node began "
                "to deliver.");
-    for (uint32_t i = 0; i < telling->result->count; i++) {
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
         const struct backend_outcomes *outcomes =
-            &telling->result->activities[i].outcomes;
+            &telling->result->publishers.activities[i].outcomes;
         for (int class = ATTEMPT_OK; class <= ATTEMPT_EXPIRED; class ++) {
             if (outcomes->by_class[class] == 0)
                 continue;
@@ -202,9 +202,9 @@ static void tell_counter(const struct telling *telling,
                          const struct counter *counter)
 {
     say_family(telling, counter->name, "counter", counter->help);
-    for (uint32_t i = 0; i < telling->result->count; i++) {
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++) {
         const struct publisher_activity *activity =
-            &telling->result->activities[i];
+            &telling->result->publishers.activities[i];
         uint64_t value;
         if (!activity->known)
             continue;
@@ -247,16 +247,17 @@ static void tell_histograms(const struct telling *telling)
 {
     static const char delivery[] = "delivery_seconds";
     static const char end_to_end[] = "end_to_end_seconds";
-    const struct publisher_activity *activities = telling->result->activities;
+    const struct publisher_activity *activities =
+        telling->result->publishers.activities;
     say_family(telling, delivery, "histogram",
                "From a delivery's request to its answer.");
-    for (uint32_t i = 0; i < telling->result->count; i++)
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++)
         if (activities[i].delivery.count > 0)
             tell_histogram(telling, delivery, i, &activities[i].delivery);
     say_family(telling, end_to_end, "histogram",
                "From a message's acceptance, or the time that it was scheduled "
                "for, to its delivery.");
-    for (uint32_t i = 0; i < telling->result->count; i++)
+    for (uint32_t i = 0; i < telling->result->publishers.count; i++)
         if (activities[i].end_to_end.count > 0)
             tell_histogram(telling, end_to_end, i, &activities[i].end_to_end);
 }

@@ -12,7 +12,7 @@
 static void tell_replayed(struct request *request,
                           const struct backend_result *result)
 {
-    if (result->replayed)
+    if (result->published.replayed)
         request_header(request, "idempotent-replayed", slice_text("true"));
 }
 
@@ -31,7 +31,7 @@ static void on_published(struct request *request,
     tell_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    publish_write_ids(&json, result->id_spaces, result->id);
+    publish_write_ids(&json, result->id_spaces, result->published.id);
     request_data_send(request, &json, 201);
 }
 
@@ -43,8 +43,8 @@ static void on_published_bulk(struct request *request,
     json_write_begin(&json, '{');
     json_write_name(&json, "result");
     json_write_begin(&json, '[');
-    for (uint32_t i = 0; i < result->count; i++)
-        json_write_number(&json, result->id + i);
+    for (uint32_t i = 0; i < result->published.count; i++)
+        json_write_number(&json, result->published.id + i);
     json_write_end(&json, ']');
     request_data_send(request, &json, 201);
 }
@@ -56,7 +56,7 @@ static void on_scheduled(struct request *request,
     tell_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
-    json_member_u64(&json, "id", result->id);
+    json_member_u64(&json, "id", result->published.id);
     request_data_send(request, &json, 201);
 }
 

@@ -136,14 +136,14 @@ static void on_list(struct request *request,
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
-    for (uint32_t i = 0; i < result->count; i++) {
+    for (uint32_t i = 0; i < result->publishers.count; i++) {
         json_write_begin(&json, '{');
         publisher_write(&json, result, i, false);
         json_write_end(&json, '}');
     }
     json_write_end(&json, ']');
-    write_cursor(&json, result->publisher_page->next);
-    write_totals(&json, &result->publisher_page->totals);
+    write_cursor(&json, result->publishers.page->next);
+    write_totals(&json, &result->publishers.page->totals);
     json_write_end(&json, '}');
     request_send_json(request, 200);
 }

@@ -15,7 +15,7 @@ static void send_one(struct request *request,
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, clear);
     json_write_end(&json, '}');
-    entity_tag_publisher(&result->publishers[0].publisher, tag);
+    entity_tag_publisher(&result->publishers.all[0].publisher, tag);
     entity_tag_send(request, tag);
     request_data_send(request, &json, status);
 }
@@ -199,7 +199,7 @@ static void on_tested(struct request *request,
     json_write_begin(&json, '{');
     publisher_write(&json, result, 0, false);
     json_write_name(&json, "test");
-    attempt_write(&json, result->attempt, request->caller.role);
+    attempt_write(&json, result->publishers.test, request->caller.role);
     json_write_end(&json, '}');
     request_data_send(request, &json, 200);
 }

@@ -81,13 +81,15 @@ static const struct publisher_activity *
 activity_of(const struct backend_result *result, uint32_t index)
 {
     static const struct publisher_activity unknown = {.known = false};
-    return result->activities == NULL ? &unknown : &result->activities[index];
+    return result->publishers.activities == NULL
+               ? &unknown
+               : &result->publishers.activities[index];
 }
 
 void publisher_write_state(struct json_writer *json,
                            const struct backend_result *result, uint32_t index)
 {
-    const struct publisher_view *view = &result->publishers[index];
+    const struct publisher_view *view = &result->publishers.all[index];
     const struct publisher_activity *activity = activity_of(result, index);
     uint64_t now_ms = clock_wall_ms();
     struct standing standing = standing_of(view, activity, now_ms);
@@ -159,7 +161,7 @@ void publisher_write(struct json_writer *json,
                      const struct backend_result *result, uint32_t index,
                      bool clear)
 {
-    const struct publisher_view *view = &result->publishers[index];
+    const struct publisher_view *view = &result->publishers.all[index];
     json_member_u64(json, "id", view->publisher.id);
     json_member_text(json, "topic", view->publisher.topic);
     publisher_options_write(json, &view->publisher.options, clear);

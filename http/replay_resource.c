@@ -122,7 +122,8 @@ static void write_view(struct request *request, struct json_writer *json,
                        uint32_t *running)
 {
     const struct backend *backend = request_backend(request);
-    const struct replay_view *view = &result->replays->replays[index];
+    const struct replay_view *view =
+        &result->publishers.replays->replays[index];
     json_write_begin(json, '{');
     replay_write(json, &view->replay);
     json_member_text_or_null(json, "topic", view->topic);
@@ -150,7 +151,7 @@ static void on_one(struct request *request, const struct backend_result *result)
 static void on_started(struct request *request,
                        const struct backend_result *result)
 {
-    if (result->replayed)
+    if (result->publishers.replayed)
         request_header(request, "idempotent-replayed", slice_text("true"));
     send_one(request, result, 202);
 }
@@ -160,11 +161,11 @@ static void on_tried(struct request *request,
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
-    json_member_u64(&json, "matched", result->id);
-    json_member_boolean(&json, "complete", !result->incomplete);
+    json_member_u64(&json, "matched", result->messages.matched);
+    json_member_boolean(&json, "complete", !result->messages.incomplete);
     json_write_name(&json, "sample");
     json_write_begin(&json, '[');
-    for (uint32_t i = 0; i < result->count; i++)
+    for (uint32_t i = 0; i < result->messages.count; i++)
         message_write(&json, result, i, MESSAGE_LISTED, request->caller.role);
     json_write_end(&json, ']');
     json_write_end(&json, '}');
@@ -193,7 +194,7 @@ void replay_start(struct request *request)
 static void on_list(struct request *request,
                     const struct backend_result *result)
 {
-    const struct replay_page *page = result->replays;
+    const struct replay_page *page = result->publishers.replays;
     struct json_writer json = request_data_begin(request);
     uint32_t running = 0;
     json_write_begin(&json, '[');

@@ -258,10 +258,10 @@ bool request_needs_leader(const struct request *request)
 uint64_t request_wait(struct request *request, request_finish finish)
 {
     const struct backend *backend = request_backend(request);
-    request->author =
-        (struct author){.who = request->caller.name, .request_id = request->id};
+    const struct author author = {.who = request->caller.name,
+                                  .request_id = request->id};
     if (backend->asked_by != NULL)
-        backend->asked_by(backend->context, &request->author);
+        backend->asked_by(backend->context, &author);
     request->finish = finish;
     request->fail = NULL;
     request->ticket = ticket_issue(&request->server->tickets, request);

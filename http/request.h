@@ -78,13 +78,11 @@ struct request {
     uint64_t ticket; /* 0: none. */
     request_finish finish;
     request_finish
-        fail; /* For a result with an error; NULL: the usual answer. */
-    struct author author; /* As told to the backend. */
-    bool keyed;           /* Has an idempotency key. */
-    uint32_t page_limit;  /* Of a list that waits for its result. */
-    void *held;           /* What the handler's callbacks need besides. */
-    struct arena arena;   /* Begun anew when it is tried again ... */
-    struct arena kept;    /* ... unlike what was found out before that. */
+        fail;   /* For a result with an error; NULL: the usual answer. */
+    bool keyed; /* Has an idempotency key. */
+    void *held; /* What the handler's callbacks need besides. */
+    struct arena arena; /* Begun anew when it is tried again ... */
+    struct arena kept;  /* ... unlike what was found out before that. */
 
     /* Its answer. */
     struct encoder answer; /* The body being made. */

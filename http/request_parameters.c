@@ -60,17 +60,21 @@ bool request_page(struct request *request, char kind,
 {
     struct problem problem = {0};
     uint64_t after = 0;
-    query_string_page(&request->query, kind, UINT32_MAX, &after,
-                      &request->page_limit, &problem);
+    uint32_t limit = 0;
+    query_string_page(&request->query, kind, UINT32_MAX, &after, &limit,
+                      &problem);
     ret_page->after_id = (uint32_t)after;
-    ret_page->limit = request->page_limit + 1;
+    ret_page->limit = limit + 1;
     ret_page->reach = request->caller.topics;
     return !request_failed(request, &problem);
 }
 
 uint32_t request_page_count(const struct request *request, uint32_t found)
 {
-    return found > request->page_limit ? request->page_limit : found;
+    struct problem none = {0}; /* request_page() has checked the limit. */
+    uint32_t limit = 0;
+    query_string_limit(&request->query, &limit, &none);
+    return found > limit ? limit : found;
 }
 
 void request_page_end(struct request *request, struct json_writer *json,

@@ -243,16 +243,16 @@ static void on_list(struct request *request,
     char cursor[SEARCH_CURSOR_SIZE];
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
-    for (uint32_t i = 0; i < result->count; i++)
-        if (identity_reaches(request, result->messages[i].topic))
+    for (uint32_t i = 0; i < result->messages.count; i++)
+        if (identity_reaches(request, result->messages.all[i].topic))
             message_write(&json, result, i, MESSAGE_LISTED,
                           request->caller.role);
     json_write_end(&json, ']');
-    search_cursor_format(cursor, result->next, search_hash(request));
+    search_cursor_format(cursor, result->messages.next, search_hash(request));
     json_member_string(&json, "next_cursor",
-                       result->next.id != 0 ? cursor : NULL);
-    json_member_boolean(&json, "complete", !result->cut);
-    json_member_time(&json, "searched_to", result->searched_ms);
+                       result->messages.next.id != 0 ? cursor : NULL);
+    json_member_boolean(&json, "complete", !result->messages.incomplete);
+    json_member_time(&json, "searched_to", result->messages.searched_ms);
     json_write_end(&json, '}');
     request_send_json(request, 200);
 }

@@ -36,8 +36,8 @@ static void on_created(struct request *request,
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
-    write_members(&json, &result->tokens[0]);
-    json_member_text(&json, "token", result->secret);
+    write_members(&json, &result->tokens.all[0]);
+    json_member_text(&json, "token", result->tokens.secret);
     json_write_end(&json, '}');
     request_data_send(request, &json, 201);
 }
@@ -62,13 +62,14 @@ void token_create(struct request *request)
 static void on_list(struct request *request,
                     const struct backend_result *result)
 {
-    uint32_t count = request_page_count(request, result->count);
+    uint32_t count = request_page_count(request, result->tokens.count);
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
-        token_write(&json, &result->tokens[i]);
-    request_page_end(request, &json, 'k',
-                     count < result->count ? result->tokens[count - 1].id : 0);
+        token_write(&json, &result->tokens.all[i]);
+    request_page_end(
+        request, &json, 'k',
+        count < result->tokens.count ? result->tokens.all[count - 1].id : 0);
 }
 
 void token_list(struct request *request)

@@ -67,13 +67,15 @@ static void write_live(struct json_writer *json,
                        const struct backend_result *result, uint32_t index)
 {
     json_write_begin(json, '{');
-    write_members(json, &result->topics[index]);
-    write_recovery(
-        json, result->recoveries == NULL ? NULL : &result->recoveries[index]);
-    if (result->topic_rates == NULL)
+    write_members(json, &result->topics.all[index]);
+    write_recovery(json, result->topics.recoveries == NULL
+                             ? NULL
+                             : &result->topics.recoveries[index]);
+    if (result->topics.published_per_second == NULL)
         json_member_null(json, "published_per_second");
     else
-        rate_write(json, "published_per_second", result->topic_rates[index]);
+        rate_write(json, "published_per_second",
+                   result->topics.published_per_second[index]);
     json_write_end(json, '}');
 }
 
@@ -83,7 +85,7 @@ static void send_one(struct request *request,
     char tag[ENTITY_TAG_SIZE];
     struct json_writer json = request_data_begin(request);
     write_live(&json, result, 0);
-    entity_tag_topic(&result->topics[0], tag);
+    entity_tag_topic(&result->topics.all[0], tag);
     entity_tag_send(request, tag);
     request_data_send(request, &json, status);
 }
@@ -114,14 +116,15 @@ void topic_create(struct request *request)
 static void on_list(struct request *request,
                     const struct backend_result *result)
 {
-    uint32_t count = request_page_count(request, result->count);
+    uint32_t count = request_page_count(request, result->topics.count);
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
-        if (identity_reaches(request, result->topics[i].options.name))
+        if (identity_reaches(request, result->topics.all[i].options.name))
             write_live(&json, result, i);
-    request_page_end(request, &json, 't',
-                     count < result->count ? result->topics[count - 1].id : 0);
+    request_page_end(
+        request, &json, 't',
+        count < result->topics.count ? result->topics.all[count - 1].id : 0);
 }
 
 void topic_list(struct request *request)

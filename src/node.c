@@ -10,6 +10,7 @@
 #include "target_proxy_setting.h"
 
 #include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 /* Some tools signal a process and then its group. So only a second signal that
@@ -73,19 +74,25 @@ static void start_workers(struct node *node)
     uv_queue_work(&node->loop, &first, do_nothing, NULL);
 }
 
+static void raise_descriptor_limit(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return;
+    limit.rlim_cur = limit.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 static void init_handles(struct node *node)
 {
     start_workers(node);
     uv_async_init(&node->loop, &node->applied, node_on_applied);
     uv_prepare_init(&node->loop, &node->turn);
-    uv_timer_init(&node->loop, &node->linger);
     uv_timer_init(&node->loop, &node->second);
-    uv_timer_init(&node->loop, &node->message_events_due);
+    node_entries_open(node);
     node->applied.data = node;
-    node->linger.data = node;
     node->turn.data = node;
     node->second.data = node;
-    node->message_events_due.data = node;
     for (unsigned i = 0; i < PROCESS_SIGNALS; i++) {
         uv_signal_init(&node->loop, &node->signals[i]);
         node->signals[i].data = node;
@@ -191,7 +198,7 @@ int node_run(const struct settings *settings, bool *ret_again,
     struct node *node = &the_node;
     node->settings = settings;
     signal(SIGPIPE, SIG_IGN);
-    node_share_descriptors(node);
+    raise_descriptor_limit();
     uv_loop_init(&node->loop);
     int rc = start(node, error);
     *ret_again = rc != 0 && node_give_up_state(node, error);

@@ -13,6 +13,30 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+struct node_entries {
+    size_t applying_bytes; /* The writer has entries of this size. */
+    bool blocked;          /* A committed entry waits for room there. */
+    uint64_t durable_told; /* The cluster was last told this durable index. */
+    uint32_t
+        level; /* The cluster had this feature level when it was last seen. */
+    bool elected; /* This node leads once the entry `lead_after` is applied. */
+    uint64_t lead_after;
+    uint64_t elected_term;
+    uv_timer_t message_events_due; /* It calls event_source_turn(). */
+};
+
+void node_entries_open(struct node *node)
+{
+    node->entries = memory_new_zeroed(1, sizeof *node->entries);
+    uv_timer_init(&node->loop, &node->entries->message_events_due);
+    node->entries->message_events_due.data = node;
+}
+
+void node_entries_close(struct node *node)
+{
+    uv_close((uv_handle_t *)&node->entries->message_events_due, NULL);
+}
+
 /* An entry at the writer, with a reference to its buffer. */
 struct applying {
     struct writer_item item;
@@ -23,9 +47,10 @@ struct applying {
 static bool on_committed(void *context, const struct cluster_entry *entry)
 {
     struct node *node = context;
-    if (node->applying_bytes > 0 &&
-        node->applying_bytes + entry->bytes.length > BOUND_APPLY_BYTES) {
-        node->blocked = true;
+    if (node->entries->applying_bytes > 0 &&
+        node->entries->applying_bytes + entry->bytes.length >
+            BOUND_APPLY_BYTES) {
+        node->entries->blocked = true;
         return false;
     }
     struct applying *applying = memory_new(sizeof *applying);
@@ -33,11 +58,11 @@ static bool on_committed(void *context, const struct cluster_entry *entry)
         (struct writer_item){.index = entry->index, .entry = entry->bytes};
     applying->term = entry->term;
     applying->buffer = buffer_ref(entry->buffer);
-    node->applying_bytes += entry->bytes.length;
+    node->entries->applying_bytes += entry->bytes.length;
     node->handed_index = entry->index;
     stall_begin(&node->watch.entries, clock_ms());
     writer_push(node->writer, &applying->item,
-                node->leading || node->elected ||
+                node->leading || node->entries->elected ||
                     proposer_is_awaited(node->proposer));
     return true;
 }
@@ -108,8 +133,8 @@ static void tell_durable(struct node *node)
     if (writer_failure(node->writer, &failure) != 0)
         node_die(node, "store", &failure);
     uint64_t durable = writer_durable_index(node->writer);
-    if (durable > node->durable_told) {
-        node->durable_told = durable;
+    if (durable > node->entries->durable_told) {
+        node->entries->durable_told = durable;
         cluster_durable(node->cluster, durable);
     }
 }
@@ -119,14 +144,14 @@ static void tell_durable(struct node *node)
  * acknowledged messages. */
 static void lead_when_applied(struct node *node)
 {
-    if (!node->elected ||
-        catalog_applied_index(node->catalog) < node->lead_after)
+    if (!node->entries->elected ||
+        catalog_applied_index(node->catalog) < node->entries->lead_after)
         return;
-    node->elected = false;
+    node->entries->elected = false;
     node->leading = true;
     proposer_know_clock(node->proposer,
                         catalog_identity(node->catalog)->clock_ms);
-    proposer_lead(node->proposer, node->elected_term);
+    proposer_lead(node->proposer, node->entries->elected_term);
     leadership_lead(node->leadership, clock_wall_ms());
     /* A new cluster has its level before its first client is served. */
     if (catalog_identity(node->catalog)->id_spaces.count == 0)
@@ -146,9 +171,10 @@ static void on_message_events_due(uv_timer_t *timer)
 static void emit_message_events(struct node *node)
 {
     uint64_t wait_ms = event_source_turn(node->events, clock_ms());
-    if (wait_ms > 0 && !uv_is_closing((uv_handle_t *)&node->message_events_due))
-        uv_timer_start(&node->message_events_due, on_message_events_due,
-                       wait_ms, 0);
+    if (wait_ms > 0 &&
+        !uv_is_closing((uv_handle_t *)&node->entries->message_events_due))
+        uv_timer_start(&node->entries->message_events_due,
+                       on_message_events_due, wait_ms, 0);
 }
 
 /* A new cluster reaches its level a moment after its first leader has begun, which
@@ -158,9 +184,9 @@ static void take_level(struct node *node)
     uint32_t level = catalog_identity(node->catalog)->level;
     if (node->cluster != NULL)
         cluster_allow_changes(node->cluster, level >= FEATURE_LEVEL_MEMBERS);
-    if (level != node->level && node->leading)
+    if (level != node->entries->level && node->leading)
         definitions_leading_reload(&node->definitions);
-    node->level = level;
+    node->entries->level = level;
 }
 
 void node_take_applied(struct node *node)
@@ -173,7 +199,7 @@ void node_take_applied(struct node *node)
             container_of(item, struct applying, item.link);
         notify_applied(node, applying);
         stall_end(&node->watch.entries, clock_ms());
-        node->applying_bytes -= applying->item.entry.length;
+        node->entries->applying_bytes -= applying->item.entry.length;
         arena_close(&applying->item.arena);
         buffer_unref(applying->buffer);
         free(applying);
@@ -190,8 +216,9 @@ void node_on_applied(uv_async_t *async)
         return; /* Shutdown: on_cluster_closed() has taken all results. */
     tell_durable(node);
     node_take_applied(node);
-    if (node->blocked && node->applying_bytes < BOUND_APPLY_BYTES / 2) {
-        node->blocked = false;
+    if (node->entries->blocked &&
+        node->entries->applying_bytes < BOUND_APPLY_BYTES / 2) {
+        node->entries->blocked = false;
         cluster_resume(node->cluster);
     }
 }
@@ -207,9 +234,9 @@ void node_wake_applied(void *context)
 static void on_leading(void *context, uint64_t term)
 {
     struct node *node = context;
-    node->elected = true;
-    node->elected_term = term;
-    node->lead_after = node->handed_index;
+    node->entries->elected = true;
+    node->entries->elected_term = term;
+    node->entries->lead_after = node->handed_index;
     writer_hurry(node->writer);
     lead_when_applied(node);
 }
@@ -218,7 +245,7 @@ static void on_deposed(void *context)
 {
     struct node *node = context;
     node->leading = false;
-    node->elected = false;
+    node->entries->elected = false;
     leadership_deposed(node->leadership);
     maintenance_stop(node->maintenance);
     recovery_stop(node->recovery);

@@ -3,6 +3,7 @@
  * certificate authorities of targets, and definitions. They are read again when
  * they change, and on SIGHUP. A file that cannot be read changes nothing: a
  * mistake in it neither opens the API nor locks its users out. */
+#include "file_watch.h"
 #include "node_internal.h"
 
 #include "base/endpoint.h"
@@ -250,57 +251,52 @@ static void reload_proxy(void *context)
         start_reading(node, read_proxy, on_proxy_read);
 }
 
+static void reload_definitions(void *context)
+{
+    struct node *node = context;
+    definitions_leading_reload(&node->definitions);
+}
+
+enum { WATCHES = 7 };
+
+struct node_files {
+    struct file_watch watches[WATCHES];
+};
+
 void node_reload_files(struct node *node)
 {
-    reload_proxy(node);
-    reload_authorities(node);
-    reload_tokens(node);
-    reload_certificate(node);
-    reload_secrets(node);
-    reload_credentials(node);
-    definitions_leading_reload(&node->definitions);
+    for (unsigned i = 0; i < WATCHES; i++)
+        node->files->watches[i].changed(node);
 }
 
 void node_watch_files(struct node *node)
 {
     const struct settings *settings = node->settings;
-    const char *tokens[FILE_WATCH_FILES_MAX] = {settings->api_tokens_file};
     char also[PATH_MAX];
     bool has_also = cluster_secret_also_path(settings, also, sizeof also);
-    const char *secrets[FILE_WATCH_FILES_MAX] = {settings->cluster_secret_file,
-                                                 has_also ? also : NULL};
-    const char *certificate[FILE_WATCH_FILES_MAX] = {settings->tls_certificate,
-                                                     settings->tls_key};
-    const char *authorities[FILE_WATCH_FILES_MAX] = {settings->target_ca,
-                                                     ca_store_system_file()};
-    const char *credentials[FILE_WATCH_FILES_MAX] = {
-        settings->cluster_tls_certificate, settings->cluster_tls_key,
-        settings->cluster_tls_ca};
-    const char *proxy[FILE_WATCH_FILES_MAX] = {settings->target_proxy_file};
-    file_watch_start(&node->target_proxy_watch, &node->loop, proxy,
-                     reload_proxy, node);
-    file_watch_start(&node->authority_watch, &node->loop, authorities,
-                     reload_authorities, node);
-    file_watch_start(&node->token_watch, &node->loop, tokens, reload_tokens,
-                     node);
-    file_watch_start(&node->certificate_watch, &node->loop, certificate,
-                     reload_certificate, node);
-    file_watch_start(&node->secret_watch, &node->loop, secrets, reload_secrets,
-                     node);
-    file_watch_start(&node->cluster_tls_watch, &node->loop, credentials,
-                     reload_credentials, node);
-    const char *definitions[FILE_WATCH_FILES_MAX] = {settings->definitions};
-    file_watch_start(&node->definitions_watch, &node->loop, definitions,
-                     definitions_leading_reload, &node->definitions);
+    const struct {
+        void (*reload)(void *node);
+        const char *paths[FILE_WATCH_FILES_MAX];
+    } all[WATCHES] = {
+        {reload_proxy, {settings->target_proxy_file}},
+        {reload_authorities, {settings->target_ca, ca_store_system_file()}},
+        {reload_tokens, {settings->api_tokens_file}},
+        {reload_certificate, {settings->tls_certificate, settings->tls_key}},
+        {reload_secrets,
+         {settings->cluster_secret_file, has_also ? also : NULL}},
+        {reload_credentials,
+         {settings->cluster_tls_certificate, settings->cluster_tls_key,
+          settings->cluster_tls_ca}},
+        {reload_definitions, {settings->definitions}},
+    };
+    node->files = memory_new_zeroed(1, sizeof *node->files);
+    for (unsigned i = 0; i < WATCHES; i++)
+        file_watch_start(&node->files->watches[i], &node->loop, all[i].paths,
+                         all[i].reload, node);
 }
 
 void node_unwatch_files(struct node *node)
 {
-    file_watch_close(&node->target_proxy_watch);
-    file_watch_close(&node->authority_watch);
-    file_watch_close(&node->token_watch);
-    file_watch_close(&node->certificate_watch);
-    file_watch_close(&node->secret_watch);
-    file_watch_close(&node->cluster_tls_watch);
-    file_watch_close(&node->definitions_watch);
+    for (unsigned i = 0; i < WATCHES; i++)
+        file_watch_close(&node->files->watches[i]);
 }

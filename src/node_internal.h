@@ -6,7 +6,6 @@
 #define POSTOFFICE_NODE_INTERNAL_H
 
 #include "cluster_secret.h"
-#include "file_watch.h"
 #include "http/server.h"
 #include "raft/cluster.h"
 #include "session_secret.h"
@@ -53,13 +52,6 @@ struct node {
     struct clock_watch clock_watch;
     struct disk_watch disk_watch;
     struct level_raise level_raise;
-    struct file_watch token_watch;
-    struct file_watch certificate_watch;
-    struct file_watch secret_watch;
-    struct file_watch authority_watch;
-    struct file_watch target_proxy_watch;
-    struct file_watch cluster_tls_watch;
-    struct file_watch definitions_watch;
     struct definitions_leading definitions;
     struct cluster_secrets secrets;
     struct session_keys session_keys;
@@ -91,34 +83,23 @@ struct node {
     bool empty; /* The data directory held no state at the start. */
     bool lost;  /* This node's state is not to be used: it gets another one. */
     bool again; /* The process begins anew once it has stopped. */
-    uint64_t map_bytes; /* Of the store. */
+    uint64_t map_bytes; /* The store is mapped with this size. */
     struct service *service;
     struct event_source *events;
     struct notices *notices;
     struct http_server *http;
     char url[300];
     uv_async_t applied; /* The store's writer has results. */
-    uv_timer_t linger;  /* Between the handover and the end of the API. */
     uv_prepare_t turn;  /* Runs before the loop sleeps. */
     uv_timer_t second;
-    uv_timer_t message_events_due; /* Calls event_source_turn(). */
     uv_signal_t signals[3];
-    uv_check_t last_turn; /* Of the loop. */
-    bool has_turned;
-    uint32_t sends_max;
-    uint32_t connections_max;
-    size_t applying_bytes; /* Entries at the writer. */
-    bool blocked;          /* A committed entry waits for space there. */
-    uint64_t durable_told; /* Last durable index reported to the cluster. */
-    uint32_t level; /* The cluster's feature level, as it was seen last. */
     uint64_t handed_index; /* Last entry given to the writer. */
-    bool elected;          /* Leads once the entry `lead_after` is applied. */
-    uint64_t lead_after;
-    uint64_t elected_term;
     bool leading;
+    /* Each of these belongs to the file of its name, and is freed with the node. */
+    struct node_entries *entries;
+    struct node_files *files;
+    struct node_stop *stop;
     uint64_t stopping_since_ms; /* Time of the first stop signal; 0: none. */
-    uint64_t serve_until_ms;    /* The API answers at least until then. */
-    bool handed_over;           /* Another member has taken over. */
 };
 
 /* node_entries.c */
@@ -127,6 +108,9 @@ struct node {
  * corrupt. */
 _Noreturn void node_die(struct node *node, const char *component,
                         const struct error *error);
+void node_entries_open(struct node *node);
+/* Closes its timer. Entries may still be applied afterwards. */
+void node_entries_close(struct node *node);
 struct cluster_callbacks node_cluster_callbacks(struct node *node);
 /* Called on the writer's thread, and then on the loop, when it has results. */
 void node_wake_applied(void *context);
@@ -195,7 +179,6 @@ void node_unwatch_files(struct node *node);
 const char *node_raft_address(const struct settings *settings);
 
 /* node_parts.c: called in this order. */
-void node_share_descriptors(struct node *node);
 int node_open_store(struct node *node, struct error *error);
 void node_make_parts(struct node *node);
 int node_open_cluster(struct node *node, struct error *error);

@@ -30,24 +30,15 @@ enum {
     MISSING_TIMEOUTS = 30,
 };
 
-/* Raises the limit of file descriptors as far as the system allows, and reserves
- * half of them for targets. */
-void node_share_descriptors(struct node *node)
+/* Clients and targets each get half of the file descriptors, and at most `most`. */
+static uint32_t share_of_descriptors(uint32_t most)
 {
-    struct rlimit limit;
-    rlim_t there = 1024;
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        limit.rlim_cur = limit.rlim_max;
-        setrlimit(RLIMIT_NOFILE, &limit);
-        getrlimit(RLIMIT_NOFILE, &limit);
-        there = limit.rlim_cur;
-    }
-    rlim_t half = there > 2 * DESCRIPTORS_RESERVED
-                      ? (there - DESCRIPTORS_RESERVED) / 2
+    struct rlimit limit = {.rlim_cur = 1024};
+    getrlimit(RLIMIT_NOFILE, &limit);
+    rlim_t half = limit.rlim_cur > 2 * DESCRIPTORS_RESERVED
+                      ? (limit.rlim_cur - DESCRIPTORS_RESERVED) / 2
                       : DESCRIPTORS_RESERVED / 2;
-    node->sends_max = half < SENDS_MAX ? (uint32_t)half : SENDS_MAX;
-    node->connections_max =
-        half < BOUND_HTTP_CONNECTIONS ? (uint32_t)half : BOUND_HTTP_CONNECTIONS;
+    return half < most ? (uint32_t)half : most;
 }
 
 /* Without it, nobody knows since when the leader has led until it changes. */
@@ -184,7 +175,7 @@ int node_open_http(struct node *node, struct error *error)
         .body_bytes_max = settings->max_body_bytes,
         .message_bytes_max = settings->max_message_bytes,
         .bulk_messages_max = settings->max_bulk_messages,
-        .connections_max = node->connections_max,
+        .connections_max = share_of_descriptors(BOUND_HTTP_CONNECTIONS),
         .threads = settings->http_threads,
         .http2 = !settings->no_http2,
         .tls_certificate_file = settings->tls_certificate,
@@ -302,14 +293,15 @@ static const char *pubsub_project(const struct settings *settings)
     return project[0] != '\0' ? project : NULL;
 }
 
-void node_make_service(struct node *node)
+static void make_delivery(struct node *node)
 {
     const struct settings *settings = node->settings;
+    uint32_t sends_max = share_of_descriptors(SENDS_MAX);
     node->resolver = resolver_new(&node->loop);
     node->ca_store = ca_store_new(settings->target_ca);
     const struct http_target_parts target = {
         .loop = &node->loop,
-        .requests_max = node->sends_max,
+        .requests_max = sends_max,
         .policy = &node->policy,
         .ca_store = node->ca_store,
         .resolver = node->resolver,
@@ -317,7 +309,7 @@ void node_make_service(struct node *node)
     };
     const struct pubsub_target_parts pubsub = {
         .loop = &node->loop,
-        .requests_max = node->sends_max,
+        .requests_max = sends_max,
         .ca_store = node->ca_store,
         .resolver = node->resolver,
         .proxy = &node->target_proxy,
@@ -331,7 +323,7 @@ void node_make_service(struct node *node)
         .reads = node->reads,
         .cluster = node->cluster,
         .node_id = settings->node_id,
-        .sends_max = node->sends_max,
+        .sends_max = sends_max,
         .target = target_kinds_new(http_target_new(&target),
                                    pubsub_target_new(&pubsub)),
     };
@@ -346,9 +338,13 @@ void node_make_service(struct node *node)
         .retention_seconds = settings->retention_seconds,
     };
     node->maintenance = maintenance_new(&maintenance);
-    const struct watermarks watermarks = {
-        .store_bytes_max = settings->max_store_bytes,
-        .free_bytes_min = settings->min_free_bytes};
+}
+
+/* These parts read or write much of the store in the background. */
+static void make_background_parts(struct node *node,
+                                  struct watermarks watermarks)
+{
+    const struct settings *settings = node->settings;
     const struct recovery_parts recovery = {
         .loop = &node->loop,
         .catalog = node->catalog,
@@ -394,6 +390,16 @@ void node_make_service(struct node *node)
         .context = node,
     };
     node->rebuild = rebuild_new(&rebuild);
+}
+
+void node_make_service(struct node *node)
+{
+    const struct settings *settings = node->settings;
+    const struct watermarks watermarks = {
+        .store_bytes_max = settings->max_store_bytes,
+        .free_bytes_min = settings->min_free_bytes};
+    make_delivery(node);
+    make_background_parts(node, watermarks);
     node->handover = handover_new(&node->loop, node->leadership, node->cluster,
                                   settings->drain_seconds * 1000);
     write_url(settings, node->url, sizeof node->url);
@@ -452,4 +458,7 @@ void node_free_parts(struct node *node)
     index_close(node->index);
     store_close(node->store);
     data_dir_close(&node->dir);
+    free(node->entries);
+    free(node->files);
+    free(node->stop);
 }

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
+#include "base/memory.h"
 #include "process_again.h"
 
 #include <signal.h>
@@ -21,6 +22,15 @@ enum {
     LINGER_MS = 200,
 };
 
+struct node_stop {
+    uint64_t serve_until_ms; /* The API answers at least until then. */
+    bool handed_over;        /* Another member has taken over. */
+    uv_timer_t
+        linger; /* It runs between the handover and the end of the API. */
+    uv_check_t last_turn;
+    bool has_turned;
+};
+
 static void ignore_closed(void *context)
 {
     (void)context;
@@ -30,9 +40,9 @@ static void ignore_closed(void *context)
  * belong to the turn in which they were. */
 static void on_last_turn(uv_check_t *check)
 {
-    struct node *node = container_of(check, struct node, last_turn);
-    if (!node->has_turned) {
-        node->has_turned = true;
+    struct node *node = check->data;
+    if (!node->stop->has_turned) {
+        node->stop->has_turned = true;
         uv_async_send(&node->applied);
         return;
     }
@@ -60,8 +70,9 @@ static void on_dispatcher_closed(void *context)
     scrubber_close(node->scrubber, ignore_closed, node);
     if (node->again)
         process_hold_signals();
-    uv_check_init(&node->loop, &node->last_turn);
-    uv_check_start(&node->last_turn, on_last_turn);
+    uv_check_init(&node->loop, &node->stop->last_turn);
+    node->stop->last_turn.data = node;
+    uv_check_start(&node->stop->last_turn, on_last_turn);
     uv_async_send(&node->applied);
 }
 
@@ -130,7 +141,7 @@ static void on_http_closed(void *context)
     uv_close((uv_handle_t *)&node->turn, NULL);
     event_source_attach(node->events, NULL, NULL);
     uv_close((uv_handle_t *)&node->second, NULL);
-    uv_close((uv_handle_t *)&node->message_events_due, NULL);
+    node_entries_close(node);
     node_unwatch_files(node);
     definitions_leading_close(&node->definitions);
     store_watch_close(&node->watch);
@@ -148,7 +159,7 @@ static void on_lingered(uv_timer_t *timer)
 {
     struct node *node = timer->data;
     /* The new leader may have failed during the delay. */
-    if (node->handed_over && node->leading) {
+    if (node->stop->handed_over && node->leading) {
         hand_over(node);
         return;
     }
@@ -161,21 +172,22 @@ static void on_handed_over(void *context, int code, bool drained)
 {
     struct node *node = context;
     uint64_t now_ms = clock_ms();
-    uint64_t wait_ms =
-        now_ms < node->serve_until_ms ? node->serve_until_ms - now_ms : 0;
+    uint64_t wait_ms = now_ms < node->stop->serve_until_ms
+                           ? node->stop->serve_until_ms - now_ms
+                           : 0;
     /* A single node has nobody to hand over to, nor to wait for. */
-    node->handed_over = code == 0;
+    node->stop->handed_over = code == 0;
     if (!drained)
         LOG_WARN("delivery", "not every delivery ended in time: the next "
                              "leader sends them again, marked");
-    if (node->handed_over && wait_ms < LINGER_MS)
+    if (node->stop->handed_over && wait_ms < LINGER_MS)
         wait_ms = LINGER_MS;
-    uv_timer_start(&node->linger, on_lingered, wait_ms, 0);
+    uv_timer_start(&node->stop->linger, on_lingered, wait_ms, 0);
 }
 
 static void hand_over(struct node *node)
 {
-    node->handed_over = false;
+    node->stop->handed_over = false;
     handover_start(node->handover, 0, false, on_handed_over, node);
 }
 
@@ -195,8 +207,11 @@ static uint32_t shutdown_delay(const struct node *node, int signal_number)
 void node_stop(struct node *node, int signal_number)
 {
     uint32_t delay_s = shutdown_delay(node, signal_number);
+    node->stop = memory_new_zeroed(1, sizeof *node->stop);
+    uv_timer_init(&node->loop, &node->stop->linger);
+    node->stop->linger.data = node;
     node->stopping_since_ms = clock_ms();
-    node->serve_until_ms = node->stopping_since_ms + delay_s * 1000ull;
+    node->stop->serve_until_ms = node->stopping_since_ms + delay_s * 1000ull;
     service_begin_shutdown(node->service);
     http_server_begin_shutdown(node->http);
     hand_over(node);

@@ -6,10 +6,10 @@ static int run_errors(struct service_read *read, struct view *view,
 {
     struct failure *failures = NULL;
     struct backend_result *result = &read->result;
-    int rc =
-        query_failures(view, (uint32_t)read->id, read->now_ms, &read->job.arena,
-                       &failures, &result->count, &result->since_ms, error);
-    result->failures = failures;
+    int rc = query_failures(
+        view, (uint32_t)read->id, read->now_ms, &read->job.arena, &failures,
+        &result->failures.count, &result->failures.since_ms, error);
+    result->failures.all = failures;
     return rc;
 }
 

@@ -7,22 +7,22 @@
 void service_asked_by(void *context, const struct author *author)
 {
     struct service *service = context;
-    service->author = author;
+    service->author = *author;
 }
 
 void service_propose(struct service *service, proposal_done done,
                      uint64_t ticket)
 {
-    proposer_sign(service->parts.proposer, service->author);
+    proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, done, service, ticket);
 }
 
 struct author service_author_keep(const struct service *service,
                                   struct arena *arena)
 {
-    return (struct author){.who = arena_copy(arena, service->author->who),
+    return (struct author){.who = arena_copy(arena, service->author.who),
                            .request_id =
-                               arena_copy(arena, service->author->request_id)};
+                               arena_copy(arena, service->author.request_id)};
 }
 
 static enum backend_caller_kind kind_of(const struct token *token)
@@ -115,8 +115,8 @@ static int run_topic_of(struct service_read *read, struct view *view,
 {
     struct topic *topic = arena_take(&read->job.arena, sizeof *topic);
     *topic = (struct topic){0};
-    read->result.topics = topic;
-    read->result.count = 1;
+    read->result.topics.all = topic;
+    read->result.topics.count = 1;
     return find_topic(read, view, topic, error);
 }
 

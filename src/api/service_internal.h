@@ -15,7 +15,7 @@ struct service {
     struct service_parts parts;
     backend_done done;
     void *done_context;
-    const struct author *author;         /* Of the current operation. */
+    struct author author; /* It asks for the current operation. */
     LIST_HEAD(, token_wait) token_waits; /* service_token.c */
     TAILQ_HEAD(, service_edit) edits;    /* In flight or waiting, in order. */
     LIST_HEAD(, service_batch) batches;  /* In flight. */
@@ -76,7 +76,9 @@ struct service_read {
     /* Fills `result` from the job's arena, on a thread of the pool. */
     int (*query)(struct service_read *read, struct view *view,
                  struct error *error);
-    /* Runs on the loop after the query. Returns true if it has answered or will
+    /* The query may set it. It adds to the result what only the loop knows. */
+    void (*complete)(struct service_read *read);
+    /* Runs on the loop after that. Returns true if it has answered or will
      * do so later. NULL: `result` is the answer. */
     bool (*then)(struct service_read *read);
     uint64_t id;
@@ -116,6 +118,11 @@ void service_read_behind(struct service_read *read, uint64_t index);
  * creation yet. */
 int service_run_no_topic(struct service_read *read, struct view *view,
                          struct error *error);
+
+/* These complete a result with topics, with publishers, or with explanations. */
+void service_add_topic_rates(struct service_read *read);
+void service_add_activities(struct service_read *read);
+void service_add_explained_activities(struct service_read *read);
 
 struct publisher_activity service_activity(struct service *service,
                                            uint32_t publisher_id);

@@ -78,7 +78,7 @@ static void record(struct member_change *change, enum command_type type,
     const struct command_transfer command = {.from = from, .to = to};
     command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(),
                             &command);
-    proposer_sign(proposer, change->service->author);
+    proposer_sign(proposer, &change->service->author);
     proposer_end(proposer, done, change, change->ticket);
 }
 

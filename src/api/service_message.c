@@ -34,8 +34,9 @@ static struct backend_explanation *explanations_of(struct service_read *read,
     struct backend_explanation *explanations =
         arena_take(&read->job.arena, count * sizeof *explanations);
     memset(explanations, 0, count * sizeof *explanations);
-    read->result.explanations = explanations;
-    read->result.explanation_count = count;
+    read->result.messages.explanations = explanations;
+    read->complete = service_add_explained_activities;
+    read->result.messages.explanation_count = count;
     return explanations;
 }
 
@@ -46,8 +47,8 @@ static int run_message(struct service_read *read, struct view *view,
 {
     struct arena *arena = &read->job.arena;
     struct message_view *message = arena_take(arena, sizeof *message);
-    read->result.count = 1;
-    read->result.messages = message;
+    read->result.messages.count = 1;
+    read->result.messages.all = message;
     int rc = query_message(view, read->id, arena, message, error);
     if (rc != 0)
         return rc;
@@ -80,8 +81,8 @@ static bool fill_replicas(struct service_read *read)
     unsigned count = cluster_members(cluster, members, BACKEND_MEMBERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (members[i].match_index >= result->applied_index)
-            replicas[result->replica_count++] = members[i].node_id;
-    result->replicas = replicas;
+            replicas[result->messages.replica_count++] = members[i].node_id;
+    result->messages.replicas = replicas;
     return false;
 }
 
@@ -133,11 +134,11 @@ static int run_list(struct service_read *read, struct view *view,
     read->search.spent_context = &throttle;
     int rc = query_messages(view, read->service->parts.index, &read->search,
                             &read->job.arena, &page, error);
-    read->result.messages = page.messages;
-    read->result.count = page.count;
-    read->result.next = page.next;
-    read->result.cut = page.cut;
-    read->result.searched_ms = page.searched_ms;
+    read->result.messages.all = page.messages;
+    read->result.messages.count = page.count;
+    read->result.messages.next = page.next;
+    read->result.messages.incomplete = page.cut;
+    read->result.messages.searched_ms = page.searched_ms;
     return rc;
 }
 

@@ -94,8 +94,8 @@ static int run_metrics(struct service_read *read, struct view *view,
         return rc;
     rc =
         query_publishers(view, 0, 0, BOUND_METRICS_PUBLISHERS, &read->job.arena,
-                         &publishers, &read->result.count, error);
-    read->result.publishers = publishers;
+                         &publishers, &read->result.publishers.count, error);
+    read->result.publishers.all = publishers;
     return rc;
 }
 
@@ -151,16 +151,17 @@ static bool metrics_then(struct service_read *read)
     if (result->code != 0) {
         *result = (struct backend_result){.ticket = read->ticket};
     } else {
-        struct publisher_activity *activities =
-            arena_take(&read->job.arena, result->count * sizeof *activities);
-        for (uint32_t i = 0; i < result->count; i++)
+        struct publisher_activity *activities = arena_take(
+            &read->job.arena, result->publishers.count * sizeof *activities);
+        for (uint32_t i = 0; i < result->publishers.count; i++)
             activities[i] = service_activity(
-                read->service, result->publishers[i].publisher.id);
-        result->activities = activities;
-        if (metrics.publishers > result->count)
-            metrics.publishers_untold = metrics.publishers - result->count;
+                read->service, result->publishers.all[i].publisher.id);
+        result->publishers.activities = activities;
+        if (metrics.publishers > result->publishers.count)
+            metrics.publishers_untold =
+                metrics.publishers - result->publishers.count;
     }
-    result->metrics = &metrics;
+    result->publishers.metrics = &metrics;
     service_answer(read->service, result);
     return true;
 }

@@ -126,13 +126,14 @@ static void on_published(void *context, uint64_t ticket, int code,
     struct service *service = context;
     (void)index;
     struct backend_outcome outcome = outcome_of(service, code, result);
-    struct backend_result answered = {.ticket = ticket,
-                                      .code = outcome.code,
-                                      .field = outcome.field,
-                                      .detail = outcome.detail,
-                                      .id = outcome.id,
-                                      .count = code == 0 ? result->count : 0,
-                                      .replayed = outcome.replayed};
+    struct backend_result answered = {
+        .ticket = ticket,
+        .code = outcome.code,
+        .field = outcome.field,
+        .detail = outcome.detail,
+        .published = {.id = outcome.id,
+                      .count = code == 0 ? result->count : 0,
+                      .replayed = outcome.replayed}};
     service_answer(service, &answered);
 }
 
@@ -221,8 +222,7 @@ static struct backend_result batch_result(const struct service_batch *batch)
 {
     return (struct backend_result){.ticket = batch->ticket,
                                    .code = common_code(batch),
-                                   .count = batch->count,
-                                   .outcomes = batch->outcomes};
+                                   .batch = {batch->outcomes, batch->count}};
 }
 
 static void on_each_published(void *context, uint64_t at, int code,

@@ -15,8 +15,9 @@ static int run_publisher(struct service_read *read, struct view *view,
         arena_take(&read->job.arena, sizeof *publisher);
     int rc = query_publisher(view, (uint32_t)read->id, &read->job.arena,
                              publisher, error);
-    read->result.count = 1;
-    read->result.publishers = publisher;
+    read->result.publishers.count = 1;
+    read->result.publishers.all = publisher;
+    read->complete = service_add_activities;
     return rc;
 }
 
@@ -26,7 +27,6 @@ void service_publisher_answer(struct service *service, uint64_t ticket,
     struct service_read *read =
         service_read_new(service, ticket, run_publisher);
     read->id = id;
-    read->result.id = id;
     service_read_behind(read, index);
 }
 
@@ -220,7 +220,7 @@ static void on_tested(void *context, uint64_t ticket, uint32_t publisher_id,
         service_read_new(context, ticket, run_publisher);
     read->id = publisher_id;
     read->data = attempt_keep(attempt);
-    read->result.attempt = read->data;
+    read->result.publishers.test = read->data;
     service_read_behind(read, read->job.waiter.index);
 }
 

@@ -11,9 +11,10 @@ static int run_list(struct service_read *read, struct view *view,
                                   page, error);
     if (rc != 0)
         return rc;
-    read->result.publishers = page->publishers;
-    read->result.count = page->count;
-    read->result.publisher_page = page;
+    read->result.publishers.all = page->publishers;
+    read->complete = service_add_activities;
+    read->result.publishers.count = page->count;
+    read->result.publishers.page = page;
     return 0;
 }
 

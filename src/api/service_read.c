@@ -62,38 +62,47 @@ static int run(struct read_job *job, struct view *view, struct error *error)
     return read->query(read, view, error);
 }
 
-/* Adds what delivery knows of each publisher. A local read leaves it out, so
- * that its answer is the same on every node. */
-static void fill_activities(struct service_read *read)
+/* A local read leaves out what delivery knows, so that every node gives the same answer. */
+static struct publisher_activity activity_of(const struct service_read *read,
+                                             const struct publisher_view *view)
 {
-    struct backend_result *result = &read->result;
-    bool told = result->publishers != NULL;
-    uint32_t count = told ? result->count : result->explanation_count;
-    if (count == 0)
-        return;
+    return read->consistency == BACKEND_LOCAL
+               ? (struct publisher_activity){.known = false}
+               : service_activity(read->service, view->publisher.id);
+}
+
+void service_add_activities(struct service_read *read)
+{
+    struct backend_publishers *publishers = &read->result.publishers;
+    struct publisher_activity *activities = arena_take(
+        &read->job.arena, (publishers->count + 1) * sizeof *activities);
+    for (uint32_t i = 0; i < publishers->count; i++)
+        activities[i] = activity_of(read, &publishers->all[i]);
+    publishers->activities = activities;
+}
+
+void service_add_explained_activities(struct service_read *read)
+{
+    struct backend_messages *messages = &read->result.messages;
     struct publisher_activity *activities =
-        arena_take(&read->job.arena, count * sizeof *activities);
-    for (uint32_t i = 0; i < count; i++) {
-        uint32_t id =
-            told ? result->publishers[i].publisher.id
-                 : result->explanations[i].facts.publisher.publisher.id;
-        activities[i] = read->consistency == BACKEND_LOCAL
-                            ? (struct publisher_activity){.known = false}
-                            : service_activity(read->service, id);
-    }
-    result->activities = activities;
+        arena_take(&read->job.arena,
+                   (messages->explanation_count + 1) * sizeof *activities);
+    for (uint32_t i = 0; i < messages->explanation_count; i++)
+        activities[i] =
+            activity_of(read, &messages->explanations[i].facts.publisher);
+    messages->activities = activities;
 }
 
 static const struct backend_recovery *fill_recoveries(struct service_read *read)
 {
     const struct backend_result *result = &read->result;
-    struct backend_recovery *recoveries =
-        arena_take(&read->job.arena, (result->count + 1) * sizeof *recoveries);
-    for (uint32_t i = 0; i < result->count; i++) {
+    struct backend_recovery *recoveries = arena_take(
+        &read->job.arena, (result->topics.count + 1) * sizeof *recoveries);
+    for (uint32_t i = 0; i < result->topics.count; i++) {
         struct recovery_status status;
         recoveries[i] = (struct backend_recovery){.known = false};
-        if (recovery_status(read->service->parts.recovery, result->topics[i].id,
-                            &status))
+        if (recovery_status(read->service->parts.recovery,
+                            result->topics.all[i].id, &status))
             recoveries[i] = (struct backend_recovery){
                 .known = true,
                 .backing_off = status.backing_off,
@@ -105,20 +114,20 @@ static const struct backend_recovery *fill_recoveries(struct service_read *read)
     return recoveries;
 }
 
-static void fill_topic_rates(struct service_read *read)
+void service_add_topic_rates(struct service_read *read)
 {
     struct backend_result *result = &read->result;
-    if (result->topics == NULL || read->consistency == BACKEND_LOCAL)
+    if (read->consistency == BACKEND_LOCAL)
         return;
-    double *rates =
-        arena_take(&read->job.arena, (result->count + 1) * sizeof *rates);
-    result->recoveries = fill_recoveries(read);
-    for (uint32_t i = 0; i < result->count; i++)
+    double *rates = arena_take(&read->job.arena,
+                               (result->topics.count + 1) * sizeof *rates);
+    result->topics.recoveries = fill_recoveries(read);
+    for (uint32_t i = 0; i < result->topics.count; i++)
         rates[i] = event_source_rates(
                        read->service->parts.events,
-                       (struct flow_id){.topic_id = result->topics[i].id})
+                       (struct flow_id){.topic_id = result->topics.all[i].id})
                        .published_per_second;
-    result->topic_rates = rates;
+    result->topics.published_per_second = rates;
 }
 
 static void fill_error(struct service_read *read)
@@ -143,10 +152,8 @@ static void done(struct read_job *job)
     struct service_read *read = (struct service_read *)job;
     read->result.ticket = read->ticket;
     fill_error(read);
-    if (read->result.code == 0) {
-        fill_activities(read);
-        fill_topic_rates(read);
-    }
+    if (read->result.code == 0 && read->complete != NULL)
+        read->complete(read);
     if (read->then == NULL || !read->then(read))
         service_answer(read->service, &read->result);
     arena_close(&job->arena);

@@ -208,10 +208,10 @@ static int fill_sample(struct service_read *read, struct view *view,
         if (rc == ERR_NOT_FOUND)
             rc = 0; /* Retention has removed it meanwhile. */
     }
-    read->result.messages = messages;
-    read->result.count = filled;
-    read->result.id = work->matched;
-    read->result.incomplete = work->from <= work->job.upto;
+    read->result.messages.all = messages;
+    read->result.messages.count = filled;
+    read->result.messages.matched = work->matched;
+    read->result.messages.incomplete = work->from <= work->job.upto;
     return rc;
 }
 
@@ -263,9 +263,10 @@ static int run_list(struct service_read *read, struct view *view,
         query_replay_page(view, &read->replays, &read->job.arena, page, error);
     if (rc != 0)
         return rc;
-    read->result.replays = page;
-    read->result.publishers = page->publishers;
-    read->result.count = page->publisher_count;
+    read->result.publishers.replays = page;
+    read->result.publishers.all = page->publishers;
+    read->complete = service_add_activities;
+    read->result.publishers.count = page->publisher_count;
     return 0;
 }
 
@@ -289,7 +290,7 @@ static void on_changed(void *context, uint64_t ticket, int code, uint64_t index,
         return;
     struct service_read *read = service_read_new(service, ticket, run_replay);
     read->id = result->id;
-    read->result.replayed = repeated;
+    read->result.publishers.replayed = repeated;
     service_read_behind(read, index);
 }
 

@@ -65,9 +65,9 @@ static void answer(struct token_wait *wait)
 {
     struct backend_result result = {.ticket = wait->ticket};
     if (wait->created) {
-        result.count = 1;
-        result.tokens = &wait->token;
-        result.secret = slice_of(wait->secret, TOKEN_TEXT_LENGTH);
+        result.tokens.count = 1;
+        result.tokens.all = &wait->token;
+        result.tokens.secret = slice_of(wait->secret, TOKEN_TEXT_LENGTH);
     }
     service_answer(wait->service, &result);
     wait_free(wait);
@@ -172,7 +172,7 @@ void service_token_create(void *context, uint64_t ticket,
     }
     command_token_create_encode(proposer_begin(service->parts.proposer),
                                 clock_wall_ms(), &wait->token);
-    proposer_sign(service->parts.proposer, service->author);
+    proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, on_created, wait, ticket);
 }
 
@@ -212,7 +212,7 @@ void service_token_revoke(void *context, uint64_t ticket, struct slice name)
     }
     command_id_encode(proposer_begin(service->parts.proposer),
                       COMMAND_TOKEN_REVOKE, clock_wall_ms(), token->id);
-    proposer_sign(service->parts.proposer, service->author);
+    proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, on_revoked, wait_new(service, ticket),
                  ticket);
 }
@@ -223,10 +223,10 @@ static int run_list(struct service_read *read, struct view *view,
                     struct error *error)
 {
     struct token *tokens;
-    int rc =
-        query_tokens(view, read->page.after_id, read->page.limit,
-                     &read->job.arena, &tokens, &read->result.count, error);
-    read->result.tokens = tokens;
+    int rc = query_tokens(view, read->page.after_id, read->page.limit,
+                          &read->job.arena, &tokens, &read->result.tokens.count,
+                          error);
+    read->result.tokens.all = tokens;
     return rc;
 }
 

@@ -14,8 +14,9 @@ static int run_topic(struct service_read *read, struct view *view,
         return ERR_NOT_FOUND;
     int rc =
         query_topic(view, (uint32_t)read->id, &read->job.arena, topic, error);
-    read->result.count = 1;
-    read->result.topics = topic;
+    read->result.topics.count = 1;
+    read->result.topics.all = topic;
+    read->complete = service_add_topic_rates;
     return rc;
 }
 
@@ -24,7 +25,6 @@ void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id,
 {
     struct service_read *read = service_read_new(service, ticket, run_topic);
     read->id = id;
-    read->result.id = id;
     service_read_behind(read, index);
 }
 
@@ -59,10 +59,11 @@ static int run_list(struct service_read *read, struct view *view,
                     struct error *error)
 {
     struct topic *topics;
-    int rc =
-        query_topics(view, read->page.after_id, read->page.limit,
-                     &read->job.arena, &topics, &read->result.count, error);
-    read->result.topics = topics;
+    int rc = query_topics(view, read->page.after_id, read->page.limit,
+                          &read->job.arena, &topics, &read->result.topics.count,
+                          error);
+    read->result.topics.all = topics;
+    read->complete = service_add_topic_rates;
     return rc;
 }
 
@@ -90,8 +91,10 @@ static int run_reach(struct service_read *read, struct view *view,
         count += rc == 0;
     }
     qsort(topics, count, sizeof *topics, compare_topics);
-    read->result.topics = topics;
-    read->result.count = count < read->page.limit ? count : read->page.limit;
+    read->result.topics.all = topics;
+    read->complete = service_add_topic_rates;
+    read->result.topics.count =
+        count < read->page.limit ? count : read->page.limit;
     return 0;
 }
 

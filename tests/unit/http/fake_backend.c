@@ -53,9 +53,9 @@ static void on_publish(void *context, uint64_t ticket,
     NOTE(fake, "\n");
     usleep(fake->busy_ms * 1000);
     answer(fake, ticket,
-           (struct backend_result){.id = fake->next_id,
-                                   .count = publish->count,
-                                   .replayed = fake->replayed});
+           (struct backend_result){.published = {.id = fake->next_id,
+                                                 .count = publish->count,
+                                                 .replayed = fake->replayed}});
     fake->next_id += publish->count;
 }
 
@@ -103,7 +103,8 @@ static void on_publish_each(void *context, uint64_t ticket,
             .replayed = code == 0 && fake->replayed};
     }
     answer(fake, ticket,
-           (struct backend_result){.count = count, .outcomes = outcomes});
+           (struct backend_result){
+               .batch = {.count = count, .outcomes = outcomes}});
 }
 
 static const struct topic *topics(uint32_t after)
@@ -127,7 +128,7 @@ static void on_topic_create(void *context, uint64_t ticket,
          options->name.data, (int)options->origin_host.length,
          options->origin_host.data);
     answer(fake, ticket,
-           (struct backend_result){.id = 1, .count = 1, .topics = topics(0)});
+           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 /* How many elements a page of a list with `total` has. */
@@ -156,7 +157,7 @@ static void on_topic_get(void *context, uint64_t ticket,
     NOTE((struct fake_backend *)context, "topic get %.*s\n", (int)name.length,
          name.data);
     answer(context, ticket,
-           (struct backend_result){.count = 1, .topics = topics(0)});
+           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 static void on_topic_change(void *context, uint64_t ticket,
@@ -165,7 +166,7 @@ static void on_topic_change(void *context, uint64_t ticket,
     NOTE((struct fake_backend *)context, "topic change %.*s %x\n",
          (int)change->name.length, change->name.data, change->given);
     answer(context, ticket,
-           (struct backend_result){.count = 1, .topics = topics(0)});
+           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 static void on_topic_delete(void *context, uint64_t ticket, struct slice name,
@@ -184,8 +185,8 @@ static void on_topic_list(void *context, uint64_t ticket,
     struct fake_backend *fake = context;
     note_consistency(fake, consistency);
     answer(fake, ticket,
-           (struct backend_result){.count = page_size(fake, page),
-                                   .topics = topics(page->after_id)});
+           (struct backend_result){.topics = {.count = page_size(fake, page),
+                                              .all = topics(page->after_id)}});
 }
 
 static const struct publisher_view *publisher(void)
@@ -217,10 +218,9 @@ static const struct publisher_activity activity = {
 static void answer_publisher(struct fake_backend *fake, uint64_t ticket)
 {
     answer(fake, ticket,
-           (struct backend_result){.id = 7,
-                                   .count = 1,
-                                   .publishers = publisher(),
-                                   .activities = &activity});
+           (struct backend_result){.publishers = {.count = 1,
+                                                  .all = publisher(),
+                                                  .activities = &activity}});
 }
 
 static void on_publisher_create(void *context, uint64_t ticket,
@@ -255,10 +255,10 @@ static void on_publisher_list(void *context, uint64_t ticket,
          query->text.data, query->conditions, orders[query->order],
          (unsigned long long)query->after.rank, query->after.id, query->limit);
     answer(fake, ticket,
-           (struct backend_result){.count = page.count,
-                                   .publishers = view,
-                                   .publisher_page = &page,
-                                   .activities = &activity});
+           (struct backend_result){.publishers = {.count = page.count,
+                                                  .all = view,
+                                                  .page = &page,
+                                                  .activities = &activity}});
 }
 
 static void on_publisher_get(void *context, uint64_t ticket,
@@ -317,10 +317,10 @@ static void on_publisher_test(void *context, uint64_t ticket, uint32_t id,
     (void)message;
     NOTE((struct fake_backend *)context, "test %u\n", id);
     answer(context, ticket,
-           (struct backend_result){.count = 1,
-                                   .publishers = publisher(),
-                                   .activities = &activity,
-                                   .attempt = &attempt});
+           (struct backend_result){.publishers = {.count = 1,
+                                                  .all = publisher(),
+                                                  .activities = &activity,
+                                                  .test = &attempt}});
 }
 
 static void on_publisher_errors(void *context, uint64_t ticket,
@@ -342,8 +342,9 @@ static void on_publisher_errors(void *context, uint64_t ticket,
     note_consistency(context, consistency);
     NOTE((struct fake_backend *)context, "errors %u\n", id);
     answer(context, ticket,
-           (struct backend_result){
-               .count = 2, .failures = failures, .since_ms = 1699912800000});
+           (struct backend_result){.failures = {.count = 2,
+                                                .all = failures,
+                                                .since_ms = 1699912800000}});
 }
 
 static void on_publisher_pause(void *context, uint64_t ticket, uint32_t id,
@@ -399,13 +400,13 @@ static void on_message_get(void *context, uint64_t ticket,
         .delivery_count = 2};
     explanation.facts.message.id = id;
     answer(context, ticket,
-           (struct backend_result){.messages = &view,
-                                   .count = 1,
-                                   .replicas = replicas,
-                                   .replica_count = 2,
-                                   .explanations = &explanation,
-                                   .explanation_count = 1,
-                                   .activities = &activity});
+           (struct backend_result){.messages = {.all = &view,
+                                                .count = 1,
+                                                .replicas = replicas,
+                                                .replica_count = 2,
+                                                .explanations = &explanation,
+                                                .explanation_count = 1,
+                                                .activities = &activity}});
 }
 
 static void on_message_list(void *context, uint64_t ticket,
@@ -445,11 +446,11 @@ static void on_message_list(void *context, uint64_t ticket,
                     .payload = slice_text("\"\xc3\xa9\"")},
         .topic = slice_text("orders")};
     answer(context, ticket,
-           (struct backend_result){.messages = &view,
-                                   .count = 1,
-                                   .next = {.ms = 7, .id = 5},
-                                   .cut = true,
-                                   .searched_ms = 1700000000123});
+           (struct backend_result){.messages = {.all = &view,
+                                                .count = 1,
+                                                .next = {.ms = 7, .id = 5},
+                                                .incomplete = true,
+                                                .searched_ms = 1700000000123}});
 }
 
 static void on_message_explain(void *context, uint64_t ticket,
@@ -462,9 +463,9 @@ static void on_message_explain(void *context, uint64_t ticket,
     NOTE(fake, "explain %llu %u\n", (unsigned long long)id, publisher_id);
     explanation = fake->explanation;
     answer(context, ticket,
-           (struct backend_result){.explanations = &explanation,
-                                   .explanation_count = 1,
-                                   .activities = &activity});
+           (struct backend_result){.messages = {.explanations = &explanation,
+                                                .explanation_count = 1,
+                                                .activities = &activity}});
 }
 
 static void on_message_request(void *context, uint64_t ticket,
@@ -513,10 +514,10 @@ static void answer_replay(struct fake_backend *fake, uint64_t ticket)
     static const struct replay_page page = {
         .replays = &replay, .count = 1, .next = 7};
     answer(fake, ticket,
-           (struct backend_result){.replays = &page,
-                                   .count = 1,
-                                   .publishers = publisher(),
-                                   .activities = &activity});
+           (struct backend_result){.publishers = {.replays = &page,
+                                                  .count = 1,
+                                                  .all = publisher(),
+                                                  .activities = &activity}});
 }
 
 static void on_replay(void *context, uint64_t ticket, const char *what,
@@ -545,7 +546,7 @@ static void on_replay_start(void *context, uint64_t ticket,
         return;
     }
     NOTE((struct fake_backend *)context, "replay %u\n", replay->publisher_id);
-    answer(context, ticket, (struct backend_result){.count = 0});
+    answer(context, ticket, (struct backend_result){0});
 }
 
 static void on_replay_get(void *context, uint64_t ticket,
@@ -606,10 +607,10 @@ static void on_metrics(void *context, uint64_t ticket)
     static const struct backend_metrics metrics = {.messages_published = 42,
                                                    .log_sync_us = 1500000};
     answer(context, ticket,
-           (struct backend_result){.metrics = &metrics,
-                                   .count = 1,
-                                   .publishers = publisher(),
-                                   .activities = &activity});
+           (struct backend_result){.publishers = {.metrics = &metrics,
+                                                  .count = 1,
+                                                  .all = publisher(),
+                                                  .activities = &activity}});
 }
 
 void fake_init(struct fake_backend *fake)
@@ -682,9 +683,11 @@ static void on_token_create(void *context, uint64_t ticket,
          (int)token->name.length, token->name.data, role_text(token->role));
     made =
         (struct token){.id = 1, .name = slice_text("app"), .role = ROLE_READ};
-    answer(context, ticket,
-           (struct backend_result){
-               .count = 1, .tokens = &made, .secret = slice_text("po_secret")});
+    answer(
+        context, ticket,
+        (struct backend_result){.tokens = {.count = 1,
+                                           .all = &made,
+                                           .secret = slice_text("po_secret")}});
 }
 
 static void on_token_list(void *context, uint64_t ticket,
@@ -795,7 +798,7 @@ static void on_topic_of(void *context, uint64_t ticket,
     note_consistency(fake, consistency);
     NOTE(fake, "topic of %d %llu\n", (int)thing, (unsigned long long)id);
     answer(fake, ticket,
-           (struct backend_result){.count = 1, .topics = topics(0)});
+           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 /* ---- Backups: every second part comes late ---- */
