@@ -69,14 +69,13 @@ enum {
     BOUND_PEERS = 32,
     /* Connections that have proved the secret: three a member and direction,
      * and as many again while members restart. */
-    BOUND_GUESTS = 256,
+    BOUND_INBOUND_CONNECTIONS = 256,
     /* Connections that have not: each costs a few KiB, with TLS some 50, and
      * seconds. A real peer needs two or three round trips, so that strangers can
      * hardly crowd it out when the oldest gives way. */
-    BOUND_STRANGERS = 64,
-    /* Nodes that ask a member for its state at the same time, and removals that
-     * wait for a leader: more than there are members make no sense. */
-    BOUND_VISITS = 8,
+    BOUND_HANDSHAKES = 64,
+    /* Nodes that wait for the leader to admit them: no more than a cluster has. */
+    BOUND_JOIN_REQUESTS = 8,
     /* Segments are preallocated, so that an append is not refused for space
      * once its segment exists (raft/segment_file.h). */
     BOUND_SEGMENT_BYTES = 64 * 1024 * 1024,

@@ -8,7 +8,7 @@
  *
  * Callbacks come from cluster_pump() alone, which runs from the wake handle and
  * the timer; what other calls change only wakes it. */
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
@@ -30,12 +30,12 @@ static struct log_write *write_of_vote(struct cluster *cluster, uint64_t term,
                                        uint64_t vote)
 {
     struct log_write *write = memory_new_zeroed(1, sizeof *write);
-    cluster->home.vote.term = term;
-    cluster->home.vote.vote = vote;
+    cluster->dir.vote.term = term;
+    cluster->dir.vote.vote = vote;
     if (clock_ms() >= cluster->promised_until_ms)
-        cluster->home.vote.promise_ms = cluster->options.election_timeout_ms;
+        cluster->dir.vote.promise_ms = cluster->options.election_timeout_ms;
     write->is_vote = true;
-    write->vote = cluster->home.vote;
+    write->vote = cluster->dir.vote;
     return write;
 }
 
@@ -259,8 +259,9 @@ void cluster_pump(struct cluster *cluster)
     if (!cluster_is_idle(cluster))
         transfer_run(cluster);
     if (!cluster_is_idle(cluster))
-        door_run(cluster);
+        admit_run(cluster);
     if (!cluster_is_idle(cluster)) {
+        changes_run(cluster);
         members_follow(cluster);
         members_read(cluster);
     }
@@ -293,10 +294,15 @@ void cluster_on_timer(uv_timer_t *timer)
     uint64_t now = clock_ms();
     warn_when_late(cluster, now);
     cluster->armed_ms = 0;
-    if (!cluster->closing && !cluster->failed)
-        members_tell(cluster, now);
+    if (!member_has_log(cluster->state) && !cluster->failed)
+        initial_tick(cluster, now);
     if (cluster_is_idle(cluster))
         return;
+    if (cluster->transport != NULL) {
+        join_tick(cluster, now);
+        members_expire(cluster, now);
+        gossip_tick(cluster, now);
+    }
     calls_expire(cluster, now);
     if (cluster_is_idle(cluster))
         return;
@@ -400,7 +406,7 @@ static uint64_t kept_for_others(const struct cluster *cluster)
         positions->segments[count - segments].base.index > bound)
         bound = positions->segments[count - segments].base.index;
     kept = kept > bound ? kept : bound;
-    return kept < cluster->copied_index ? kept : cluster->copied_index;
+    return kept < cluster->snapshot_index ? kept : cluster->snapshot_index;
 }
 
 /* The newest point before which nothing need be kept: what the store holds, less what
@@ -471,40 +477,40 @@ static enum cluster_role role_of(enum raft_state state)
     return CLUSTER_FOLLOWER;
 }
 
-static bool has_no_part(const struct cluster *cluster)
+static bool has_no_replica(const struct cluster *cluster)
 {
     return cluster->closing || cluster->replica == NULL;
 }
 
 uint32_t cluster_leader_id(const struct cluster *cluster)
 {
-    if (has_no_part(cluster))
+    if (has_no_replica(cluster))
         return 0;
     return (uint32_t)(replica_status(cluster->replica).leader_id & 0xffff);
 }
 
 bool cluster_no_space(const struct cluster *cluster)
 {
-    return !has_no_part(cluster) && log_no_space(cluster->log);
+    return !has_no_replica(cluster) && log_no_space(cluster->log);
 }
 
 struct cluster_status cluster_status(const struct cluster *cluster)
 {
-    if (has_no_part(cluster))
-        return (struct cluster_status){
-            .role = CLUSTER_FOLLOWER,
-            .waiting = !cluster->closing,
-            .joins = cluster->home.joins,
-            .removed = cluster->home.removed,
-            .own_address = cluster->options.address,
-            .waits_for =
-                cluster->waits_for.code != 0 ? cluster->waits_for.text : NULL};
+    if (has_no_replica(cluster))
+        return (struct cluster_status){.role = CLUSTER_FOLLOWER,
+                                       .state = cluster->state,
+                                       .own_address = cluster->options.address,
+                                       .waits_for =
+                                           cluster->wait.reason.code != 0
+                                               ? cluster->wait.reason.text
+                                               : NULL};
     struct replica_status status = replica_status(cluster->replica);
     struct log_figures figures = log_figures(cluster->log);
     return (struct cluster_status){
         .majority_lost = cluster->majority_lost.code != 0
                              ? cluster->majority_lost.text
                              : NULL,
+        .state = cluster->state,
         .role = role_of(status.state),
         .leading = cluster->leading_term != 0,
         .leaderships = cluster->leaderships,

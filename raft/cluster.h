@@ -18,7 +18,8 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
-#include "raft/door.h"
+#include "raft/join.h"
+#include "raft/member_state.h"
 #include "raft/secure.h"
 
 #include <uv.h>
@@ -30,7 +31,15 @@ struct cluster_address {
     const char *address; /* host:port that the others dial. */
 };
 
-/* All is copied. */
+/* What an empty node does that `members` does not name. */
+enum cluster_start {
+    CLUSTER_START_ANY, /* Starts alone if the list is empty; else it joins. */
+    CLUSTER_START_LISTED, /* The same, but an empty list is an error. */
+    CLUSTER_START_JOIN,   /* Joins. */
+    CLUSTER_START_REBUILD, /* Has lost its state: joins even if the list names it. */
+};
+
+/* cluster_open() copies all of it. */
 struct cluster_options {
     const char *directory; /* Of the log and the vote file; created. */
     uint32_t node_id;      /* 1 .. 65535 */
@@ -41,19 +50,13 @@ struct cluster_options {
     struct slice secret_also; /* Accepted, too; empty: none. */
     enum secure_mode tls;
     struct ssl_ctx_st *credentials; /* Borrowed: a share is taken. */
-    const char *home; /* What people call the directory; NULL: as it is. */
+    const char *data_dir;           /* Named in errors; NULL: `directory`. */
     /* The first members, this node among them, the same on all of them. None
      * or one: this node founds a cluster alone. Not used when the directory
      * holds a log, which is refused when it never had other members. */
     const struct cluster_address *members;
     size_t members_count;
-    bool needs_members; /* It founds nothing when there are none. */
-    /* An empty node that is none of the first members waits to be taken in; also
-     * one whose list names only others. */
-    bool joins;
-    /* It was a member, and what it had is lost: it waits to be taken in, whatever
-     * the list says. */
-    bool lost;
+    enum cluster_start start;
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms;
     uint8_t level; /* Feature level that this program knows. */
@@ -77,14 +80,14 @@ struct cluster_entry {
 };
 
 /* Who has asked: a value to keep until the answer. */
-struct cluster_asker {
+struct cluster_caller {
     uint64_t raft_id;
     uint64_t id;
 };
 
 /* A request of another member. */
-struct cluster_asked {
-    struct cluster_asker asker;
+struct cluster_call {
+    struct cluster_caller caller;
     struct slice body;     /* Inside buffer. */
     struct buffer *buffer; /* Borrowed: take a reference to keep it. */
 };
@@ -98,12 +101,8 @@ struct cluster_answer {
 typedef void (*cluster_answered)(void *context, int rc,
                                  const struct cluster_answer *answer);
 
-/* A node that is to get the state of this one: it waits on the wire. */
-struct cluster_guest {
-    uint64_t raft_id;
-    uint32_t node_id;
-    struct wire wire; /* The receiver's. */
-};
+/* Reports the end of an operation; error->code is 0 on success. */
+typedef void (*cluster_done)(void *context, const struct error *error);
 
 enum cluster_role { CLUSTER_FOLLOWER, CLUSTER_CANDIDATE, CLUSTER_LEADER };
 
@@ -119,13 +118,14 @@ struct cluster_callbacks {
      * seen in committed() has an unknown outcome. */
     void (*deposed)(void *context);
     /* Another member asks; cluster_answer() now or later. May be NULL. */
-    void (*requested)(void *context, const struct cluster_asked *asked);
-    /* Another node needs the state: door_reply(DOOR_STATE) and the stream go to
-     * its wire. It holds at least what was committed until now. May be NULL. */
-    void (*state_wanted)(void *context, const struct cluster_guest *guest);
-    /* A leader invites this node, which is in no cluster: it can ask for a state
-     * at this address. Returns NULL, or why not. May be NULL. */
-    const char *(*invited)(void *context, const char *address);
+    void (*requested)(void *context, const struct cluster_call *asked);
+    /* A node needs a snapshot with at least what is committed now. The callee takes the wire,
+     * and writes join_reply(JOIN_SNAPSHOT) and the snapshot to it. May be NULL. */
+    void (*snapshot_requested)(void *context, uint32_t node_id,
+                               struct wire *wire);
+    /* Gives a node in MEMBER_JOINING or MEMBER_REMOVED the hint to ask at this address.
+     * Returns false if the node cannot. May be NULL. */
+    bool (*invited)(void *context, const char *address);
     /* The node can no longer be trusted or go on (a failed sync, a corrupt
      * log): log the words and exit. */
     void (*failed)(void *context, const struct error *error);
@@ -173,8 +173,6 @@ void cluster_durable(struct cluster *cluster, uint64_t index);
  * may for ever (UINT64_MAX). */
 uint64_t cluster_lease_until_ms(const struct cluster *cluster);
 
-/* error->code is 0: another member leads. Else this node may still lead. */
-typedef void (*cluster_transferred)(void *context, const struct error *error);
 /* Gives leadership to this member, or with 0 to whoever is there and has most
  * of the log. Until done() nothing is submitted any more (ERR_BUSY), and there
  * is no lease. It ends within three election timeouts. Errors, after which
@@ -182,19 +180,19 @@ typedef void (*cluster_transferred)(void *context, const struct error *error);
  * ERR_NOT_FOUND (no such other voter), ERR_UNAVAILABLE (no other voter is
  * there). */
 int cluster_transfer(struct cluster *cluster, uint32_t node_id,
-                     cluster_transferred done, void *context);
+                     cluster_done done, void *context);
 
-enum cluster_member_state {
+enum cluster_member_status {
     CLUSTER_MEMBER_LEADER,
     CLUSTER_MEMBER_FOLLOWER,
     CLUSTER_MEMBER_UNREACHABLE, /* From this node. */
-    CLUSTER_MEMBER_TOO_FAR,     /* Behind the oldest entry: to be rebuilt. */
+    CLUSTER_MEMBER_BEHIND,      /* Behind the oldest entry: to be rebuilt. */
 };
 struct cluster_member {
     uint32_t node_id;
     const char *address; /* Borrowed until the loop goes on. */
     bool voter;
-    enum cluster_member_state state;
+    enum cluster_member_status state;
     /* Durable there, as this leader knows; 0 on a follower save for itself. */
     uint64_t match_index;
     uint64_t lag;            /* Entries that it lacks, when known; else 0. */
@@ -222,7 +220,7 @@ int cluster_request(struct cluster *cluster, uint32_t node_id,
                     cluster_answered answered, void *context);
 /* Answers at most once. Errors, after which the asker will hear of an unknown
  * outcome: as above. */
-int cluster_answer(struct cluster *cluster, const struct cluster_asker *asker,
+int cluster_answer(struct cluster *cluster, const struct cluster_caller *caller,
                    struct buffer *body);
 
 /* From now on members are dialed with the first secret, and may dial with both.
@@ -240,62 +238,56 @@ uint64_t cluster_certificate_expires_s(const struct cluster *cluster);
 /* Of the transport. 0: it does not listen. */
 uint16_t cluster_port(const struct cluster *cluster);
 
-/* ---- Nodes without a part in the log (door.h) ---- */
+/* ---- Asking for a place in the cluster (member_state.h, join.h) ---- */
 
-/* Returns whether this node has to ask at the door of another one: since it is
- * empty while there is a cluster, too far behind, at another address than its
- * cluster knows, or without a leader for long. */
-bool cluster_seeks(const struct cluster *cluster, struct door_request *ret);
-/* As an answer to DOOR_PROBES: this node need not wait for the other first members. */
-void cluster_join(struct cluster *cluster);
-/* An empty node was told that its life is over: it has had something that it lost. It
- * asks again as a new one. */
-void cluster_begin_life(struct cluster *cluster);
-/* Returns where a member says that the cluster was recovered without this node, or NULL. Ask
- * there first: the members that are left would say that all is well. */
+/* Returns whether this node has to ask a member now, and what. */
+bool cluster_join_request(const struct cluster *cluster,
+                          struct join_request *ret);
+/* Fills in what join_ask() needs. The caller releases the credentials by secure_unload(). */
+void cluster_join_client(const struct cluster *cluster,
+                         struct join_client *ret);
+/* Puts an empty node into MEMBER_JOINING with a new incarnation: the cluster exists already, or
+ * it knows the present incarnation with data that this node has lost. */
+void cluster_join(struct cluster *cluster, const char *reason);
+/* Returns the address of a member that says that the cluster was recovered without this node,
+ * or NULL. Ask there first: the other former members would say that all is well. */
 const char *cluster_successor(const struct cluster *cluster);
-/* What a visitor has to show. The secret lives as long as the cluster; the
- * credentials are a share, to be given back by secure_unload(). */
-void cluster_visitor(const struct cluster *cluster, struct door_visitor *ret);
-/* The door has said that this node is a member no more. Durable before the
- * cluster has closed; the next start waits for an invitation. */
-void cluster_removed(struct cluster *cluster);
+/* Enters MEMBER_DAMAGED. A leader asks to be removed only after it has stepped down. */
+void cluster_set_damaged(struct cluster *cluster);
 
-/* This node's state is damaged: from now on it asks, by the door, to be removed, and
- * begins anew then. As a leader it has to give that away first. */
-void cluster_leave(struct cluster *cluster);
-
-/* Whether this node's own log leads through entry `index` of this term: with a
- * state as of that entry it would forget what it has acknowledged since. */
-bool cluster_has_passed(const struct cluster *cluster, uint64_t index,
-                        uint64_t term);
-
-/* Makes what a copy of the state at `index` begins with, so that log and members
- * can go on behind it. False: not known. */
-bool cluster_origin_at(const struct cluster *cluster, uint64_t index,
-                       struct encoder *out);
-/* Keeps the log behind this index for a node that gets the state, also beyond the
- * usual bound, as long as there is space for new segments. UINT64_MAX: no more. */
+/* Returns whether this node's log has reached this entry. Then a snapshot at that entry would
+ * make it forget what it has acknowledged since. */
+bool cluster_has_entry(const struct cluster *cluster, uint64_t index,
+                       uint64_t term);
+/* Encodes the metadata of a snapshot at `index`. Returns false if the log lacks that entry. */
+bool cluster_snapshot_meta(const struct cluster *cluster, uint64_t index,
+                           struct encoder *out);
+/* Keeps the entries after `index` for a node that gets a snapshot, beyond the usual bound, as
+ * long as there is space for new segments. UINT64_MAX ends that. */
 void cluster_keep_from(struct cluster *cluster, uint64_t index);
 
 /* The disk is full: the log is kept for no node that lacks it, until told otherwise.
  * They can be rebuilt; without log nothing can be delivered. */
 void cluster_need_space(struct cluster *cluster, bool needed);
 
-/* Removes a member. done() comes with error->code 0 once that is committed, or with
- * the reason, after CLUSTER_CHANGE_MS at most. The leader removes itself only after
- * a transfer: ERR_CONFLICT. */
-typedef void (*cluster_changed)(void *context, const struct error *error);
+/* ---- Changes that an operator asks for. done() comes once they are committed ---- */
+
+/* Invites the node at `address`, and waits until it is a member. Returns ERR_UNAVAILABLE, without
+ * done(), if this node is none. Errors of done(): ERR_INVALID (the node was not reached),
+ * ERR_CONFLICT (it refuses), ERR_UNKNOWN_OUTCOME (it has not joined in time). */
+int cluster_add_member(struct cluster *cluster, const char *address,
+                       cluster_done done, void *context);
+/* Errors of done(): as replica_remove(). A leader does not remove itself. */
 void cluster_remove_member(struct cluster *cluster, uint32_t node_id,
-                           cluster_changed done, void *context);
-/* Membership may change: every member knows how. */
+                           cluster_done done, void *context);
+/* Says whether the feature level lets the membership change. */
 void cluster_allow_changes(struct cluster *cluster, bool allowed);
 
+/* Without a log, only `state`, `waits_for` and `own_address` are set. */
 struct cluster_status {
-    bool waiting;          /* For a cluster; all else is 0, save: */
-    const char *waits_for; /* Words, until the loop goes on; NULL: none yet. */
-    bool joins;            /* It waits to be taken in. */
-    bool removed;          /* It was a member. */
+    enum member_state state;
+    const char *
+        waits_for; /* Which initial member is missing, or NULL. Valid for this turn. */
     /* Which voters have lost their data, if the others are no majority, and what to do; else NULL. */
     const char *majority_lost;
     const char *own_address; /* Where the others dial it. */

@@ -7,7 +7,7 @@
  * Whoever asks hears exactly once: the answer, or that it was lost, that the
  * connection broke or the time is over, and then nobody knows whether the
  * request was served. */
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/codec.h"
@@ -17,14 +17,14 @@ enum {
      * acknowledging: it is known by its silence. Two looks in a row, since
      * after one this node itself may have stood still and not yet read what
      * has come. */
-    LOOK_MS = 500,
-    SILENT_LOOKS = 2,
+    CHECK_MS = 500,
+    SILENT_CHECKS = 2,
     SILENT_MS = 3000,
 };
 
-static void tell(const struct call *call, int rc)
+static void fail(const struct call *call)
 {
-    call->answered(call->context, rc, NULL);
+    call->answered(call->context, ERR_UNKNOWN_OUTCOME, NULL);
 }
 
 int cluster_request(struct cluster *cluster, uint32_t node_id,
@@ -59,24 +59,15 @@ int cluster_request(struct cluster *cluster, uint32_t node_id,
     return rc == ERR_NOT_FOUND ? ERR_UNAVAILABLE : rc;
 }
 
-/* Their callers would wait until their time is over otherwise. */
-static void tell_dropped(struct cluster *cluster, const struct member *member,
+/* Saves their callers from waiting until the timeout. */
+static void send_dropped(struct cluster *cluster, const struct member *member,
                          const uint64_t *ids, size_t count)
 {
-    struct buffer *body = buffer_new(count * sizeof *ids);
-    if (body == NULL)
-        return;
+    struct encoder body = {0};
     for (size_t i = 0; i < count; i++)
-        put_u64(body->data + i * sizeof *ids, ids[i]);
-    body->length = body->capacity;
-    const struct frame frame = {
-        .type = FRAME_REQUEST,
-        .call = {.kind = CALL_DROPPED},
-        .payload = buffer_slice(body),
-        .buffer = body,
-    };
-    (void)transport_send(cluster->transport, member->node_id, &frame);
-    buffer_unref(body);
+        encoder_u64(&body, ids[i]);
+    gossip_send(cluster, member->node_id, CALL_DROPPED, encoder_slice(&body));
+    encoder_close(&body);
 }
 
 void calls_connected(struct cluster *cluster, struct member *member)
@@ -84,38 +75,38 @@ void calls_connected(struct cluster *cluster, struct member *member)
     uint64_t count = member->answered_count;
     member->answered_count = 0;
     if (count > 0)
-        tell_dropped(cluster, member, member->answered,
+        send_dropped(cluster, member, member->answered,
                      count < BOUND_CALLS_WAITING ? (size_t)count
                                                  : BOUND_CALLS_WAITING);
 }
 
-int cluster_answer(struct cluster *cluster, const struct cluster_asker *asker,
+int cluster_answer(struct cluster *cluster, const struct cluster_caller *caller,
                    struct buffer *body)
 {
     const struct frame frame = {
         .type = FRAME_ANSWER,
-        .call = {.id = asker->id, .kind = CALL_ASK},
+        .call = {.id = caller->id, .kind = CALL_ASK},
         .payload = buffer_slice(body),
         .buffer = body,
     };
     struct member *member =
-        members_find(cluster, handshake_node(asker->raft_id));
+        members_find(cluster, handshake_node(caller->raft_id));
     if (cluster_is_idle(cluster) || member == NULL ||
-        member->proved_id != asker->raft_id)
+        member->proved_id != caller->raft_id)
         return ERR_UNAVAILABLE;
     member->answered[member->answered_count++ % BOUND_CALLS_WAITING] =
-        asker->id;
+        caller->id;
     int rc = transport_send(cluster->transport, member->node_id, &frame);
     if (rc == ERR_BUSY || rc == ERR_TOO_LARGE)
-        tell_dropped(cluster, member, &asker->id, 1);
+        send_dropped(cluster, member, &caller->id, 1);
     return rc;
 }
 
-void calls_hear_request(struct cluster *cluster, uint64_t from,
-                        const struct frame *frame)
+static void receive_request(struct cluster *cluster, uint64_t from,
+                            const struct frame *frame)
 {
-    const struct cluster_asked asked = {
-        .asker = {.raft_id = from, .id = frame->call.id},
+    const struct cluster_call asked = {
+        .caller = {.raft_id = from, .id = frame->call.id},
         .body = frame->payload,
         .buffer = frame->buffer,
     };
@@ -123,8 +114,8 @@ void calls_hear_request(struct cluster *cluster, uint64_t from,
         cluster->callbacks.requested(cluster->callbacks.context, &asked);
 }
 
-void calls_hear_answer(struct cluster *cluster, uint64_t from,
-                       const struct frame *frame)
+static void receive_answer(struct cluster *cluster, uint64_t from,
+                           const struct frame *frame)
 {
     struct call call;
     const struct cluster_answer answer = {
@@ -136,23 +127,34 @@ void calls_hear_answer(struct cluster *cluster, uint64_t from,
     if (call.node_id == handshake_node(from))
         call.answered(call.context, 0, &answer);
     else
-        tell(&call, ERR_UNKNOWN_OUTCOME);
+        fail(&call);
 }
 
-void calls_hear_dropped(struct cluster *cluster, struct slice ids)
+static void receive_dropped(struct cluster *cluster, struct slice ids)
 {
     struct decoder from = decoder_of(ids);
     struct call call;
     while (decoder_left(&from) >= sizeof(uint64_t))
         if (calls_take(&cluster->calls, decoder_u64(&from), &call))
-            tell(&call, ERR_UNKNOWN_OUTCOME);
+            fail(&call);
+}
+
+void calls_receive(struct cluster *cluster, uint64_t from,
+                   const struct frame *frame)
+{
+    if (frame->type == FRAME_ANSWER)
+        receive_answer(cluster, from, frame);
+    else if (frame->call.kind == CALL_DROPPED)
+        receive_dropped(cluster, frame->payload);
+    else
+        receive_request(cluster, from, frame);
 }
 
 void calls_broken(struct cluster *cluster, uint32_t node_id)
 {
     struct call call;
     while (calls_take_node(&cluster->calls, node_id, &call))
-        tell(&call, ERR_UNKNOWN_OUTCOME);
+        fail(&call);
 }
 
 static bool is_silent(const struct cluster *cluster,
@@ -163,39 +165,39 @@ static bool is_silent(const struct cluster *cluster,
            (limit > SILENT_MS ? limit : SILENT_MS);
 }
 
-static void look_for_silence(struct cluster *cluster, uint64_t now_ms)
+static void check_silence(struct cluster *cluster, uint64_t now_ms)
 {
-    if (now_ms - cluster->looked_ms < LOOK_MS)
+    if (now_ms - cluster->silence_checked_ms < CHECK_MS)
         return;
-    cluster->looked_ms = now_ms;
+    cluster->silence_checked_ms = now_ms;
     for (unsigned i = 0; i < cluster->members_count; i++) {
         struct member *member = cluster->members[i];
         if (!is_silent(cluster, member, now_ms))
-            member->silent_looks = 0;
-        else if (++member->silent_looks >= SILENT_LOOKS)
+            member->silent_checks = 0;
+        else if (++member->silent_checks >= SILENT_CHECKS)
             calls_broken(cluster, member->node_id);
     }
 }
 
 uint64_t calls_deadline_ms(const struct cluster *cluster)
 {
-    uint64_t look = cluster->looked_ms + LOOK_MS;
+    uint64_t check = cluster->silence_checked_ms + CHECK_MS;
     if (cluster->calls.count == 0)
         return UINT64_MAX;
-    return look < cluster->calls.due_ms ? look : cluster->calls.due_ms;
+    return check < cluster->calls.due_ms ? check : cluster->calls.due_ms;
 }
 
 void calls_expire(struct cluster *cluster, uint64_t now_ms)
 {
     struct call call;
-    look_for_silence(cluster, now_ms);
+    check_silence(cluster, now_ms);
     while (calls_take_due(&cluster->calls, now_ms, &call))
-        tell(&call, ERR_UNKNOWN_OUTCOME);
+        fail(&call);
 }
 
 void calls_end(struct cluster *cluster)
 {
     struct call call;
     while (calls_take_any(&cluster->calls, &call))
-        tell(&call, ERR_UNKNOWN_OUTCOME);
+        fail(&call);
 }

@@ -1,15 +1,13 @@
-/* Founding or recovering, starting, and the end.
+/* Opening and closing.
  *
  *     cluster_open() --> log and replica --> start()
- *              `-> waits --> cluster_found() --> found() on a worker
- *                                                  `-> on_found() --'
+ *              `-> no log yet --> cluster_create_log() --> a worker --> on_created()
  *     cluster_close() --> threads, transport --> handles --> done() */
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/endpoint.h"
 #include "base/logger.h"
-#include "base/memory.h"
 #include "raft/disk.h"
 
 #include <assert.h>
@@ -20,7 +18,7 @@ _Static_assert((int)BOUND_ENTRY_BYTES_MAX + 4 * (int)SEGMENT_BLOCK <
                    (int)BOUND_SEGMENT_BYTES,
                "the largest entry fits in a segment");
 
-/* --- Opening ------------------------------------------------------------ */
+/* --- Checks --- */
 
 static int check_options(const struct cluster_options *options,
                          struct error *error)
@@ -66,7 +64,7 @@ static int check_members(const struct cluster_options *options,
                          struct error *error)
 {
     int rc = 0;
-    if ((options->members_count > 1 || options->joins) &&
+    if ((options->members_count > 1 || options->start == CLUSTER_START_JOIN) &&
         options->listen == NULL)
         return error_set(error, ERR_INVALID,
                          "several members need a listening address");
@@ -78,7 +76,7 @@ static int check_members(const struct cluster_options *options,
     return rc;
 }
 
-/* What the store holds and what the log holds must overlap. */
+/* Checks that the log continues where the store ends. */
 static int check_reach(const struct log_found *found, uint64_t applied_index,
                        struct error *error)
 {
@@ -98,14 +96,27 @@ static int check_reach(const struct log_found *found, uint64_t applied_index,
     return 0;
 }
 
-/* --- The log and the replica -------------------------------------------- */
+/* --- The log and the replica --- */
 
-static int open_replica(struct cluster *cluster, struct log_found *found,
-                        struct replica **ret, struct error *error)
+/* What open_log() reads and makes. It is separate from the cluster, so that a worker thread can
+ * own it while the loop goes on. */
+struct opening {
+    uv_work_t work;
+    struct cluster
+        *cluster; /* A worker reads only its options, which never change. */
+    struct cluster_dir dir;
+    struct log *log;
+    struct replica *replica;
+    struct error error;
+};
+
+static int open_replica(struct opening *opening, struct log_found *found,
+                        struct error *error)
 {
-    const struct cluster_options *options = &cluster->options;
+    const struct cluster_options *options = &opening->cluster->options;
+    const struct vote *vote = &opening->dir.vote;
     const struct replica_options replica_options = {
-        .id = vote_raft_id(&cluster->home.vote),
+        .id = vote_raft_id(vote),
         .address = options->address,
         .election_timeout_ms = options->election_timeout_ms,
         .heartbeat_ms = options->heartbeat_ms,
@@ -114,118 +125,134 @@ static int open_replica(struct cluster *cluster, struct log_found *found,
     };
     const struct replica_start start = {
         .now_ms = clock_ms(),
-        .term = cluster->home.vote.term,
-        .vote = cluster->home.vote.vote,
-        .promise_ms = cluster->home.vote.promise_ms,
+        .term = vote->term,
+        .vote = vote->vote,
+        .promise_ms = vote->promise_ms,
         .base = found->base,
         .entries = found->entries,
         .count = found->count,
         .applied_index = options->applied_index,
     };
-    return replica_new(&replica_options, &start, ret, error);
+    return replica_new(&replica_options, &start, &opening->replica, error);
 }
 
-/* Noted before anybody can count on it. */
-static int note_promise(struct cluster *cluster, struct error *error)
+/* Waits for the disk. Call take_log() afterwards, also after an error. */
+static int open_log(struct opening *opening, struct error *error)
 {
-    struct vote *vote = &cluster->home.vote;
-    cluster->promised_until_ms = clock_ms() + vote->promise_ms;
-    if (vote->promise_ms >= cluster->options.election_timeout_ms)
-        return 0;
-    vote->promise_ms = cluster->options.election_timeout_ms;
-    return vote_write(cluster->home.vote_file, vote, error);
-}
-
-/* It waits for the disk; nobody else looks at the home meanwhile. On failure
- * what there is was returned, too. */
-static int open_log(struct cluster *cluster, struct log **ret_log,
-                    struct replica **ret_replica, struct error *error)
-{
+    const struct cluster_options *options = &opening->cluster->options;
+    struct cluster_dir *dir = &opening->dir;
     struct log_found found = {0};
-    const struct log_options options = {
-        .directory = cluster->home.log_directory,
-        .vote_file = cluster->home.vote_file,
-        .log_id = cluster->home.vote.log_id,
-        .segment_bytes = cluster->options.segment_bytes,
-        .applied_index = cluster->options.applied_index,
-        .entries_max = cluster->options.kept_log_entries,
-        .context = cluster,
+    const struct log_options log_options = {
+        .directory = dir->log_directory,
+        .vote_file = dir->vote_file,
+        .log_id = dir->vote.log_id,
+        .segment_bytes = options->segment_bytes,
+        .applied_index = options->applied_index,
+        .entries_max = options->kept_log_entries,
+        .context = opening->cluster,
         .wake = cluster_wake,
         .written = cluster_on_written,
         .read = cluster_on_read,
     };
-    int rc = log_open(&options, ret_log, &found, error);
+    int rc = log_open(&log_options, &opening->log, &found, error);
     if (rc == 0)
-        rc = check_reach(&found, cluster->options.applied_index, error);
+        rc = check_reach(&found, options->applied_index, error);
     if (rc == 0)
-        rc = open_replica(cluster, &found, ret_replica, error);
-    if (rc == 0)
-        rc = note_promise(cluster, error);
+        rc = open_replica(opening, &found, error);
     log_found_close(&found);
-    return rc;
+    if (rc != 0 || dir->vote.promise_ms >= options->election_timeout_ms)
+        return rc;
+    /* A longer promise must be durable before a leader can rely on it. */
+    dir->vote.promise_ms = options->election_timeout_ms;
+    return vote_write(dir->vote_file, &dir->vote, error);
 }
 
-/* --- Founding a cluster of several -------------------------------------- */
-
-/* On a thread of libuv's pool. */
-static void found(uv_work_t *work)
+static void take_log(struct cluster *cluster, const struct opening *opening)
 {
-    struct cluster *cluster = work->data;
-    struct error *error = &cluster->founding_error;
-    int rc = cluster_home_found(&cluster->home, &cluster->home_options, error);
+    cluster->promised_until_ms = clock_ms() + cluster->dir.vote.promise_ms;
+    cluster->dir = opening->dir;
+    cluster->log = opening->log;
+    cluster->replica = opening->replica;
+}
+
+static int open_existing(struct cluster *cluster, struct error *error)
+{
+    struct opening opening = {.cluster = cluster, .dir = cluster->dir};
+    int rc = open_log(&opening, error);
+    take_log(cluster, &opening);
+    if (rc != 0 || cluster->options.members_count <= 1 ||
+        !cluster_was_always_alone(cluster))
+        return rc;
+    cluster->state = MEMBER_MISCONFIGURED;
+    log_close(cluster->log);
+    replica_free(cluster->replica);
+    cluster->log = NULL;
+    cluster->replica = NULL;
+    return 0;
+}
+
+/* --- MEMBER_CREATING --- */
+
+/* Runs on a worker thread. */
+static void create(uv_work_t *work)
+{
+    struct opening *opening = container_of(work, struct opening, work);
+    struct error *error = &opening->error;
+    int rc = cluster_dir_create_log(&opening->dir, &opening->cluster->options,
+                                    error);
     if (rc == 0)
-        rc = open_log(cluster, &cluster->founded_log, &cluster->founded_replica,
-                      error);
+        rc = open_log(opening, error);
     if (rc == 0)
-        rc = log_start(cluster->founded_log, error);
+        rc = log_start(opening->log, error);
     error->code = rc;
 }
 
-static void end(struct cluster *cluster);
+static void stop_log(struct cluster *cluster);
 
-static void on_found(uv_work_t *work, int status)
+static void on_created(uv_work_t *work, int status)
 {
-    struct cluster *cluster = work->data;
+    struct opening *opening = container_of(work, struct opening, work);
+    struct cluster *cluster = opening->cluster;
+    uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
     (void)status;
-    cluster->founding_now = false;
-    cluster->home.waiting = cluster->founding_error.code != 0;
-    cluster->log = cluster->founded_log;
-    cluster->replica = cluster->founded_replica;
+    take_log(cluster, opening);
+    cluster->state =
+        opening->error.code == 0 ? MEMBER_ACTIVE : MEMBER_BOOTSTRAPPING;
     if (cluster->closing) {
-        end(cluster);
-        return;
+        stop_log(cluster);
+    } else if (opening->error.code != 0) {
+        cluster_fail(cluster, &opening->error);
+    } else {
+        LOG_INFO("raft", "the cluster is founded",
+                 FIELD_U64("node", cluster->options.node_id),
+                 FIELD_U64("members", cluster->options.members_count));
+        members_cluster_id(cluster, cluster_id);
+        transport_identify(cluster->transport, cluster_id,
+                           vote_raft_id(&cluster->dir.vote));
+        initial_start(cluster);
+        cluster_wake(cluster);
     }
-    if (cluster->founding_error.code != 0) {
-        cluster_fail(cluster, &cluster->founding_error);
-        return;
-    }
-    LOG_INFO("raft", "the cluster is founded",
-             FIELD_U64("node", cluster->options.node_id),
-             FIELD_U64("members", cluster->options.members_count));
-    members_founded(cluster);
-    cluster_wake(cluster);
+    free(opening);
 }
 
-void cluster_found(struct cluster *cluster, uint64_t log_id)
+void cluster_create_log(struct cluster *cluster, uint64_t log_id)
 {
-    if (cluster->founding_now)
-        return;
-    cluster->founding_now = true;
-    cluster->home.vote.log_id = log_id;
-    cluster->work.data = cluster;
-    int rc = uv_queue_work(cluster->loop, &cluster->work, found, on_found);
-    assert(rc == 0); /* It only refuses a missing function. */
+    struct opening *opening = memory_new(sizeof *opening);
+    *opening = (struct opening){.cluster = cluster, .dir = cluster->dir};
+    opening->dir.vote.log_id = log_id;
+    cluster->state = MEMBER_CREATING;
+    uv_queue_work(cluster->loop, &opening->work, create, on_created);
 }
 
-/* --- Starting ----------------------------------------------------------- */
+/* --- Starting --- */
 
 static void free_state(struct cluster *cluster)
 {
     log_close(cluster->log);
     replica_free(cluster->replica);
     log_read_free(cluster->fetched);
-    members_close(cluster);
-    cluster_home_close(&cluster->home);
+    members_clear(cluster);
+    cluster_dir_close(&cluster->dir);
     cluster->log = NULL;
     cluster->replica = NULL;
     cluster->fetched = NULL;
@@ -253,7 +280,7 @@ static void close_handles(struct cluster *cluster)
     uv_close((uv_handle_t *)&cluster->wake, on_handle_closed);
 }
 
-/* From here on the object goes through on_handle_closed(). */
+/* Frees the cluster on failure, through on_handle_closed() once there are handles. */
 static int start(struct cluster *cluster, struct error *error)
 {
     int number = uv_async_init(cluster->loop, &cluster->wake, cluster_on_wake);
@@ -306,8 +333,9 @@ static void copy_options(struct cluster *cluster,
     copy->directory = copy_text(cluster, options->directory);
     copy->address = copy_text(cluster, options->address);
     copy->listen = copy_text(cluster, options->listen);
-    copy->home = copy_text(cluster, options->home != NULL ? options->home
-                                                          : options->directory);
+    copy->data_dir =
+        copy_text(cluster, options->data_dir != NULL ? options->data_dir
+                                                     : options->directory);
     copy->secret = arena_copy(&cluster->arena, options->secret);
     copy->secret_also = arena_copy(&cluster->arena, options->secret_also);
     struct cluster_address *members = arena_take(
@@ -326,19 +354,6 @@ static void copy_options(struct cluster *cluster,
         copy->kept_log_bytes = BOUND_KEPT_LOG_BYTES;
     if (copy->kept_log_entries == 0)
         copy->kept_log_entries = BOUND_KEPT_ENTRIES;
-    cluster->home_options = (struct cluster_home_options){
-        .directory = copy->directory,
-        .home = copy->home,
-        .node_id = copy->node_id,
-        .address = copy->address,
-        .segment_bytes = copy->segment_bytes,
-        .applied_index = copy->applied_index,
-        .members = copy->members,
-        .members_count = copy->members_count,
-        .needs_members = copy->needs_members,
-        .joins = copy->joins,
-        .lost = copy->lost,
-    };
 }
 
 int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
@@ -353,17 +368,15 @@ int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
     struct cluster *cluster = memory_new_zeroed(1, sizeof *cluster);
     cluster->loop = loop;
     cluster->callbacks = *callbacks;
-    cluster->home.directory = cluster->home.log_directory = -1;
     cluster->calls.ids = disk_random() >> 13;
     cluster->durable_index = options->applied_index;
-    cluster->copied_index = UINT64_MAX;
-    cluster->led_ms = clock_ms();
+    cluster->snapshot_index = UINT64_MAX;
+    cluster->leader_seen_ms = clock_ms();
     copy_options(cluster, options);
-    rc = cluster_home_open(&cluster->home_options, &cluster->home, error);
-    if (rc == 0 && !cluster->home.waiting)
-        rc = open_log(cluster, &cluster->log, &cluster->replica, error);
-    if (rc == 0 && cluster->log != NULL)
-        rc = founders_check(cluster, error);
+    rc = cluster_dir_open(&cluster->options, &cluster->dir, &cluster->state,
+                          error);
+    if (rc == 0 && member_has_log(cluster->state))
+        rc = open_existing(cluster, error);
     if (rc != 0) {
         free_state(cluster);
         free_cluster(cluster);
@@ -384,7 +397,8 @@ static void finish(struct cluster *cluster)
         return;
     calls_end(cluster);
     transfer_end(cluster);
-    door_close(cluster);
+    admit_close(cluster);
+    changes_close(cluster);
     free_state(cluster);
     if (cluster->leading_term != 0)
         cluster->callbacks.deposed(cluster->callbacks.context);
@@ -392,33 +406,25 @@ static void finish(struct cluster *cluster)
     close_handles(cluster);
 }
 
-/* On a thread of libuv's pool: it waits for the disk. */
-static void end_threads(uv_work_t *work)
+/* Runs on a worker thread, because it waits for the disk. */
+static void join_threads(uv_work_t *work)
 {
     struct cluster *cluster = work->data;
-    if (cluster->log == NULL)
-        return;
-    log_end(cluster->log);
-    /* The file is nobody else's now. An error shows at the next start: the node
-     * asks again, and is told again. */
-    if (cluster->home.removed) {
-        cluster->home.vote.stage = VOTE_REMOVED;
-        (void)vote_write(cluster->home.vote_file, &cluster->home.vote, NULL);
-    }
+    if (cluster->log != NULL)
+        log_end(cluster->log);
 }
 
-static void on_threads_ended(uv_work_t *work, int status)
+static void on_threads_joined(uv_work_t *work, int status)
 {
     (void)status;
     finish(work->data);
 }
 
-static void end(struct cluster *cluster)
+static void stop_log(struct cluster *cluster)
 {
-    cluster->work.data = cluster;
-    int rc = uv_queue_work(cluster->loop, &cluster->work, end_threads,
-                           on_threads_ended);
-    assert(rc == 0); /* It only refuses a missing function. */
+    cluster->close_work.data = cluster;
+    uv_queue_work(cluster->loop, &cluster->close_work, join_threads,
+                  on_threads_joined);
 }
 
 static void on_transport_closed(void *context)
@@ -439,6 +445,6 @@ void cluster_close(struct cluster *cluster, void (*done)(void *context),
         cluster->parts_open++;
         transport_close(cluster->transport, on_transport_closed, cluster);
     }
-    if (!cluster->founding_now)
-        end(cluster);
+    if (cluster->state != MEMBER_CREATING)
+        stop_log(cluster);
 }

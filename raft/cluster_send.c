@@ -1,6 +1,6 @@
 /* What goes to the other members: sender.h decides, and here are its connection and its
  * log. */
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
@@ -30,18 +30,22 @@ static struct sender_scene scene_of(const struct cluster *cluster,
     };
 }
 
-/* It fetches a state by the door. */
-static void tell_too_far(struct cluster *cluster, struct member *member,
-                         bool before)
+/* Tells a member whose entries are gone from the log to ask for a snapshot. */
+static void notify_behind(struct cluster *cluster, struct member *member,
+                          bool was_behind)
 {
+    enum { REPEAT_MS = 1000 };
     if (!member->sender.too_far)
         return;
-    if (!before)
+    if (!was_behind)
         LOG_WARN("raft",
                  "a member lacks entries that are no longer in the log: it is "
                  "to be rebuilt",
                  FIELD_U64("node", member->node_id));
-    outside_tell_behind(cluster, member, clock_ms());
+    if (clock_ms() - member->behind_sent_ms < REPEAT_MS)
+        return;
+    member->behind_sent_ms = clock_ms();
+    gossip_send(cluster, member->node_id, CALL_BEHIND, slice_text(""));
 }
 
 /* --- Messages ----------------------------------------------------------- */
@@ -63,13 +67,13 @@ static void send_log(struct cluster *cluster, struct member *member,
 {
     struct line line = {.cluster = cluster, .node_id = member->node_id};
     struct sender_scene scene = scene_of(cluster, &line);
-    bool before = member->sender.too_far;
+    bool was_behind = member->sender.too_far;
     if (effect->send.message.type == RAFT_INSTALL_SNAPSHOT)
         effect->send.stamp.time_ms = clock_ms();
     member->sender.raft_id = member->raft_id;
     sender_send(&member->sender, &scene, &effect->send.message,
                 &effect->send.stamp);
-    tell_too_far(cluster, member, before);
+    notify_behind(cluster, member, was_behind);
 }
 
 /* Another life of the node must not take for its own what was promised to the

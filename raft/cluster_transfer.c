@@ -3,7 +3,7 @@
  *     cluster_transfer() --> no more entries are taken --> somebody has
  *       everything --> it is asked to take over --> it leads: done
  *                             `--> it does not in time: this node goes on */
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
@@ -31,8 +31,7 @@ static bool is_there(const struct cluster *cluster, uint64_t raft_id,
     const struct member *member =
         members_find(cluster, handshake_node(raft_id));
     return member != NULL && member->proved_id == raft_id &&
-           transport_connected(cluster->transport, member->node_id,
-                               LANE_SMALL) &&
+           members_connected(cluster, member->node_id) &&
            now_ms - member->contact_ms < cluster->options.election_timeout_ms;
 }
 
@@ -61,7 +60,7 @@ static uint64_t choose(const struct cluster *cluster, uint32_t node_id,
 /* --- The transfer ------------------------------------------------------- */
 
 int cluster_transfer(struct cluster *cluster, uint32_t node_id,
-                     cluster_transferred done, void *context)
+                     cluster_done done, void *context)
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     uint64_t now = clock_ms();

@@ -28,11 +28,11 @@ const char *frame_type_name(enum frame_type type)
     return format == NULL ? "unknown frame" : format->name;
 }
 
-static enum frame_lane lane_of(enum frame_type type, size_t fields_bytes)
+static enum frame_channel lane_of(enum frame_type type, size_t fields_bytes)
 {
     bool heartbeat = type == FRAME_APPEND_ENTRIES &&
                      fields_bytes == frame_formats[type].fields_min;
-    return heartbeat ? LANE_SMALL : frame_formats[type].lane;
+    return heartbeat ? CHANNEL_CONTROL : frame_formats[type].channel;
 }
 
 /* --- Sending ------------------------------------------------------------ */
@@ -83,7 +83,7 @@ int frame_measure(const struct frame *frame, struct frame_size *ret)
         return ERR_TOO_LARGE;
     ret->head = FRAME_HEADER + fields;
     ret->payload = payload;
-    ret->lane = lane_of(frame->type, fields);
+    ret->channel = lane_of(frame->type, fields);
     return 0;
 }
 
@@ -139,7 +139,7 @@ int frame_header_decode(const uint8_t bytes[FRAME_HEADER],
         .fields_checksum = get_u64(bytes + 8),
         .stamp = {get_u64(bytes + 16), get_u64(bytes + 24)},
     };
-    ret->lane = lane_of(ret->type, fields);
+    ret->channel = lane_of(ret->type, fields);
     return 0;
 }
 

@@ -60,7 +60,7 @@ enum frame_type {
     FRAME_TYPES,
 };
 
-enum frame_lane { LANE_ENTRIES, LANE_SMALL, LANE_CALLS, LANES };
+enum frame_channel { CHANNEL_ENTRIES, CHANNEL_CONTROL, CHANNEL_CALLS, LANES };
 
 struct frame_stamp {
     uint64_t promise_ms;
@@ -106,7 +106,7 @@ unsigned frame_fit(const struct entry *entries, unsigned count);
 struct frame_size {
     size_t head; /* Header and fields. */
     size_t payload;
-    enum frame_lane lane;
+    enum frame_channel channel;
 };
 
 /* Errors: ERR_TOO_LARGE. */
@@ -121,7 +121,7 @@ void frame_encode(const struct frame *frame, const struct frame_size *size,
 
 struct frame_header {
     enum frame_type type;
-    enum frame_lane lane;
+    enum frame_channel channel;
     uint32_t fields_bytes;
     uint32_t payload_bytes;
     uint64_t fields_checksum;

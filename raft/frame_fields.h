@@ -14,7 +14,8 @@ struct frame_format {
     uint32_t fields_min;
     uint32_t fields_max;
     uint32_t payload_max;
-    enum frame_lane lane; /* AppendEntries without entries: LANE_SMALL. */
+    enum frame_channel
+        channel; /* AppendEntries without entries: CHANNEL_CONTROL. */
     /* Writes the fields. */
     void (*encode)(const struct frame *frame, struct encoder *to);
     /* Reads them; payload, buffer, room for entries and the sender's id are

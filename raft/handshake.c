@@ -122,7 +122,7 @@ static int check_form(const struct handshake *handshake, const uint8_t *hello,
         return error_set(error, ERR_INVALID,
                          "it plays this side's part: a reflection?");
     if ((hello[HELLO_PURPOSE] >= LANES &&
-         hello[HELLO_PURPOSE] != HANDSHAKE_DOOR) ||
+         hello[HELLO_PURPOSE] != HANDSHAKE_JOIN) ||
         hello[HELLO_SECURED] > 1 ||
         handshake_node(get_u64(hello + HELLO_RAFT_ID)) == 0)
         return error_set(error, ERR_INVALID,
@@ -166,7 +166,7 @@ static int check_cluster(const struct handshake *handshake, struct error *error)
         memcmp(own, its, sizeof none) == 0)
         return 0;
     /* At the door of a recovered cluster its former members learn that they are none. */
-    if ((int)handshake->peer.purpose == HANDSHAKE_DOOR &&
+    if ((int)handshake->peer.purpose == HANDSHAKE_JOIN &&
         (handshake_succeeds(its, own) || handshake_succeeds(own, its)))
         return 0;
     if (handshake_succeeds(its, own))
@@ -208,7 +208,7 @@ static int check_identity(const struct handshake *handshake,
                          "address leads back here, or two nodes have the same "
                          "--node-id",
                          handshake_node(its));
-    if ((int)handshake->peer.purpose == HANDSHAKE_DOOR)
+    if ((int)handshake->peer.purpose == HANDSHAKE_JOIN)
         return 0;
     if (options->role == HANDSHAKE_DIALER) {
         if (!handshake_means(options->wanted_id, its))
@@ -232,7 +232,7 @@ static void note_process(struct handshake *handshake, const uint8_t *hello)
     if (options->role == HANDSHAKE_DIALER)
         handshake->holder = get_u64(hello + HELLO_WANTED);
     else if (options->find_holder != NULL &&
-             (int)handshake->peer.purpose != HANDSHAKE_DOOR)
+             (int)handshake->peer.purpose != HANDSHAKE_JOIN)
         handshake->holder = options->find_holder(
             options->context, handshake->peer.raft_id, instance);
 }
@@ -250,7 +250,7 @@ static int hear_hello(struct handshake *handshake, struct error *error)
     handshake->peer.version = hello[HELLO_VERSION] < HANDSHAKE_VERSION
                                   ? hello[HELLO_VERSION]
                                   : HANDSHAKE_VERSION;
-    handshake->peer.purpose = (enum frame_lane)hello[HELLO_PURPOSE];
+    handshake->peer.purpose = (enum frame_channel)hello[HELLO_PURPOSE];
     memcpy(handshake->peer.cluster_id, hello + HELLO_CLUSTER,
            HANDSHAKE_CLUSTER_ID);
     handshake->peer.level = 1;

@@ -27,7 +27,7 @@
  *     0 magic u32     "POSH"             16 wanted u64    listener: holder
  *     4 version u8                       24 cluster id    16 bytes
  *     5 role u8       enum               40 nonce         32 bytes
- *     6 purpose u8    enum frame_lane    72 checksum u64  XXH3 of the rest
+ *     6 purpose u8    enum frame_channel    72 checksum u64  XXH3 of the rest
  *     7 secured u8    1: has a secret
  *     8 raft id u64
  *
@@ -56,8 +56,8 @@ enum {
     HANDSHAKE_PROOF = 32,
     HANDSHAKE_NONCE = 32,
     HANDSHAKE_CLUSTER_ID = 16,
-    /* A purpose that is no lane: a visitor of any member (door.h). */
-    HANDSHAKE_DOOR = 16,
+    /* A purpose that is no lane: a visitor of any member (join.h). */
+    HANDSHAKE_JOIN = 16,
 };
 
 enum handshake_role { HANDSHAKE_DIALER = 1, HANDSHAKE_LISTENER = 2 };
@@ -70,7 +70,7 @@ struct handshake_options {
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]; /* Zero: not known yet. */
     uint64_t raft_id;
     uint64_t wanted_id;             /* Dialer: whom it looks for. */
-    enum frame_lane purpose;        /* Dialer: of the connection. */
+    enum frame_channel purpose;     /* Dialer: of the connection. */
     uint8_t nonce[HANDSHAKE_NONCE]; /* Random, never used before. */
     uint64_t instance; /* Of this process; takes its place in it. */
     uint8_t level;     /* Feature level that this program knows; as well. */
@@ -94,7 +94,7 @@ struct handshake_peer {
     uint64_t instance; /* 0: of version 1. */
     uint8_t level;     /* Feature level that it knows; 1 in version 1. */
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
-    enum frame_lane purpose;
+    enum frame_channel purpose;
 };
 
 /* A secret as HMAC takes it: the hash of one that is longer than a block means

@@ -247,7 +247,7 @@ int membership_admit(const struct membership *now,
     int rc = check_newcomer(newcomer, error);
     if (rc != 0)
         return rc;
-    if (newcomer->leaves)
+    if (newcomer->damaged)
         return membership_release(now, newcomer->id, ret, error);
     const struct replica_member *known = find_node(now, node_id);
     if (known != NULL && known->id == newcomer->id) {

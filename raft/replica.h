@@ -135,7 +135,7 @@ struct replica_newcomer {
     uint64_t id; /* Of this life: incarnation << 16 | node id. */
     const char *address;
     bool empty;        /* It waits for a copy of the state. */
-    bool leaves;       /* What it has is damaged: it is to be removed. */
+    bool damaged;      /* What it has is damaged: it is to be removed. */
     uint64_t asked_ms; /* When it came with this question. */
 };
 

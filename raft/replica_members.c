@@ -189,7 +189,7 @@ int replica_admit(struct replica *replica, uint64_t now_ms,
     free((void *)now.members);
     /* A voter that needs a copy may be needed to commit anything at all, its own
      * new address included. */
-    if (rc == 0 && !newcomer->empty && !newcomer->leaves &&
+    if (rc == 0 && !newcomer->empty && !newcomer->damaged &&
         (change.kind == MEMBERSHIP_KEEP || !may_change(replica)))
         return 0;
     int quiet = check_quiet(replica, error);

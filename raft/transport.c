@@ -5,7 +5,7 @@
 #include "base/logger.h"
 #include "base/memory.h"
 #include "raft/disk.h"
-#include "raft/transport_inside.h"
+#include "raft/transport_internal.h"
 
 #include <assert.h>
 #include <netinet/in.h>
@@ -80,7 +80,7 @@ static uint64_t find_holder(void *context, uint64_t raft_id, uint64_t instance)
 
 int transport_shake(struct transport *transport, uv_tcp_t *tcp,
                     enum handshake_role role, uint64_t wanted,
-                    enum frame_lane purpose, struct handshake *ret,
+                    enum frame_channel purpose, struct handshake *ret,
                     struct error *error)
 {
     struct handshake_options options = {
@@ -447,22 +447,22 @@ int transport_send(struct transport *transport, uint64_t to,
         return rc;
     if (peer == NULL)
         return ERR_NOT_FOUND;
-    return lane_send(&peer->lanes[size.lane], frame, &size);
+    return lane_send(&peer->lanes[size.channel], frame, &size);
 }
 
 bool transport_connected(const struct transport *transport, uint64_t id,
-                         enum frame_lane lane)
+                         enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return peer != NULL && peer->lanes[lane].state == LANE_OPEN;
+    return peer != NULL && peer->lanes[channel].state == LANE_OPEN;
 }
 
 bool transport_encrypts(const struct transport *transport, uint64_t id,
-                        enum frame_lane lane)
+                        enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return transport_connected(transport, id, lane) &&
-           peer->lanes[lane].secure != NULL;
+    return transport_connected(transport, id, channel) &&
+           peer->lanes[channel].secure != NULL;
 }
 
 const char *transport_successor(const struct transport *transport)
@@ -504,10 +504,10 @@ bool transport_gives_way(const struct transport *transport)
 }
 
 size_t transport_queued(const struct transport *transport, uint64_t id,
-                        enum frame_lane lane)
+                        enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return peer == NULL ? 0 : peer->lanes[lane].queued_bytes;
+    return peer == NULL ? 0 : peer->lanes[channel].queued_bytes;
 }
 
 struct transport_figures transport_figures(const struct transport *transport)

@@ -72,12 +72,13 @@ struct transport_callbacks {
     /* Frames to the peer can be sent on this lane, or no more. `peer` is the
      * id by which it was added; `raft_id` whom was found there. May be NULL. */
     void (*connected)(void *context, uint64_t peer, uint64_t raft_id,
-                      enum frame_lane lane);
-    void (*disconnected)(void *context, uint64_t peer, enum frame_lane lane);
-    /* Somebody came by the door (door.h) with this request, whose bytes are
+                      enum frame_channel channel);
+    void (*disconnected)(void *context, uint64_t peer,
+                         enum frame_channel channel);
+    /* Somebody came by the door (join.h) with this request, whose bytes are
      * borrowed. The connection is the callee's. May be NULL. */
-    void (*visited)(void *context, uint64_t from, struct slice request,
-                    struct wire *wire);
+    void (*join_requested)(void *context, uint64_t from, struct slice request,
+                           struct wire *wire);
 };
 
 /* Listens; the process ignores SIGPIPE from then on. Resolving the own address
@@ -132,10 +133,10 @@ int transport_send(struct transport *transport, uint64_t to,
                    const struct frame *frame);
 
 bool transport_connected(const struct transport *transport, uint64_t peer,
-                         enum frame_lane lane);
+                         enum frame_channel channel);
 /* Whether such frames go out encrypted now. */
 bool transport_encrypts(const struct transport *transport, uint64_t peer,
-                        enum frame_lane lane);
+                        enum frame_channel channel);
 /* Returns the feature level that the peer's program knows, as it said when it was
  * connected last; 0: it has not been. */
 uint8_t transport_level_of(const struct transport *transport, uint64_t peer);
@@ -154,7 +155,7 @@ bool transport_is_double(const struct transport *transport);
 bool transport_gives_way(const struct transport *transport);
 /* Bytes that wait to be written. */
 size_t transport_queued(const struct transport *transport, uint64_t peer,
-                        enum frame_lane lane);
+                        enum frame_channel channel);
 
 /* Since the start, and now. */
 struct transport_figures {

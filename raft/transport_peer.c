@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "raft/transport_inside.h"
+#include "raft/transport_internal.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -41,7 +41,7 @@ struct peer *peer_new(struct transport *transport, uint64_t id,
     }
     transport->holds++;
     for (unsigned i = 0; i < LANES; i++)
-        lane_init(&peer->lanes[i], peer, (enum frame_lane)i);
+        lane_init(&peer->lanes[i], peer, (enum frame_channel)i);
     return peer;
 }
 
@@ -185,13 +185,13 @@ static void tell_lanes(struct peer *peer, int status)
         peer_complain(peer, &error);
     }
     for (unsigned i = 0; i < LANES; i++) {
-        struct lane *lane = &peer->lanes[i];
-        if (lane->state != LANE_RESOLVING)
+        struct channel *channel = &peer->lanes[i];
+        if (channel->state != LANE_RESOLVING)
             continue;
         if (peer->found_count > 0)
-            lane_connect(lane);
+            lane_connect(channel);
         else
-            lane_unresolved(lane);
+            lane_unresolved(channel);
     }
 }
 
@@ -227,7 +227,7 @@ static void look_up(struct peer *peer)
     peer->holds++;
 }
 
-void peer_resolve(struct peer *peer, struct lane *lane)
+void peer_resolve(struct peer *peer, struct channel *channel)
 {
     if (peer->looking)
         return;
@@ -236,7 +236,7 @@ void peer_resolve(struct peer *peer, struct lane *lane)
         return;
     }
     peer->found_count = 1;
-    lane_connect(lane);
+    lane_connect(channel);
 }
 
 /* --- What is said about it ---------------------------------------------- */

@@ -5,7 +5,7 @@
  * the line takes them: so there is no second copy of what waits, and a large
  * entry does not keep the loop. */
 #include "base/memory.h"
-#include "raft/transport_inside.h"
+#include "raft/transport_internal.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@ enum {
 /* One frame on its way, with references to what it is made of. */
 struct outgoing {
     uv_write_t request;
-    struct lane *lane;
+    struct channel *channel;
     size_t bytes;
     /* Of a line with TLS alone: */
     struct outgoing *next;
@@ -83,11 +83,11 @@ static unsigned list_pieces(struct outgoing *outgoing,
 static void on_written(uv_write_t *request, int status)
 {
     struct outgoing *outgoing = (struct outgoing *)(void *)request;
-    struct lane *lane = outgoing->lane;
-    lane->queued_bytes -= outgoing->bytes;
+    struct channel *channel = outgoing->channel;
+    channel->queued_bytes -= outgoing->bytes;
     free_outgoing(outgoing);
     if (status < 0)
-        lane_broken(lane, status);
+        lane_broken(channel, status);
 }
 
 /* Drops the first bytes of the pieces; returns how many pieces are left. */
@@ -109,7 +109,7 @@ static unsigned skip_bytes(uv_buf_t *pieces, unsigned count, size_t bytes)
 static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces,
                         unsigned count)
 {
-    uv_stream_t *stream = (uv_stream_t *)&outgoing->lane->tcp;
+    uv_stream_t *stream = (uv_stream_t *)&outgoing->channel->tcp;
     int taken = uv_try_write(stream, pieces, count);
     if (taken == UV_EAGAIN)
         taken = 0;
@@ -124,10 +124,10 @@ static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces,
 
 /* --- A line with TLS ---------------------------------------------------- */
 
-static void drop_first(struct lane *lane)
+static void drop_first(struct channel *channel)
 {
-    struct outgoing *first = lane->sealing.first;
-    lane->sealing.first = first->next;
+    struct outgoing *first = channel->sealing.first;
+    channel->sealing.first = first->next;
     free(first->pieces);
     free_outgoing(first);
 }
@@ -143,13 +143,14 @@ static void advance(struct outgoing *outgoing, size_t bytes)
 
 /* The next plain bytes that wait, at most a record: from where they lie when
  * they fill one, else gathered in the room. */
-static struct slice take_record(struct lane *lane, uint8_t room[SECURE_RECORD])
+static struct slice take_record(struct channel *channel,
+                                uint8_t room[SECURE_RECORD])
 {
     struct outgoing *first;
     size_t length = 0;
-    while (length < SECURE_RECORD && (first = lane->sealing.first) != NULL) {
+    while (length < SECURE_RECORD && (first = channel->sealing.first) != NULL) {
         if (first->piece == first->pieces_count) {
-            drop_first(lane);
+            drop_first(channel);
             continue;
         }
         const uv_buf_t piece = first->pieces[first->piece];
@@ -165,15 +166,15 @@ static struct slice take_record(struct lane *lane, uint8_t room[SECURE_RECORD])
 }
 
 /* Returns how many plain bytes that were. */
-static size_t seal_some(struct lane *lane)
+static size_t seal_some(struct channel *channel)
 {
     uint8_t room[SECURE_RECORD];
     struct slice record;
     size_t sum = 0;
     while (sum < SEALED_BYTES &&
-           (record = take_record(lane, room)).length > 0) {
+           (record = take_record(channel, room)).length > 0) {
         struct error error = {0};
-        int rc = secure_write(lane->secure, record, &error);
+        int rc = secure_write(channel->secure, record, &error);
         assert(rc == 0); /* It writes to memory. */
         (void)rc;
         sum += record.length;
@@ -181,39 +182,39 @@ static size_t seal_some(struct lane *lane)
     return sum;
 }
 
-static int write_sealed(struct lane *lane);
+static int write_sealed(struct channel *channel);
 
 static void on_sealed_written(uv_write_t *request, int status)
 {
-    struct lane *lane = request->data;
-    lane->queued_bytes -= lane->sealing.writing_bytes;
-    lane->sealing.writing_bytes = 0;
-    if (status == 0 && lane->state == LANE_OPEN)
-        status = write_sealed(lane);
+    struct channel *channel = request->data;
+    channel->queued_bytes -= channel->sealing.writing_bytes;
+    channel->sealing.writing_bytes = 0;
+    if (status == 0 && channel->state == LANE_OPEN)
+        status = write_sealed(channel);
     if (status < 0)
-        lane_broken(lane, status);
+        lane_broken(channel, status);
 }
 
-static int write_sealed(struct lane *lane)
+static int write_sealed(struct channel *channel)
 {
-    uv_stream_t *stream = (uv_stream_t *)&lane->tcp;
-    for (unsigned i = 1; lane->sealing.writing_bytes == 0; i++) {
-        size_t plain = seal_some(lane);
+    uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
+    for (unsigned i = 1; channel->sealing.writing_bytes == 0; i++) {
+        size_t plain = seal_some(channel);
         if (plain == 0)
             break;
-        struct slice sealed = secure_output(lane->secure);
+        struct slice sealed = secure_output(channel->secure);
         uv_buf_t piece = uv_buf_init((char *)(uintptr_t)sealed.data,
                                      (unsigned)sealed.length);
         int taken = i < SEALED_WRITES ? uv_try_write(stream, &piece, 1) : 0;
         if (taken < 0 && taken != UV_EAGAIN)
             return taken;
         if (skip_bytes(&piece, 1, taken > 0 ? (size_t)taken : 0) == 0) {
-            lane->queued_bytes -= plain;
+            channel->queued_bytes -= plain;
             continue;
         }
-        lane->sealing.writing_bytes = plain;
-        lane->sealing.request.data = lane;
-        return uv_write(&lane->sealing.request, stream, &piece, 1,
+        channel->sealing.writing_bytes = plain;
+        channel->sealing.request.data = channel;
+        return uv_write(&channel->sealing.request, stream, &piece, 1,
                         on_sealed_written);
     }
     return 0;
@@ -222,7 +223,7 @@ static int write_sealed(struct lane *lane)
 static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces,
                         unsigned count)
 {
-    struct sealing *sealing = &outgoing->lane->sealing;
+    struct sealing *sealing = &outgoing->channel->sealing;
     outgoing->pieces = memory_new(count * sizeof *pieces);
     memcpy(outgoing->pieces, pieces, count * sizeof *pieces);
     outgoing->pieces_count = count;
@@ -233,51 +234,51 @@ static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces,
     else
         sealing->last->next = outgoing;
     sealing->last = outgoing;
-    return write_sealed(outgoing->lane);
+    return write_sealed(outgoing->channel);
 }
 
-void lane_forget_writes(struct lane *lane)
+void lane_forget_writes(struct channel *channel)
 {
-    while (lane->sealing.first != NULL)
-        drop_first(lane);
-    lane->sealing = (struct sealing){0};
-    lane->queued_bytes = 0;
+    while (channel->sealing.first != NULL)
+        drop_first(channel);
+    channel->sealing = (struct sealing){0};
+    channel->queued_bytes = 0;
 }
 
-size_t lane_unwritten(const struct lane *lane)
+size_t lane_unwritten(const struct channel *channel)
 {
     size_t there =
-        uv_stream_get_write_queue_size((const uv_stream_t *)&lane->tcp);
-    return lane->secure == NULL ? there : there + lane->queued_bytes;
+        uv_stream_get_write_queue_size((const uv_stream_t *)&channel->tcp);
+    return channel->secure == NULL ? there : there + channel->queued_bytes;
 }
 
 /* --- Both --------------------------------------------------------------- */
 
-void lane_write(struct lane *lane, const struct frame *frame,
+void lane_write(struct channel *channel, const struct frame *frame,
                 const struct frame_size *size)
 {
     uv_buf_t pieces[1 + BOUND_APPEND_ENTRIES];
     struct outgoing *outgoing;
-    struct transport_figures *figures = &lane->peer->transport->figures;
+    struct transport_figures *figures = &channel->peer->transport->figures;
     unsigned references = frame->type == FRAME_APPEND_ENTRIES
                               ? frame->message.append_entries.n_entries
                               : 1;
     size_t fixed = sizeof *outgoing + references * sizeof *outgoing->references;
     outgoing = memory_new(fixed + size->head);
-    outgoing->lane = lane;
+    outgoing->channel = channel;
     outgoing->bytes = size->head + size->payload;
     outgoing->references_count = 0;
     uint8_t *head = (uint8_t *)outgoing + fixed;
     frame_encode(frame, size, head);
     unsigned count = list_pieces(outgoing, frame, size, head, pieces);
-    lane->queued_bytes += outgoing->bytes;
-    lane->pushed_bytes += outgoing->bytes;
+    channel->queued_bytes += outgoing->bytes;
+    channel->pushed_bytes += outgoing->bytes;
     figures->frames_sent++;
     figures->bytes_sent += outgoing->bytes;
-    if (lane->secure != NULL) {
+    if (channel->secure != NULL) {
         int rc = queue_pieces(outgoing, pieces, count);
         if (rc != 0)
-            lane_broken(lane, rc);
+            lane_broken(channel, rc);
         return;
     }
     int rc = write_pieces(outgoing, pieces, count);

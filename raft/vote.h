@@ -24,7 +24,7 @@
 
 enum vote_stage {
     /* The log beside it is being made and holds nothing that counts. */
-    VOTE_FOUNDING = 1,
+    VOTE_EMPTY = 1,
     VOTE_SERVING = 2,
     /* The cluster goes on without it: nothing here counts any more. */
     VOTE_REMOVED = 3,

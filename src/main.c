@@ -4,7 +4,7 @@
 #include "cli/invocation.h"
 #include "crash_log.h"
 #include "node.h"
-#include "process_again.h"
+#include "process_restart.h"
 #include "settings.h"
 
 #include <fcntl.h>
@@ -43,7 +43,7 @@ static int serve(struct invocation *invocation)
     bool again = false;
     int rc = node_run(&settings, &again, &error);
     if (again)
-        process_begin_anew();
+        process_restart();
     if (rc != 0)
         LOG_ERROR("node", "cannot start", FIELD_TEXT("error", error.text));
     logger_flush();
@@ -104,7 +104,7 @@ static void occupy_standard_streams(void)
 int main(int argc, char **argv)
 {
     occupy_standard_streams();
-    process_remember(argc, argv);
+    process_save_arguments(argc, argv);
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return subcommand_main(&command_version, 1, argv);
     settings_init();

@@ -2,7 +2,7 @@
  * is kept in memory, and starts leading once everything acknowledged earlier is
  * applied. */
 #include "node_internal.h"
-#include "process_again.h"
+#include "process_restart.h"
 
 #include "base/bounds.h"
 #include "base/clock.h"
@@ -115,7 +115,7 @@ void node_die(struct node *node, const char *component,
 {
     if (node_give_up_state(node, error)) {
         index_distrust(node->index);
-        process_begin_anew();
+        process_restart();
     }
     LOG_ERROR(component, "this node cannot go on and stops",
               FIELD_TEXT("error", error->text));
@@ -253,7 +253,7 @@ static void on_deposed(void *context)
     proposer_deposed(node->proposer, clock_ms());
 }
 
-static void on_requested(void *context, const struct cluster_asked *asked)
+static void on_requested(void *context, const struct cluster_call *asked)
 {
     struct node *node = context;
     gateway_requested(node->gateway, asked);
@@ -273,7 +273,7 @@ struct cluster_callbacks node_cluster_callbacks(struct node *node)
         .leading = on_leading,
         .deposed = on_deposed,
         .requested = on_requested,
-        .state_wanted = node_on_state_wanted,
+        .snapshot_requested = node_on_snapshot_requested,
         .invited = node_on_invited,
         .failed = on_failed,
     };

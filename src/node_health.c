@@ -1,6 +1,6 @@
 /* Damage to this node's state that was found while it runs. The node goes on with it
  * until the others let it go (membership.h): what is damaged is refused when it is read,
- * and the rest is needed. It asks by the door (rebuild.h), also after a restart. */
+ * and the rest is needed. It asks to be removed (rebuild.h), also after a restart. */
 #include "node_internal.h"
 
 #include "base/clock.h"
@@ -94,7 +94,7 @@ static void compare_state(struct node *node, const uint32_t *voters,
 static void ask_to_leave(struct node *node)
 {
     uint64_t now = clock_ms();
-    cluster_leave(node->cluster);
+    cluster_set_damaged(node->cluster);
     if (cluster_status(node->cluster).role != CLUSTER_LEADER ||
         (node->gave_way_ms != 0 && now - node->gave_way_ms < GIVE_WAY_EVERY_MS))
         return;

@@ -76,7 +76,7 @@ struct node {
     struct recovery *recovery;
     struct gateway *gateway;
     struct handover *handover;
-    struct state_giver *giver;
+    struct snapshot_sender *snapshot_sender;
     struct rebuild *rebuild;
     struct address_file known; /* Other members, from settings and files. */
     bool alone; /* DIR/members said at the start that there are no others. */
@@ -140,8 +140,9 @@ bool node_give_up_state(struct node *node, const struct error *reason);
 bool node_on_removed(void *node, bool rejoin);
 /* Stops in order, and begins the process anew. */
 void node_restart(void *node);
-void node_on_state_wanted(void *node, const struct cluster_guest *guest);
-const char *node_on_invited(void *node, const char *address);
+void node_on_snapshot_requested(void *node, uint32_t node_id,
+                                struct wire *wire);
+bool node_on_invited(void *node, const char *address);
 
 /* node_health.c */
 

@@ -1,6 +1,6 @@
 /* Creates the parts of a node and connects them. */
 #include "node_internal.h"
-#include "process_again.h"
+#include "process_restart.h"
 
 #include "src/state/watermarks.h"
 #include "storage/model/feature_level.h"
@@ -105,7 +105,7 @@ int node_open_cluster(struct node *node, struct error *error)
             .address = node->settings->members[i].address};
     struct cluster_options options = {
         .directory = node->dir.log,
-        .home = node->settings->data_dir,
+        .data_dir = node->settings->data_dir,
         .node_id = node->settings->node_id,
         .address = node_raft_address(node->settings),
         .listen = node->settings->raft_listen,
@@ -115,9 +115,10 @@ int node_open_cluster(struct node *node, struct error *error)
         .credentials = credentials,
         .members = members,
         .members_count = node->settings->member_count,
-        .needs_members = settings_in_kubernetes(),
-        .joins = node->settings->join_url != NULL,
-        .lost = node->lost,
+        .start = node->lost                         ? CLUSTER_START_REBUILD
+                 : node->settings->join_url != NULL ? CLUSTER_START_JOIN
+                 : settings_in_kubernetes()         ? CLUSTER_START_LISTED
+                                                    : CLUSTER_START_ANY,
         .election_timeout_ms = node->settings->election_timeout_ms,
         .heartbeat_ms = node->settings->heartbeat_ms,
         .level = FEATURE_LEVEL_KNOWN,
@@ -366,12 +367,13 @@ static void make_background_parts(struct node *node,
     node->backups = backups_new(&backups);
     node->scrubber =
         scrubber_start(&node->loop, node->store, node_on_scrubbed, node);
-    const struct state_giver_parts giver = {.loop = &node->loop,
-                                            .store = node->store,
-                                            .writer = node->writer,
-                                            .cluster = node->cluster,
-                                            .watermarks = watermarks};
-    node->giver = state_giver_new(&giver);
+    const struct snapshot_sender_parts snapshot_sender = {
+        .loop = &node->loop,
+        .store = node->store,
+        .writer = node->writer,
+        .cluster = node->cluster,
+        .watermarks = watermarks};
+    node->snapshot_sender = snapshot_sender_new(&snapshot_sender);
     const struct rebuild_parts rebuild = {
         .loop = &node->loop,
         .cluster = node->cluster,
@@ -384,7 +386,7 @@ static void make_background_parts(struct node *node,
                                  setting_text_variable("POSTOFFICE_CA_FILE",
                                                        true)}},
         .keys = &node->session_keys,
-        .rejoin = settings->rejoin && !process_has_begun_anew(),
+        .rejoin = settings->rejoin && !process_was_restarted(),
         .removed = node_on_removed,
         .restart = node_restart,
         .context = node,
@@ -405,7 +407,7 @@ void node_make_service(struct node *node)
     write_url(settings, node->url, sizeof node->url);
     struct service_parts parts = {
         .loop = &node->loop,
-        .giver = node->giver,
+        .snapshot_sender = node->snapshot_sender,
         .rebuild = node->rebuild,
         .definitions = &node->definitions.told,
         .backups = node->backups,

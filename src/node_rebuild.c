@@ -42,7 +42,7 @@ static bool has_old_state(const struct node *node)
     struct vote vote;
     if (access(node->dir.log, F_OK) != 0)
         return false;
-    return vote_peek(node->dir.log, &vote) ? vote.stage != VOTE_FOUNDING
+    return vote_peek(node->dir.log, &vote) ? vote.stage != VOTE_EMPTY
                                            : has_entries(&node->dir);
 }
 
@@ -100,14 +100,8 @@ static int mark_lost(struct node *node, const struct error *reason,
                      struct error *error)
 {
     struct address_file file = node->known;
-    struct cluster_member members[ADDRESS_FILE_MAX];
-    unsigned count =
-        node->cluster == NULL
-            ? 0
-            : cluster_members(node->cluster, members, ADDRESS_FILE_MAX);
-    for (unsigned i = 0; i < count; i++)
-        if (members[i].node_id != node->settings->node_id)
-            address_file_add(&file, members[i].address);
+    if (node->cluster != NULL)
+        rebuild_add_members(node->cluster, node->settings->node_id, &file);
     snprintf(file.reason, sizeof file.reason, "%s", reason->text);
     return address_file_write(&node->dir, ADDRESS_FILE_REBUILD, &file, error);
 }
@@ -165,34 +159,32 @@ bool node_on_removed(void *context, bool rejoin)
 
 /* ---- Callbacks of the cluster ---- */
 
-void node_on_state_wanted(void *context, const struct cluster_guest *guest)
+void node_on_snapshot_requested(void *context, uint32_t node_id,
+                                struct wire *wire)
 {
     struct node *node = context;
     uint64_t index = node_settle(node);
-    struct wire wire = guest->wire;
-    if (node->giver != NULL && index != 0) {
-        state_giver_give(node->giver, guest, index);
+    if (node->snapshot_sender != NULL && index != 0) {
+        snapshot_sender_start(node->snapshot_sender, node_id, wire, index);
         return;
     }
-    (void)door_reply(&wire, DOOR_LATER, "too much waits to be applied", NULL);
-    wire_close(&wire);
+    (void)join_reply(wire, JOIN_RETRY, "too much waits to be applied", NULL);
+    wire_close(wire);
 }
 
-const char *node_on_invited(void *context, const char *address)
+/* A removed node keeps the hint in DIR/rebuild, and asks as an empty one after the restart. */
+bool node_on_invited(void *context, const char *address)
 {
     struct node *node = context;
-    struct cluster_status status = cluster_status(node->cluster);
-    struct error reason = {.code = ERR_CORRUPT,
-                           .text = "it was removed, and is invited again"};
-    if (status.removed) {
-        address_file_add(&node->known, address);
-        if (!node_give_up_state(node, &reason))
-            return "its data directory cannot be changed";
-        node_restart(node);
-        return NULL;
+    const struct error reason = {
+        .code = ERR_CORRUPT, .text = "it was removed, and is invited again"};
+    if (cluster_status(node->cluster).state == MEMBER_JOINING) {
+        rebuild_hint(node->rebuild, address);
+        return true;
     }
-    if (!status.joins)
-        return "it waits for the other first members of --initial-cluster";
-    rebuild_invited(node->rebuild, address);
-    return NULL;
+    address_file_add(&node->known, address);
+    if (!node_give_up_state(node, &reason))
+        return false;
+    node_restart(node);
+    return true;
 }

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "process_again.h"
+#include "process_restart.h"
 
 #include <signal.h>
 
@@ -62,8 +62,8 @@ static void on_dispatcher_closed(void *context)
     ca_store_free(node->ca_store);
     node->ca_store = NULL;
     resolver_close(node->resolver, ignore_closed, node);
-    state_giver_close(node->giver, ignore_closed, node);
-    rebuild_close(node->rebuild, ignore_closed, node);
+    snapshot_sender_close(node->snapshot_sender);
+    rebuild_close(node->rebuild);
     reads_close(node->reads, ignore_closed, node);
     reads_close(node->searches, ignore_closed, node);
     backups_close(node->backups, ignore_closed, node);
@@ -104,12 +104,12 @@ static void on_handover_closed(void *context)
     maintenance_close(node->maintenance, on_maintenance_closed, node);
 }
 
-/* The vote file is nobody's any more, and says how this node has voted. */
-static void install_state(struct node *node)
+/* The vote file is closed now, and holds the last vote of this node. */
+static void finish_rebuild(struct node *node)
 {
     struct error error = {0};
-    if (node->again && rebuild_install(node->rebuild, &error) != 0)
-        LOG_ERROR("rebuild", "the copied state is not used",
+    if (rebuild_finish(node->rebuild, &error) != 0)
+        LOG_ERROR("rebuild", "the data directory is not changed",
                   FIELD_TEXT("error", error.text));
 }
 
@@ -122,7 +122,7 @@ static void on_cluster_closed(void *context)
     if (writer_failure(node->writer, &failure) != 0)
         node_die(node, "store", &failure);
     node_take_applied(node);
-    install_state(node);
+    finish_rebuild(node);
     proposer_expire(node->proposer, UINT64_MAX);
     reads_stop(node->reads);
     reads_stop(node->searches);
@@ -148,7 +148,7 @@ static void on_http_closed(void *context)
     self_target_guard_close(&node->self_target_guard);
     clock_watch_close(&node->clock_watch);
     disk_watch_close(&node->disk_watch);
-    state_giver_stop(node->giver);
+    snapshot_sender_stop(node->snapshot_sender);
     rebuild_stop(node->rebuild);
     cluster_close(node->cluster, on_cluster_closed, node);
 }

@@ -486,7 +486,7 @@ static void read_state(struct settings *settings)
     struct vote vote;
     snprintf(path, sizeof path, "%.4000s/log", settings->data_dir);
     bool found = vote_peek(path, &vote);
-    settings->has_begun = found && vote.stage != VOTE_FOUNDING;
+    settings->has_begun = found && vote.stage != VOTE_EMPTY;
     if (settings->node_id == 0)
         settings->node_id =
             settings->has_begun

@@ -71,7 +71,6 @@ struct service *service_new(const struct service_parts *parts)
     service->parts = *parts;
     service->started_ms = clock_wall_ms();
     TAILQ_INIT(&service->edits);
-    LIST_INIT(&service->joining);
     return service;
 }
 
@@ -82,7 +81,6 @@ void service_free(struct service *service)
     service_edits_free(service);
     service_batches_free(service);
     service_token_waits_free(service);
-    service_members_free(service);
     free(service);
 }
 

@@ -29,7 +29,7 @@ struct service;
 
 struct service_parts {
     uv_loop_t *loop;
-    const struct state_giver *giver;
+    const struct snapshot_sender *snapshot_sender;
     const struct rebuild *rebuild;
     const struct backend_definitions *definitions;
     struct backups *backups;

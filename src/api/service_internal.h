@@ -19,7 +19,6 @@ struct service {
     LIST_HEAD(, token_wait) token_waits; /* service_token.c */
     TAILQ_HEAD(, service_edit) edits;    /* In flight or waiting, in order. */
     LIST_HEAD(, service_batch) batches;  /* In flight. */
-    LIST_HEAD(, member_change) joining;  /* service_members.c */
     struct writer_statistics writer;     /* Cached; see service_statistics(). */
     uint64_t writer_ms;
     uint64_t started_ms;            /* Wall-clock time. */
@@ -290,9 +289,6 @@ void service_transfer(void *context, uint64_t ticket, uint32_t to);
 void service_member_add(void *context, uint64_t ticket, uint32_t node_id,
                         struct slice address);
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id);
-/* Answers those whose invited node has joined, or has not in time. */
-void service_members_look(struct service *service);
-void service_members_free(struct service *service);
 
 /* service_metrics.c */
 void service_metrics(void *context, uint64_t ticket);

@@ -1,26 +1,19 @@
-/* Changes of the cluster that somebody asks for: who leads, and who is a member. Each
- * is recorded in the log first, with its author. */
+/* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded
+ * in the log with its author, and then carried out. */
 #include "service_internal.h"
 
 #include "base/clock.h"
 #include "base/memory.h"
-#include "src/rebuild/invite.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* An invited node restarts its search for a cluster at once, and is a learner soon
- * after. */
-enum { JOIN_MS = 15000 };
-
 struct member_change {
     struct service *service;
-    LIST_ENTRY(member_change) link; /* While an invited node is waited for. */
     uint64_t ticket;
+    enum command_type type;
     uint32_t node_id; /* 0: any, or not known yet. */
-    char address[DOOR_ADDRESS];
-    uint64_t until_ms;
-    struct error error;
+    char address[MEMBER_ADDRESS_SIZE];
 };
 
 /* ---- Answers ---- */
@@ -36,7 +29,7 @@ static void answer(struct member_change *change, int code, const char *field,
     free(change);
 }
 
-/* The same where the operation's call may not have returned yet. The words are
+/* Answers in a later turn, for callers whose operation has not returned yet. The texts must be
  * static. */
 static void refuse(struct member_change *change, int code, const char *field,
                    const char *detail)
@@ -55,31 +48,18 @@ static struct member_change *new_change(struct service *service,
     return change;
 }
 
-/* Finds a member by its id, or by its address if that is 0. */
-static bool find_member(const struct service *service, uint32_t node_id,
-                        const char *address, struct cluster_member *ret)
+/* Looks for a member by its address, or by its id if the address is NULL. */
+static bool is_member(const struct service *service, uint32_t node_id,
+                      const char *address)
 {
     struct cluster_member members[PEERS_MAX];
     unsigned count =
         cluster_members(service->parts.cluster, members, PEERS_MAX);
-    for (unsigned i = 0; i < count; i++) {
-        *ret = members[i];
-        if (node_id != 0 ? members[i].node_id == node_id
-                         : strcmp(members[i].address, address) == 0)
+    for (unsigned i = 0; i < count; i++)
+        if (address == NULL ? members[i].node_id == node_id
+                            : strcmp(members[i].address, address) == 0)
             return true;
-    }
     return false;
-}
-
-static void record(struct member_change *change, enum command_type type,
-                   uint32_t from, uint32_t to, proposal_done done)
-{
-    struct proposer *proposer = change->service->parts.proposer;
-    const struct command_transfer command = {.from = from, .to = to};
-    command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(),
-                            &command);
-    proposer_sign(proposer, &change->service->author);
-    proposer_end(proposer, done, change, change->ticket);
 }
 
 /* ---- Leadership ---- */
@@ -123,74 +103,21 @@ static void refuse_transfer(struct member_change *change, int code)
                                 : NULL);
 }
 
-static void on_transfer_recorded(void *context, uint64_t ticket, int code,
-                                 uint64_t index,
-                                 const struct command_result *result)
-{
-    struct member_change *change = context;
-    (void)ticket;
-    (void)index;
-    (void)result;
-    if (code == 0)
-        code = handover_start(change->service->parts.handover, change->node_id,
-                              true, on_handed_over, change);
-    if (code != 0)
-        refuse_transfer(change, code);
-}
+/* ---- Members ---- */
 
-/* Once the transfer has begun, this node's log accepts no more entries. */
-void service_transfer(void *context, uint64_t ticket, uint32_t to)
+static void on_changed(void *context, const struct error *error)
 {
-    struct service *service = context;
-    struct member_change *change = new_change(service, ticket, to);
-    int rc = service_change_check(service);
-    if (rc == 0 && !has_target(service, to))
-        rc = ERR_NOT_FOUND;
-    if (rc != 0)
-        refuse_transfer(change, rc);
-    else
-        record(change, COMMAND_TRANSFER, service->parts.node_id, to,
-               on_transfer_recorded);
-}
-
-/* ---- Removal ---- */
-
-static int code_of(int code)
-{
+    int code = error->code;
     if (code == ERR_BUSY || code == ERR_NOT_LEADER)
-        return ERR_UNAVAILABLE;
-    return code == ERR_VERSION ? ERR_CONFLICT : code;
+        code = ERR_UNAVAILABLE;
+    else if (code == ERR_VERSION)
+        code = ERR_CONFLICT;
+    answer(context, code, code == ERR_INVALID ? "raft" : NULL,
+           code == 0 ? NULL : error->text);
 }
 
-static void on_removed(void *context, const struct error *error)
-{
-    struct member_change *change = context;
-    change->error = *error;
-    const char *detail = error->code == 0 ? NULL : change->error.text;
-    struct backend_result result = {.ticket = change->ticket,
-                                    .code = code_of(error->code),
-                                    .detail = detail};
-    service_answer(change->service, &result);
-    free(change);
-}
-
-static void on_removal_recorded(void *context, uint64_t ticket, int code,
-                                uint64_t index,
-                                const struct command_result *result)
-{
-    struct member_change *change = context;
-    (void)ticket;
-    (void)index;
-    (void)result;
-    if (code != 0)
-        answer(change, code, NULL, NULL);
-    else
-        cluster_remove_member(change->service->parts.cluster, change->node_id,
-                              on_removed, change);
-}
-
-/* The next leader is asked the same, and removes this node. */
-static void on_given_away(void *context, int code, bool drained)
+/* The client repeats its request, and the next leader removes this node. */
+static void on_stepped_down(void *context, int code, bool drained)
 {
     struct member_change *change = context;
     (void)drained;
@@ -205,7 +132,7 @@ static void remove_leader(struct member_change *change)
 {
     int rc = has_target(change->service, 0)
                  ? handover_start(change->service->parts.handover, 0, true,
-                                  on_given_away, change)
+                                  on_stepped_down, change)
                  : ERR_NOT_FOUND;
     if (rc == ERR_NOT_FOUND)
         refuse(change, ERR_CONFLICT, NULL,
@@ -214,53 +141,70 @@ static void remove_leader(struct member_change *change)
         refuse_transfer(change, rc);
 }
 
+/* ---- The operations ---- */
+
+static void on_recorded(void *context, uint64_t ticket, int code,
+                        uint64_t index, const struct command_result *result)
+{
+    struct member_change *change = context;
+    const struct service_parts *parts = &change->service->parts;
+    (void)ticket;
+    (void)index;
+    (void)result;
+    if (code == 0 && change->type == COMMAND_TRANSFER)
+        code = handover_start(parts->handover, change->node_id, true,
+                              on_handed_over, change);
+    else if (code == 0 && change->type == COMMAND_MEMBER_ADD)
+        code = cluster_add_member(parts->cluster, change->address, on_changed,
+                                  change);
+    else if (code == 0)
+        cluster_remove_member(parts->cluster, change->node_id, on_changed,
+                              change);
+    if (code != 0 && change->type == COMMAND_TRANSFER)
+        refuse_transfer(change, code);
+    else if (code != 0)
+        answer(change, code, NULL, NULL);
+}
+
+/* This comes first, because the log accepts no entries once a transfer has begun. */
+static void record(struct member_change *change, enum command_type type,
+                   uint32_t from, uint32_t to)
+{
+    struct proposer *proposer = change->service->parts.proposer;
+    const struct command_transfer command = {.from = from, .to = to};
+    change->type = type;
+    command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(),
+                            &command);
+    proposer_sign(proposer, &change->service->author);
+    proposer_end(proposer, on_recorded, change, change->ticket);
+}
+
+void service_transfer(void *context, uint64_t ticket, uint32_t to)
+{
+    struct service *service = context;
+    struct member_change *change = new_change(service, ticket, to);
+    int rc = service_change_check(service);
+    if (rc == 0 && !has_target(service, to))
+        rc = ERR_NOT_FOUND;
+    if (rc != 0)
+        refuse_transfer(change, rc);
+    else
+        record(change, COMMAND_TRANSFER, service->parts.node_id, to);
+}
+
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
 {
     struct service *service = context;
     struct member_change *change = new_change(service, ticket, node_id);
-    struct cluster_member member;
     int rc = service_change_check(service);
-    if (rc == 0 && !find_member(service, node_id, NULL, &member))
+    if (rc == 0 && !is_member(service, node_id, NULL))
         rc = ERR_NOT_FOUND;
     if (rc != 0)
         refuse(change, rc, NULL, NULL);
     else if (node_id == service->parts.node_id)
         remove_leader(change);
     else
-        record(change, COMMAND_MEMBER_REMOVE, node_id, 0, on_removal_recorded);
-}
-
-/* ---- Addition ---- */
-
-static void on_invited(void *context, const struct error *error)
-{
-    struct member_change *change = context;
-    change->error = *error;
-    if (error->code != 0) {
-        answer(change, error->code == ERR_CONFLICT ? ERR_CONFLICT : ERR_INVALID,
-               error->code == ERR_CONFLICT ? NULL : "raft", change->error.text);
-        return;
-    }
-    change->until_ms = clock_ms() + JOIN_MS;
-    LIST_INSERT_HEAD(&change->service->joining, change, link);
-}
-
-static void on_addition_recorded(void *context, uint64_t ticket, int code,
-                                 uint64_t index,
-                                 const struct command_result *result)
-{
-    struct member_change *change = context;
-    struct service *service = change->service;
-    struct cluster_member own;
-    (void)ticket;
-    (void)index;
-    (void)result;
-    if (code != 0 || !find_member(service, service->parts.node_id, NULL, &own))
-        answer(change, code != 0 ? code : ERR_UNAVAILABLE, NULL, NULL);
-    else
-        invite_send(service->parts.loop, service->parts.cluster,
-                    service->parts.node_id, own.address, change->address,
-                    on_invited, change);
+        record(change, COMMAND_MEMBER_REMOVE, node_id, 0);
 }
 
 void service_member_add(void *context, uint64_t ticket, uint32_t node_id,
@@ -268,43 +212,15 @@ void service_member_add(void *context, uint64_t ticket, uint32_t node_id,
 {
     struct service *service = context;
     struct member_change *change = new_change(service, ticket, node_id);
-    struct cluster_member member;
     if (address.length > 0 && address.length < sizeof change->address)
         memcpy(change->address, address.data, address.length);
     int rc = service_change_check(service);
     if (rc != 0)
         refuse(change, rc, NULL, NULL);
-    else if (find_member(service, 0, change->address, &member))
+    else if (is_member(service, 0, change->address))
         refuse(change, ERR_EXISTS, "raft", NULL);
-    else if (node_id != 0 && find_member(service, node_id, NULL, &member))
+    else if (is_member(service, node_id, NULL))
         refuse(change, ERR_EXISTS, "id", NULL);
     else
-        record(change, COMMAND_MEMBER_ADD, 0, node_id, on_addition_recorded);
-}
-
-void service_members_look(struct service *service)
-{
-    struct member_change *change;
-    struct member_change *next;
-    struct cluster_member member;
-    LIST_FOREACH_SAFE(change, &service->joining, link, next)
-    {
-        bool found = find_member(service, 0, change->address, &member);
-        if (!found && clock_ms() < change->until_ms)
-            continue;
-        LIST_REMOVE(change, link);
-        answer(change, found ? 0 : ERR_UNKNOWN_OUTCOME, NULL,
-               found ? NULL
-                     : "the node was invited, and has not joined yet: its log "
-                       "says why");
-    }
-}
-
-void service_members_free(struct service *service)
-{
-    while (!LIST_EMPTY(&service->joining)) {
-        struct member_change *change = LIST_FIRST(&service->joining);
-        LIST_REMOVE(change, link);
-        free(change);
-    }
+        record(change, COMMAND_MEMBER_ADD, 0, node_id);
 }

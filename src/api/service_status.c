@@ -1,7 +1,7 @@
 /* Health probes and the cluster's members. */
 #include "service_internal.h"
 
-#include "raft/door.h"
+#include "raft/join.h"
 #include "src/leader/level_raise.h"
 
 #include "src/state/watermarks.h"
@@ -98,14 +98,15 @@ static void find_halt(const struct cluster_status *cluster,
                       struct backend_status *status)
 {
     const char *reason = rebuild->reason;
-    if (cluster->removed) {
+    if (cluster->state == MEMBER_REMOVED) {
         status->halted = "removed";
         reason = removed_reason;
     } else if (cluster->majority_lost != NULL) {
         status->halted = "majority_lost";
         reason = cluster->majority_lost;
-    } else if (reason != NULL && strncmp(reason, DOOR_MAJORITY_LOST,
-                                         strlen(DOOR_MAJORITY_LOST)) == 0) {
+    } else if (reason != NULL &&
+               strncmp(reason, JOIN_TEXT_MAJORITY_LOST,
+                       strlen(JOIN_TEXT_MAJORITY_LOST)) == 0) {
         status->halted = "majority_lost";
     } else if (rebuild->refused) {
         status->halted = "refused";
@@ -126,7 +127,7 @@ void service_probe(struct service *service,
     status->live = writer_failure(service->parts.writer, &failure) == 0;
     if (!status->live)
         status->live_reason = "the store has failed";
-    status->removed = cluster->removed;
+    status->removed = cluster->state == MEMBER_REMOVED;
     note_leader(service, cluster);
     bool seen = sees_leader(service, clock_ms());
     status->ready =
@@ -135,7 +136,8 @@ void service_probe(struct service *service,
         status->ready_reason = "this node is shutting down";
     else if (!status->ready && cluster->waits_for != NULL)
         status->ready_reason = cluster->waits_for;
-    else if (!status->ready && (cluster->joins || rebuild.active))
+    else if (!status->ready &&
+             (cluster->state == MEMBER_JOINING || rebuild.active))
         status->ready_reason = rebuild.reason != NULL
                                    ? rebuild.reason
                                    : "it gets its state from another member";
@@ -179,7 +181,7 @@ static bool is_stranded(struct service *service,
                         const struct cluster_member *member,
                         const struct cluster_status *cluster)
 {
-    return member->state == CLUSTER_MEMBER_TOO_FAR ||
+    return member->state == CLUSTER_MEMBER_BEHIND ||
            peer_report_strands(peers_find(gateway_peers(service->parts.gateway),
                                           cluster->leader_id),
                                member->node_id);
@@ -191,8 +193,8 @@ static bool find_copy(const struct service *service, uint32_t node_id,
                       uint32_t leader_id, struct state_progress *ret)
 {
     struct state_progress own[PEERS_COPIES];
-    unsigned count =
-        state_giver_progress(service->parts.giver, own, PEERS_COPIES);
+    unsigned count = snapshot_sender_progress(service->parts.snapshot_sender,
+                                              own, PEERS_COPIES);
     const struct peer_report *leader =
         peers_find(gateway_peers(service->parts.gateway), leader_id);
     for (unsigned i = 0; i < count; i++)
@@ -250,7 +252,6 @@ void service_every_second(struct service *service,
 {
     service->certificate_expires_s = certificate_expires_s;
     service_publish_notices(service);
-    service_members_look(service);
     struct cluster_status cluster = cluster_status(service->parts.cluster);
     sync_time_update(&service->sync_time, clock_ms(),
                      (struct sync_count){.syncs = cluster.syncs,
@@ -341,18 +342,19 @@ static void fill_outsider(struct service *service,
     *member = (struct backend_member){
         .id = status->node_id,
         .state = "quarantined",
-        .state_reason = cluster->removed ? removed_reason : rebuild.reason,
+        .state_reason =
+            cluster->state == MEMBER_REMOVED ? removed_reason : rebuild.reason,
         .raft_address = cluster->own_address,
         .url = service->parts.url,
         .version = POSTOFFICE_VERSION,
         .level = FEATURE_LEVEL_KNOWN,
     };
     fill_figures(member, &figures);
-    if (!cluster->removed)
+    if (cluster->state != MEMBER_REMOVED)
         fill_copy(member, &rebuild.progress);
     if (rebuild.progress.about == 0)
         member->copy_about = 0;
-    if (!cluster->removed)
+    if (cluster->state != MEMBER_REMOVED)
         member->state_reason = rebuild.reason;
 }
 
@@ -365,7 +367,7 @@ static void fill_members(struct service *service,
         cluster_members(service->parts.cluster, members, BACKEND_MEMBERS_MAX);
     for (unsigned i = 0; i < count; i++)
         fill_member(service, &members[i], cluster, status);
-    if (cluster->joins || cluster->removed)
+    if (cluster->state == MEMBER_JOINING || cluster->state == MEMBER_REMOVED)
         fill_outsider(service, cluster, status);
 }
 
@@ -383,13 +385,13 @@ void service_report(void *context, struct peer_report *ret_report)
     snprintf(ret_report->url, sizeof ret_report->url, "%s", service->parts.url);
     snprintf(ret_report->version, sizeof ret_report->version, "%s",
              POSTOFFICE_VERSION);
-    ret_report->copies_count = state_giver_progress(
-        service->parts.giver, ret_report->copies, PEERS_COPIES);
+    ret_report->copies_count = snapshot_sender_progress(
+        service->parts.snapshot_sender, ret_report->copies, PEERS_COPIES);
     struct cluster_member members[PEERS_MAX];
     unsigned count =
         cluster_members(service->parts.cluster, members, PEERS_MAX);
     for (unsigned i = 0; i < count; i++)
-        if (members[i].state == CLUSTER_MEMBER_TOO_FAR)
+        if (members[i].state == CLUSTER_MEMBER_BEHIND)
             ret_report->stranded[ret_report->stranded_count++] =
                 members[i].node_id;
 }

@@ -23,7 +23,7 @@
 /* Where the new state is made. */
 struct install_paths {
     char store[PATH_MAX]; /* What store_open() opens. */
-    char log[PATH_MAX];   /* Made by cluster_home_make(). */
+    char log[PATH_MAX];   /* Made by cluster_dir_create(). */
 };
 
 /* Makes an empty DIR/incoming, and deletes what an earlier attempt has left.

@@ -28,8 +28,7 @@ static void inspect_vote(const struct data_dir *dir, struct inspection *ret)
         error_set(&ret->vote_fault, ERR_CORRUPT,
                   "%s/vote is damaged: how this node has voted is unknown",
                   dir->log);
-    ret->founding =
-        ret->vote_fault.code == 0 && ret->vote.stage == VOTE_FOUNDING;
+    ret->founding = ret->vote_fault.code == 0 && ret->vote.stage == VOTE_EMPTY;
 }
 
 static void inspect_log(const struct data_dir *dir, struct inspection *ret)

@@ -3,7 +3,7 @@
 #include "base/bounds.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "raft/cluster_home.h"
+#include "raft/cluster_dir.h"
 #include "raft/disk.h"
 #include "raft/log_recovery.h"
 #include "src/home/install.h"
@@ -88,7 +88,7 @@ static void note_member(struct recover_plan *plan,
         plan->others[plan->others_count].node_id = node_id;
         address = plan->others[plan->others_count++].address;
     }
-    snprintf(address, DOOR_ADDRESS, "%s", server->address);
+    snprintf(address, MEMBER_ADDRESS_SIZE, "%s", server->address);
 }
 
 /* Without a log nobody is known, nor this node's address. */
@@ -125,7 +125,7 @@ static int look_into_store(struct recover_plan *plan, struct error *error)
 static bool has_vote(const struct recover_plan *plan)
 {
     struct vote vote;
-    return vote_peek(plan->dir.log, &vote) && vote.stage != VOTE_FOUNDING;
+    return vote_peek(plan->dir.log, &vote) && vote.stage != VOTE_EMPTY;
 }
 
 /* A node that set its state aside, and waits for others, holds nothing else. */
@@ -265,7 +265,7 @@ static int change_log(const struct recover_plan *plan, const char *address,
     struct install_paths paths;
     uint64_t term =
         plan->vote.term > plan->last_term ? plan->vote.term : plan->last_term;
-    struct cluster_home_seed seed = {
+    struct cluster_dir_seed seed = {
         .vote = {.term = term,
                  .log_id =
                      handshake_successor(plan->vote.log_id, disk_random()),
@@ -277,12 +277,12 @@ static int change_log(const struct recover_plan *plan, const char *address,
                  .configuration_index = applied_index},
     };
     seed.base.configuration =
-        cluster_home_alone(vote_raft_id(&seed.vote), address);
+        cluster_single_configuration(vote_raft_id(&seed.vote), address);
     if (seed.base.configuration == NULL)
         return error_set(error, ERR_NO_MEMORY, "the log's first members");
     int rc = install_begin(&plan->dir, &paths, error);
     if (rc == 0)
-        rc = cluster_home_make(paths.log, &seed, error);
+        rc = cluster_dir_create(paths.log, &seed, error);
     if (rc == 0)
         rc = install_commit(&plan->dir, false, error);
     buffer_unref(seed.base.configuration);

@@ -11,7 +11,7 @@
 #ifndef POSTOFFICE_OFFLINE_RECOVER_H
 #define POSTOFFICE_OFFLINE_RECOVER_H
 
-#include "raft/door.h"
+#include "raft/join.h"
 #include "raft/vote.h"
 #include "src/home/data_dir.h"
 
@@ -26,10 +26,11 @@ struct recover_plan {
     uint64_t applied_index; /* Of the store: the rest comes from the log. */
     struct error
         fault; /* Why not all of the log can be used; code 0: it can. */
-    char address[DOOR_ADDRESS]; /* Of this node, as the members knew it. */
+    char address
+        [MEMBER_ADDRESS_SIZE]; /* Of this node, as the members knew it. */
     struct {
         uint32_t node_id;
-        char address[DOOR_ADDRESS];
+        char address[MEMBER_ADDRESS_SIZE];
     } others[RECOVER_MEMBERS];
     unsigned others_count;
     bool needless; /* The node is alone already, and its log is whole. */

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
-#include "raft/cluster_home.h"
+#include "raft/cluster_dir.h"
 #include "raft/disk.h"
 #include "src/home/install.h"
 #include "src/home/members_file.h"
@@ -142,7 +142,7 @@ static int make_log(const struct restore_options *options,
                     const char *directory, uint64_t applied_index,
                     struct error *error)
 {
-    struct cluster_home_seed seed = {
+    struct cluster_dir_seed seed = {
         .vote = {.term = 1,
                  .log_id = disk_random(),
                  .node_id = options->node_id,
@@ -151,11 +151,11 @@ static int make_log(const struct restore_options *options,
                  .term = 1,
                  .configuration_index = applied_index},
     };
-    seed.base.configuration =
-        cluster_home_alone(vote_raft_id(&seed.vote), options->raft_address);
+    seed.base.configuration = cluster_single_configuration(
+        vote_raft_id(&seed.vote), options->raft_address);
     if (seed.base.configuration == NULL)
         return error_set(error, ERR_NO_MEMORY, "the log's first members");
-    int rc = cluster_home_make(directory, &seed, error);
+    int rc = cluster_dir_create(directory, &seed, error);
     buffer_unref(seed.base.configuration);
     return rc;
 }

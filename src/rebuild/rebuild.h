@@ -1,12 +1,10 @@
-/* rebuild.h - gets this node a state from another member: it is empty, too far
- * behind, or what it had is damaged.
+/* rebuild.h - asks a member for this node's place in the cluster, and acts on the answer
+ * (raft/member_state.h).
  *
- *     timer: does the cluster say that this node has to ask? (cluster_seeks())
- *       --> thread: asks one member after the other; loads the state beside the
- *           present one --> the node ends in order --> rebuild_install()
- *       --> the process begins anew with that state
+ *     cluster_join_request() --> snapshot_fetch.h --> a snapshot, or "removed"
+ *         --> restart() --> the cluster closes --> rebuild_finish() --> a new process
  *
- * A copy that breaks off begins again. Thread: the loop, except where noted. */
+ * After any other answer the node asks again later. Thread: the loop. */
 #ifndef POSTOFFICE_REBUILD_REBUILD_H
 #define POSTOFFICE_REBUILD_REBUILD_H
 
@@ -14,7 +12,7 @@
 #include "src/access/session.h"
 #include "src/home/members_file.h"
 #include "src/rebuild/join_url.h"
-#include "src/rebuild/state_giver.h"
+#include "src/rebuild/snapshot_sender.h"
 
 #include <uv.h>
 
@@ -26,17 +24,16 @@ struct rebuild_parts {
     const struct data_dir *dir;
     uint32_t node_id;
     uint64_t map_bytes; /* Of the store. */
-    /* Whom to ask, besides the members that the cluster knows. */
-    const struct address_file *known;
+    const struct address_file
+        *known; /* Whom to ask besides the log's members. */
     struct join_url join;
-    const struct session_keys *keys; /* For the API behind that URL. */
+    const struct session_keys *keys; /* For the API at that URL. */
     bool
-        rejoin; /* A node that was removed before this start joins as an empty one. */
-    /* The cluster goes on without this node. Returns whether the node begins anew as an
-     * empty one: because of damage, or since it shall `rejoin`. */
+        rejoin; /* A node that was removed before this start joins again, empty. */
+    /* The node was removed. Returns whether it has given up its state in order to join again:
+     * because that is damaged, or because of `rejoin`. */
     bool (*removed)(void *context, bool rejoin);
-    /* The process has to begin anew: with another state, or since this node is a
-     * member no more. Called once. */
+    /* The process has to stop and start again. Called once. */
     void (*restart)(void *context);
     void *context;
 };
@@ -44,26 +41,27 @@ struct rebuild_parts {
 struct rebuild *rebuild_new(const struct rebuild_parts *parts);
 
 struct rebuild_status {
-    bool active;        /* This node waits for a state, or to be taken in. */
-    bool refused;       /* The cluster does not take it in. */
-    const char *reason; /* Words, until the loop goes on; NULL: none. */
-    struct state_progress progress; /* about 0: nothing comes yet. */
+    bool active;        /* This node waits to be admitted, or for a snapshot. */
+    bool refused;       /* The leader does not admit it. */
+    const char *reason; /* Valid for this turn of the loop; may be NULL. */
+    struct state_progress progress;
 };
 struct rebuild_status rebuild_status(const struct rebuild *rebuild);
 
-/* A leader has invited this node. */
-void rebuild_invited(struct rebuild *rebuild, const char *address);
+/* Takes the hint that a member is at this address. If that is new, asks at once. */
+void rebuild_hint(struct rebuild *rebuild, const char *address);
 
-/* Breaks off what is under way and waits for the thread. */
+/* Interrupts a fetch and waits for its thread. Call it just before cluster_close(). */
 void rebuild_stop(struct rebuild *rebuild);
-/* After the cluster has closed: makes what was copied the state of the next start.
- * Nothing was copied: nothing happens. */
-int rebuild_install(struct rebuild *rebuild, struct error *error);
-void rebuild_close(struct rebuild *rebuild, void (*closed)(void *context),
-                   void *context);
+/* Records the answer that caused restart() for the next start. The cluster must be closed. */
+int rebuild_finish(struct rebuild *rebuild, struct error *error);
+void rebuild_close(struct rebuild *rebuild);
 
-/* Tells who could give this node a state: nobody, if it is the only voter. Returns false
- * while the node has no log that names the members. */
+/* Adds the addresses of the other members in the log. */
+void rebuild_add_members(const struct cluster *cluster, uint32_t node_id,
+                         struct address_file *to);
+/* Lists who could send this node a snapshot: nobody, if it is the only voter. Returns false
+ * while the node has no log. */
 bool rebuild_members(const struct cluster *cluster, uint32_t node_id,
                      struct members_file *ret);
 

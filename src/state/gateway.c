@@ -114,7 +114,7 @@ void gateway_forward(struct gateway *gateway, uint64_t ticket,
 
 struct serving {
     struct gateway *gateway;
-    struct cluster_asker asker;
+    struct cluster_caller caller;
 };
 
 static void on_served(void *context, uint64_t id, struct slice answer)
@@ -126,24 +126,24 @@ static void on_served(void *context, uint64_t id, struct slice answer)
         memcpy(body->data, answer.data, answer.length);
         body->length = answer.length;
         /* If the other member is gone, its client gets "unknown outcome". */
-        cluster_answer(serving->gateway->cluster, &serving->asker, body);
+        cluster_answer(serving->gateway->cluster, &serving->caller, body);
     }
     buffer_unref(body);
     free(serving);
 }
 
 static void take_report(struct gateway *gateway,
-                        const struct cluster_asked *asked, struct slice report)
+                        const struct cluster_call *asked, struct slice report)
 {
     peers_receive(&gateway->peers, report, clock_ms(), clock_wall_ms());
     struct buffer *body = buffer_new(0);
     if (body != NULL)
-        cluster_answer(gateway->cluster, &asked->asker, body);
+        cluster_answer(gateway->cluster, &asked->caller, body);
     buffer_unref(body);
 }
 
 void gateway_requested(struct gateway *gateway,
-                       const struct cluster_asked *asked)
+                       const struct cluster_call *asked)
 {
     if (gateway->http == NULL || asked->body.length == 0)
         return; /* The other member's request times out. */
@@ -152,7 +152,8 @@ void gateway_requested(struct gateway *gateway,
         take_report(gateway, asked, rest);
     } else if (asked->body.data[0] == GATEWAY_API) {
         struct serving *serving = memory_new(sizeof *serving);
-        *serving = (struct serving){.gateway = gateway, .asker = asked->asker};
+        *serving =
+            (struct serving){.gateway = gateway, .caller = asked->caller};
         http_server_serve(gateway->http, rest, on_served, serving, 0);
     }
 }

@@ -31,7 +31,7 @@ void gateway_forward(struct gateway *gateway, uint64_t ticket,
                      struct slice request);
 /* Handles a request from another member (cluster_callbacks.requested). */
 void gateway_requested(struct gateway *gateway,
-                       const struct cluster_asked *asked);
+                       const struct cluster_call *asked);
 
 const struct peers *gateway_peers(const struct gateway *gateway);
 

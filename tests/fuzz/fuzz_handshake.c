@@ -25,7 +25,7 @@ static void open_end(struct handshake *handshake, enum handshake_role role)
         .secret = slice_text("sixteen bytes and more"),
         .raft_id = role == HANDSHAKE_DIALER ? 0x10001 : 0x10002,
         .wanted_id = role == HANDSHAKE_DIALER ? 2 : 0,
-        .purpose = LANE_SMALL,
+        .purpose = CHANNEL_CONTROL,
     };
     memset(options.cluster_id, 7, sizeof options.cluster_id);
     memset(options.nonce, (int)role, sizeof options.nonce);

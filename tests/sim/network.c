@@ -19,7 +19,7 @@ struct letter_between {
     char address[16]; /* Where it is. */
     bool too_far;     /* What it lacks is no longer in the log. */
     bool is_statement;
-    uint8_t statement[FOUNDING_STATEMENT];
+    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
     struct raft_message message;
     struct frame_stamp stamp;
     unsigned count;
@@ -334,12 +334,12 @@ void network_send(struct node *from, const struct raft_message *message,
 }
 
 void network_state(struct node *from, unsigned to,
-                   const uint8_t statement[FOUNDING_STATEMENT])
+                   const uint8_t statement[BOOTSTRAP_MESSAGE_BYTES])
 {
     struct letter_between *letter = letter_between_new(0);
     letter->to = &from->world->nodes[to];
     letter->from = from->number;
     letter->is_statement = true;
-    memcpy(letter->statement, statement, FOUNDING_STATEMENT);
+    memcpy(letter->statement, statement, BOOTSTRAP_MESSAGE_BYTES);
     (void)post(from->world, letter);
 }

@@ -4,7 +4,7 @@
 #ifndef POSTOFFICE_TESTS_SIM_NETWORK_H
 #define POSTOFFICE_TESTS_SIM_NETWORK_H
 
-#include "raft/founding.h"
+#include "raft/bootstrap.h"
 #include "raft/frame.h"
 
 struct node;
@@ -35,6 +35,6 @@ void network_send(struct node *from, const struct raft_message *message,
 /* Reads entries back from the disk for those who lack them. */
 void network_read(struct node *from);
 void network_state(struct node *from, unsigned to,
-                   const uint8_t statement[FOUNDING_STATEMENT]);
+                   const uint8_t statement[BOOTSTRAP_MESSAGE_BYTES]);
 
 #endif

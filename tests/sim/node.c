@@ -329,8 +329,8 @@ static void start_replica(struct node *node)
 
 static void tell_state(struct node *node, unsigned to)
 {
-    uint8_t statement[FOUNDING_STATEMENT];
-    founding_state(&node->founding, statement);
+    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
+    bootstrap_encode(&node->bootstrap, statement);
     network_state(node, to, statement);
 }
 
@@ -356,7 +356,7 @@ static void found(struct node *node, uint64_t log_id)
     node->disk.raft_id = FIRST_LIFE | node->id;
     disk_found(&node->disk, log_id, &first);
     entry_unref(&first);
-    founding_done(&node->founding, node->id, node->disk.nonce, log_id);
+    bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce, log_id);
     start_replica(node);
 }
 
@@ -376,28 +376,30 @@ static void doubt_founding(struct node *node, int rc, const struct error *error)
 /* Takes those who say nothing for members that agree. */
 static void mutate_founding(struct node *node, unsigned from)
 {
-    struct founding *founding = &node->founding;
-    for (unsigned i = 0; node->disk.lost_id != 0 && i < founding->count; i++)
-        if (founding->members[i].nonce == 0 &&
-            founding->members[i].node_id != from + 1)
-            founding->members[i].nonce = 1;
+    struct bootstrap *bootstrap = &node->bootstrap;
+    for (unsigned i = 0; node->disk.lost_id != 0 && i < bootstrap->count; i++)
+        if (bootstrap->members[i].nonce == 0 &&
+            bootstrap->members[i].node_id != from + 1)
+            bootstrap->members[i].nonce = 1;
 }
 
 void node_hear(struct node *node, unsigned from, const uint8_t *statement)
 {
-    struct slice bytes = slice_of(statement, FOUNDING_STATEMENT);
+    struct slice bytes = slice_of(statement, BOOTSTRAP_MESSAGE_BYTES);
     struct error error = {0};
     uint64_t log_id = 0;
     if (node->newcomer)
         return;
     if (mutant_now == MUTANT_EMPTIED_FOUND)
         mutate_founding(node, from);
-    int rc = founding_hear(&node->founding, from + 1, bytes, &log_id, &error);
+    int rc =
+        bootstrap_receive(&node->bootstrap, from + 1, bytes, &log_id, &error);
     if (rc == 0 && log_id != 0 && node->replica == NULL)
         found(node, log_id);
-    else if (rc != 0 || (node->replica == NULL && !founding_waits(bytes)))
+    else if (rc != 0 ||
+             (node->replica == NULL && !bootstrap_sender_waits(bytes)))
         doubt_founding(node, rc, &error);
-    if (founding_waits(bytes) && node->founding.log_id != 0)
+    if (bootstrap_sender_waits(bytes) && node->bootstrap.log_id != 0)
         tell_state(node, from);
 }
 
@@ -413,10 +415,10 @@ static void begin_founding(struct node *node)
     node->joining.waits_since_ms = 0;
     if (node->disk.nonce == 0)
         node->disk.nonce = dice_bits(&world->dice) | 1;
-    founding_init(&node->founding, node->id, node->disk.nonce, members,
-                  world->founders);
+    bootstrap_init(&node->bootstrap, node->id, node->disk.nonce, members,
+                   world->founders);
     for (unsigned i = 0; i < world->founders; i++)
-        founding_reach(&node->founding, i + 1, true, false);
+        bootstrap_set_peer(&node->bootstrap, i + 1, true, false);
     if (world->founders == 1) {
         found(node, node->disk.nonce);
         return;
@@ -475,12 +477,12 @@ void node_boot(struct node *node)
     proposer_attach(node->proposer, &node->cluster);
     node->leadership = node_leadership_new(node);
     if (node->gives_up || (node->disk.log_id == 0 && node->newcomer)) {
-        founding_done(&node->founding, node->id, 0, 0);
+        bootstrap_init_done(&node->bootstrap, node->id, 0, 0);
     } else if (node->disk.log_id == 0) {
         begin_founding(node);
     } else {
-        founding_done(&node->founding, node->id, node->disk.nonce,
-                      node->disk.log_id);
+        bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce,
+                            node->disk.log_id);
         start_replica(node);
     }
     node_turn(node);

@@ -16,8 +16,8 @@
 #include "damage.h"
 #include "disk.h"
 #include "network.h"
+#include "raft/bootstrap.h"
 #include "raft/cluster.h"
-#include "raft/founding.h"
 #include "raft/replica.h"
 #include "raft/sender.h"
 #include "src/delivery/leadership_transfer.h"
@@ -106,7 +106,7 @@ struct node {
     uint64_t suspended_until_ms; /* The same, and its clock stands still too. */
     uint64_t suspended_term;     /* It led this term when it was suspended. */
     struct waiting waiting;
-    struct founding founding;
+    struct bootstrap bootstrap;
     struct replica *replica; /* NULL: it waits for the first members. */
     struct sender senders[NODES_MAX];
     bool reading; /* Entries for one of them. */

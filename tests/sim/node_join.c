@@ -323,7 +323,7 @@ static bool admit(struct node *node, const struct visit *visit)
     const struct replica_newcomer newcomer = {.id = visit->raft_id,
                                               .address = visit->address,
                                               .empty = visit->empty,
-                                              .leaves = visit->leaves,
+                                              .damaged = visit->leaves,
                                               .asked_ms = visit->came_ms};
     struct error error = {0};
     int rc =

@@ -1,7 +1,7 @@
 /* `recover` and `restore` are killed before each of their calls that change something, and
  * run again. In between no node may start with half of what they make. */
 #include "base/clock.h"
-#include "raft/cluster_home.h"
+#include "raft/cluster_dir.h"
 #include "raft/log.h"
 #include "src/home/install.h"
 #include "src/offline/inspect.h"
@@ -164,7 +164,7 @@ static void make_log(const struct data_dir *dir)
     struct error error = {0};
     struct log *log;
     struct log_found found = {0};
-    struct cluster_home_seed seed = {
+    struct cluster_dir_seed seed = {
         .vote = {.term = 3, .log_id = LOG_ID, .node_id = 1, .incarnation = 1},
         .base = {.index = BASE,
                  .term = 3,
@@ -172,7 +172,7 @@ static void make_log(const struct data_dir *dir)
                  .configuration = three_voters()},
         .segment_bytes = SEGMENT,
     };
-    expect_ok(cluster_home_make(dir->log, &seed, &error), &error);
+    expect_ok(cluster_dir_create(dir->log, &seed, &error), &error);
     buffer_unref(seed.base.configuration);
     snprintf(path, sizeof path, "%s/log", dir->log);
     int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

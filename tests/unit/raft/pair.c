@@ -80,7 +80,7 @@ struct transport_figures figures_of(const struct station *station)
 }
 
 struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
-                                     enum frame_lane purpose)
+                                     enum frame_channel purpose)
 {
     struct handshake_options options = {
         .role = role,
@@ -95,7 +95,7 @@ struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
     return options;
 }
 
-int come_in(enum frame_lane purpose)
+int come_in(enum frame_channel purpose)
 {
     struct handshake_options options =
         credentials(HANDSHAKE_DIALER, THREE, purpose);
@@ -105,8 +105,8 @@ int come_in(enum frame_lane purpose)
 
 void send_some(struct station *from, uint64_t to, size_t length)
 {
-    for (unsigned lane = 0; lane < LANES; lane++) {
-        enum frame_lane kind = (enum frame_lane)lane;
+    for (unsigned channel = 0; channel < LANES; channel++) {
+        enum frame_channel kind = (enum frame_channel)channel;
         if (transport_queued(from->transport, to, kind) < 200 * 1024)
             assert_int_equal(station_send(from, to, kind, length), 0);
     }

@@ -25,9 +25,9 @@ void meet(void); /* They know each other, and all lanes are open. */
 struct transport_figures figures_of(const struct station *station);
 /* As somebody who knows the secret of station one. */
 struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
-                                     enum frame_lane purpose);
+                                     enum frame_channel purpose);
 /* A bare socket that has come in as node 3. */
-int come_in(enum frame_lane purpose);
+int come_in(enum frame_channel purpose);
 
 /* Gives it a certificate for this host, and this mode. */
 void take_tls(struct station *station, enum secure_mode mode, const char *host);

@@ -78,13 +78,14 @@ static void check_fill(struct slice bytes, uint64_t number)
         assert_int_equal(bytes.data[bytes.length - 1], expected);
 }
 
-static void note(struct station *station, enum frame_lane lane, uint64_t number)
+static void note(struct station *station, enum frame_channel channel,
+                 uint64_t number)
 {
     if (station->gaps)
-        assert_true(number > station->received[lane]);
+        assert_true(number > station->received[channel]);
     else
-        assert_int_equal(number, station->received[lane] + 1);
-    station->received[lane] = number;
+        assert_int_equal(number, station->received[channel] + 1);
+    station->received[channel] = number;
 }
 
 static void on_received(void *context, uint64_t from, const struct frame *frame)
@@ -99,15 +100,15 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
     switch (frame->type) {
     case FRAME_APPEND_ENTRIES:
         if (frame->message.append_entries.n_entries == 0) {
-            note(station, LANE_SMALL, frame->stamp.promise_ms);
+            note(station, CHANNEL_CONTROL, frame->stamp.promise_ms);
             break;
         }
-        note(station, LANE_ENTRIES, frame->stamp.promise_ms);
+        note(station, CHANNEL_ENTRIES, frame->stamp.promise_ms);
         assert_int_equal(frame->entries[0].index, frame->stamp.promise_ms);
         check_fill(frame->entries[0].payload, frame->stamp.promise_ms);
         break;
     case FRAME_REQUEST:
-        note(station, LANE_CALLS, frame->call.id);
+        note(station, CHANNEL_CALLS, frame->call.id);
         check_fill(frame->payload, frame->call.id);
         break;
     default:
@@ -118,13 +119,13 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
 }
 
 int station_send_buffer(struct station *station, uint64_t to,
-                        enum frame_lane lane, struct buffer *buffer)
+                        enum frame_channel channel, struct buffer *buffer)
 {
-    uint64_t number = station->sent[lane] + 1;
+    uint64_t number = station->sent[channel] + 1;
     struct entry entry = {.term = 1, .type = ENTRY_COMMAND, .buffer = buffer};
     struct frame frame = {
         .stamp = {number, 1000 + number}, .entries = &entry, .buffer = buffer};
-    if (lane == LANE_CALLS) {
+    if (channel == CHANNEL_CALLS) {
         frame.type = FRAME_REQUEST;
         frame.call.id = number;
         frame.payload = buffer_slice(buffer);
@@ -132,25 +133,25 @@ int station_send_buffer(struct station *station, uint64_t to,
         frame.type = FRAME_APPEND_ENTRIES;
         frame.message.append_entries.term = 1;
         frame.message.append_entries.prev_log_index = number - 1;
-        frame.message.append_entries.n_entries = lane == LANE_ENTRIES;
+        frame.message.append_entries.n_entries = channel == CHANNEL_ENTRIES;
     }
-    if (lane == LANE_ENTRIES) {
+    if (channel == CHANNEL_ENTRIES) {
         entry.payload = buffer_slice(buffer);
         entry.checksum = entry_checksum(entry.payload);
     }
     int rc = transport_send(station->transport, to, &frame);
     if (rc == 0)
-        station->sent[lane] = number;
+        station->sent[channel] = number;
     return rc;
 }
 
-int station_send(struct station *station, uint64_t to, enum frame_lane lane,
-                 size_t length)
+int station_send(struct station *station, uint64_t to,
+                 enum frame_channel channel, size_t length)
 {
     struct buffer *buffer = buffer_new(length);
     assert_non_null(buffer);
-    fill(buffer, station->sent[lane] + 1);
-    int rc = station_send_buffer(station, to, lane, buffer);
+    fill(buffer, station->sent[channel] + 1);
+    int rc = station_send_buffer(station, to, channel, buffer);
     buffer_unref(buffer);
     return rc;
 }
@@ -158,18 +159,19 @@ int station_send(struct station *station, uint64_t to, enum frame_lane lane,
 /* --- Life --------------------------------------------------------------- */
 
 static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
-                         enum frame_lane lane)
+                         enum frame_channel channel)
 {
     struct station *station = context;
-    assert_true(transport_connected(station->transport, peer, lane));
+    assert_true(transport_connected(station->transport, peer, channel));
     assert_true(handshake_means(peer, raft_id));
     station->connects++;
 }
 
-static void on_disconnected(void *context, uint64_t peer, enum frame_lane lane)
+static void on_disconnected(void *context, uint64_t peer,
+                            enum frame_channel channel)
 {
     struct station *station = context;
-    assert_false(transport_connected(station->transport, peer, lane));
+    assert_false(transport_connected(station->transport, peer, channel));
     station->disconnects++;
     if (station->on_disconnected != NULL)
         station->on_disconnected(station, peer);
@@ -240,9 +242,9 @@ void station_add(struct station *station, struct station *other)
 
 static bool sees(const struct station *station, const struct station *other)
 {
-    for (unsigned lane = 0; lane < LANES; lane++)
+    for (unsigned channel = 0; channel < LANES; channel++)
         if (!transport_connected(station->transport, other->options.raft_id,
-                                 (enum frame_lane)lane))
+                                 (enum frame_channel)channel))
             return false;
     return transport_figures(station->transport).guests >= LANES;
 }

@@ -40,11 +40,11 @@ void station_add(struct station *station, struct station *other);
 
 /* The next frame of the lane, with so many bytes of payload where the lane has
  * any; a new buffer each time. */
-int station_send(struct station *station, uint64_t to, enum frame_lane lane,
-                 size_t length);
+int station_send(struct station *station, uint64_t to,
+                 enum frame_channel channel, size_t length);
 /* The same with the buffer given. */
 int station_send_buffer(struct station *station, uint64_t to,
-                        enum frame_lane lane, struct buffer *buffer);
+                        enum frame_channel channel, struct buffer *buffer);
 
 /* All three lanes of each to the other are open. */
 void station_run_until_met(struct station *one, struct station *other);

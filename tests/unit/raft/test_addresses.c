@@ -118,7 +118,7 @@ static void test_a_leader_of_a_newer_log_is_answered(void **state)
 
 static bool joins(struct trio *all)
 {
-    return cluster_status(all->members[2].cluster).joins;
+    return cluster_status(all->members[2].cluster).state == MEMBER_JOINING;
 }
 
 /* Node 3 has lost everything, and its list says where the others were once. */

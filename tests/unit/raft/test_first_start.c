@@ -44,7 +44,7 @@ static int open_first(const struct cluster_address *members, size_t count,
     options.address = options.listen = first->address;
     options.members = members;
     options.members_count = count;
-    options.needs_members = needs_members;
+    options.start = needs_members ? CLUSTER_START_LISTED : CLUSTER_START_ANY;
     first->cluster = NULL;
     return cluster_open(&trio.loop, &options, &none, &first->cluster,
                         &first->error);
@@ -131,7 +131,8 @@ static void test_a_wrong_address_can_be_corrected(void **state)
     trio_open_all(&trio);
     trio_run_for(&trio, 1000);
     for (unsigned i = 0; i < TRIO; i++) {
-        assert_true(cluster_status(trio.members[i].cluster).waiting);
+        assert_int_equal(cluster_status(trio.members[i].cluster).state,
+                         MEMBER_BOOTSTRAPPING);
         trio_stop(&trio, i);
     }
     trio.addresses[2].address = right;
@@ -183,7 +184,7 @@ static void test_who_waits_is_not_alone_by_accident(void **state)
     assert_int_equal(open_first(NULL, 0, false), ERR_CONFLICT);
     expect_words(first->error.text, "give --initial-cluster again");
     assert_int_equal(open_first(trio.addresses, 1, false), 0);
-    assert_false(cluster_status(first->cluster).waiting);
+    assert_int_equal(cluster_status(first->cluster).state, MEMBER_ACTIVE);
 }
 
 int main(void)

@@ -423,15 +423,15 @@ static void test_only_heartbeats_of_appends_are_small(void **state)
     struct frame_size size;
     struct frame frame = append_of(0);
     assert_int_equal(frame_measure(&frame, &size), 0);
-    assert_int_equal(size.lane, LANE_SMALL);
+    assert_int_equal(size.channel, CHANNEL_CONTROL);
     frame = append_of(1); /* A barrier without a byte of payload. */
     assert_int_equal(frame_measure(&frame, &size), 0);
-    assert_int_equal(size.lane, LANE_ENTRIES);
+    assert_int_equal(size.channel, CHANNEL_ENTRIES);
     for (unsigned type = 2; type < FRAME_TYPES; type++) {
         frame = frame_of((enum frame_type)type);
         assert_int_equal(frame_measure(&frame, &size), 0);
         bool call = type == FRAME_REQUEST || type == FRAME_ANSWER;
-        assert_int_equal(size.lane, call ? LANE_CALLS : LANE_SMALL);
+        assert_int_equal(size.channel, call ? CHANNEL_CALLS : CHANNEL_CONTROL);
     }
     /* Both sides draw the same line. */
     struct frame_header header;
@@ -440,7 +440,8 @@ static void test_only_heartbeats_of_appends_are_small(void **state)
         frame = append_of(count);
         struct wire wire = wire_of(&frame);
         assert_int_equal(frame_header_decode(wire.bytes, &header, &error), 0);
-        assert_int_equal(header.lane, count == 0 ? LANE_SMALL : LANE_ENTRIES);
+        assert_int_equal(header.channel,
+                         count == 0 ? CHANNEL_CONTROL : CHANNEL_ENTRIES);
     }
 }
 

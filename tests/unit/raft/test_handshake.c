@@ -27,7 +27,7 @@ static struct handshake_options options_of(enum handshake_role role,
         .cluster_id = {0xc1, 0x05, 0x7e},
         .raft_id = raft_id,
         .wanted_id = role == HANDSHAKE_DIALER ? TWO : 0,
-        .purpose = LANE_ENTRIES,
+        .purpose = CHANNEL_ENTRIES,
     };
     memset(options.nonce, ++next_nonce, sizeof options.nonce);
     options.instance = 0xa0 + raft_id % 16;
@@ -130,7 +130,7 @@ static void test_members_find_each_other(void **state)
     (void)state;
     for (unsigned purpose = 0; purpose < LANES; purpose++) {
         struct pair pair = pair_of();
-        pair.dialer_options.purpose = (enum frame_lane)purpose;
+        pair.dialer_options.purpose = (enum frame_channel)purpose;
         pair_run(&pair);
         assert_true(handshake_done(&pair.dialer));
         assert_true(handshake_done(&pair.listener));

@@ -179,7 +179,7 @@ static void test_who_lacks_the_log_cannot_decide(void **state)
 static int release(uint64_t raft_id)
 {
     const struct replica_newcomer damaged = {
-        .id = raft_id, .address = "b:1", .leaves = true};
+        .id = raft_id, .address = "b:1", .damaged = true};
     return membership_admit(&known, &damaged, &change, &error);
 }
 

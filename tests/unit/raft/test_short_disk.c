@@ -2,7 +2,7 @@
  * to recycle. It must go on, for the others may need its vote. */
 #include "trio.h"
 
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -50,7 +50,7 @@ static void submit(unsigned count)
 static void shorten_disk(const struct trio_member *member)
 {
     struct stat status;
-    assert_int_equal(fstat(member->cluster->home.log_directory, &status), 0);
+    assert_int_equal(fstat(member->cluster->dir.log_directory, &status), 0);
     short_directory = status.st_ino;
 }
 

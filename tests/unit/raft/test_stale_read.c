@@ -2,7 +2,7 @@
 #include "trio.h"
 
 #include "base/clock.h"
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 #include "raft/replica_core.h"
 
 #include <setjmp.h>

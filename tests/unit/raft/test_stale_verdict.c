@@ -2,7 +2,7 @@
 #include "trio.h"
 
 #include "base/clock.h"
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 #include "raft/replica_core.h"
 
 #include <pthread.h>
@@ -41,9 +41,9 @@ void __wrap_replica_receive(struct replica *replica, uint64_t now_ms,
 }
 
 static struct trio trio;
-static struct door_visitor visitor;
-static struct door_request request;
-static struct door_answer said;
+static struct join_client client;
+static struct join_request request;
+static struct join_answer said;
 static volatile bool over;
 
 static void *visit(void *argument)
@@ -51,17 +51,19 @@ static void *visit(void *argument)
     struct wire wire = {0};
     struct error error = {0};
     (void)argument;
-    int rc = door_visit(&visitor, &request, &wire, &said, &error);
+    int rc = join_ask(&client, trio.members[a].address, &request, &wire, &said,
+                      &error);
     assert_int_equal(rc, 0);
     over = true;
     return NULL;
 }
 
-static void on_state_wanted(void *context, const struct cluster_guest *guest)
+static void on_snapshot_requested(void *context, uint32_t node_id,
+                                  struct wire *wire)
 {
-    struct wire wire = guest->wire;
     (void)context;
-    wire_close(&wire);
+    (void)node_id;
+    wire_close(wire);
 }
 
 static struct trio_member *another(void)
@@ -100,7 +102,7 @@ static void test_it_does_not_evict_it(void **state)
     trio_agree(&trio);
     a = trio_leader(&trio)->number;
     struct cluster *old = trio.members[a].cluster;
-    old->callbacks.state_wanted = on_state_wanted;
+    old->callbacks.snapshot_requested = on_snapshot_requested;
     /* Its machine stands still. */
     cut_a = true;
     uv_timer_stop(&old->timer);
@@ -110,9 +112,8 @@ static void test_it_does_not_evict_it(void **state)
     /* It wakes up; node 4 has no leader at that moment, and asks at all members. */
     uv_timer_start(&old->timer, cluster_on_timer, 0, 0);
     uv_run(&trio.loop, UV_RUN_NOWAIT);
-    cluster_visitor(another()->cluster, &visitor);
-    visitor.address = trio.members[a].address;
-    request = (struct door_request){.wish = DOOR_WANTS_STATE,
+    cluster_join_client(another()->cluster, &client);
+    request = (struct join_request){.type = JOIN_ADMIT,
                                     .raft_id = fourth.id,
                                     .empty = false,
                                     .last_index = 9,
@@ -122,7 +123,7 @@ static void test_it_does_not_evict_it(void **state)
         uv_run(&trio.loop, UV_RUN_NOWAIT);
     pthread_join(thread, NULL);
     trio_close(&trio);
-    assert_int_not_equal(said.verdict, DOOR_REMOVED);
+    assert_int_not_equal(said.verdict, JOIN_REMOVED);
 }
 
 int main(void)

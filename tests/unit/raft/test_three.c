@@ -3,10 +3,10 @@
 #include "trio.h"
 
 #include "base/clock.h"
-#include "raft/cluster_inside.h"
+#include "raft/cluster_internal.h"
 #include "raft/replica_core.h"
 #include "raft/segment_file.h"
-#include "raft/transport_inside.h"
+#include "raft/transport_internal.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -53,7 +53,7 @@ static void test_all_hand_over_the_same(void **state)
         struct cluster_status status = cluster_status(trio.members[i].cluster);
         assert_int_equal(status.leader_id, leader->number + 1);
         assert_int_equal(status.term, leader->leading_term);
-        assert_false(status.waiting);
+        assert_int_equal(status.state, MEMBER_ACTIVE);
     }
 }
 
@@ -64,8 +64,10 @@ static void test_nothing_begins_before_all_are_there(void **state)
     trio_open(&trio, 0);
     trio_open(&trio, 2);
     trio_run_for(&trio, 1500);
-    assert_true(cluster_status(trio.members[0].cluster).waiting);
-    assert_true(cluster_status(trio.members[2].cluster).waiting);
+    assert_int_equal(cluster_status(trio.members[0].cluster).state,
+                     MEMBER_BOOTSTRAPPING);
+    assert_int_equal(cluster_status(trio.members[2].cluster).state,
+                     MEMBER_BOOTSTRAPPING);
     /* Who waits may go and come. */
     trio_stop(&trio, 2);
     trio_open(&trio, 2);
@@ -87,7 +89,8 @@ static void test_a_lost_volume_does_not_come_back(void **state)
     trio_open(&trio, lost);
     trio_submit(&trio, 3, 100);
     trio_run_for(&trio, 1500);
-    assert_true(cluster_status(trio.members[lost].cluster).waiting);
+    assert_int_equal(cluster_status(trio.members[lost].cluster).state,
+                     MEMBER_JOINING);
     assert_int_equal(trio.members[lost].entries, 0);
 }
 
@@ -100,9 +103,9 @@ static void test_a_log_knows_what_it_has_passed(void **state)
     trio_agree(&trio);
     const struct cluster *cluster = trio.members[0].cluster;
     struct cluster_status status = cluster_status(cluster);
-    assert_true(cluster_has_passed(cluster, status.commit_index, 1000));
-    assert_true(cluster_has_passed(cluster, status.last_index, status.term));
-    assert_false(cluster_has_passed(cluster, status.last_index + 1, 1000));
+    assert_true(cluster_has_entry(cluster, status.commit_index, 1000));
+    assert_true(cluster_has_entry(cluster, status.last_index, status.term));
+    assert_false(cluster_has_entry(cluster, status.last_index + 1, 1000));
 }
 
 /* At whatever moment one goes down, it comes back into the same cluster. */
@@ -234,7 +237,7 @@ static void save_stores(void)
 static bool is_too_far(struct trio *three)
 {
     (void)three;
-    return state_of(away_node) == CLUSTER_MEMBER_TOO_FAR;
+    return state_of(away_node) == CLUSTER_MEMBER_BEHIND;
 }
 
 static uint64_t first_index_of(const struct trio_member *member)
@@ -279,7 +282,7 @@ static void test_the_log_is_kept_up_to_a_bound(void **state)
     trio_submit(&trio, 5, 100);
     trio_run_for(&trio, 1500);
     assert_int_equal(leader->leading_term, term);
-    assert_int_equal(state_of(away_node), CLUSTER_MEMBER_TOO_FAR);
+    assert_int_equal(state_of(away_node), CLUSTER_MEMBER_BEHIND);
 }
 
 /* Small entries are many before they take much of the disk, and each takes memory. */
@@ -309,7 +312,7 @@ static void damage(const struct cluster *cluster, uint64_t index)
     const struct position *at =
         positions_find(log_positions(cluster->log), index);
     segment_name(at->segment, name);
-    int file = openat(cluster->home.log_directory, name, O_WRONLY | O_CLOEXEC);
+    int file = openat(cluster->dir.log_directory, name, O_WRONLY | O_CLOEXEC);
     assert_true(file >= 0);
     assert_int_equal(pwrite(file, noise, sizeof noise,
                             (off_t)(at->offset + RECORD_HEADER + 5000)),
@@ -340,10 +343,10 @@ static void test_an_unreadable_entry_costs_no_more_than_a_copy(void **state)
     trio_run_until(&trio, is_too_far, "a member that gets a copy");
     trio_submit(&trio, 5, 100);
     trio_run_for(&trio, 1000);
-    assert_int_equal(state_of(away_node), CLUSTER_MEMBER_TOO_FAR);
+    assert_int_equal(state_of(away_node), CLUSTER_MEMBER_BEHIND);
     assert_true(trio.members[away].last_index < 20);
-    struct door_request request;
-    assert_true(cluster_seeks(trio.members[away].cluster, &request));
+    struct join_request request;
+    assert_true(cluster_join_request(trio.members[away].cluster, &request));
 }
 
 static bool have_short_logs(struct trio *three)
@@ -624,25 +627,25 @@ static void test_who_asks_a_member_that_stands_still_is_told(void **state)
     trio_submit(&trio, 10, 100);
     trio_agree(&trio);
     struct trio_member *leader = trio_leader(&trio);
-    struct trio_member *asker = &trio.members[other_than(leader->number)];
-    struct member *asked = members_find(asker->cluster, leader->number + 1);
+    struct trio_member *caller = &trio.members[other_than(leader->number)];
+    struct member *asked = members_find(caller->cluster, leader->number + 1);
     struct buffer *body = buffer_new(1);
     body->length = 1;
     leader->keeps_requests = true;
     answer_code = 1;
-    assert_int_equal(cluster_request(asker->cluster, leader->number + 1, body,
+    assert_int_equal(cluster_request(caller->cluster, leader->number + 1, body,
                                      60000, on_no_answer, NULL),
                      0);
     buffer_unref(body);
     uint64_t now = clock_ms();
     asked->contact_ms = now - 60000;
-    asker->cluster->looked_ms = now - 1000;
-    calls_expire(asker->cluster, now);
+    caller->cluster->silence_checked_ms = now - 1000;
+    calls_expire(caller->cluster, now);
     assert_int_equal(answer_code, 1);
-    calls_expire(asker->cluster, now + 1);
+    calls_expire(caller->cluster, now + 1);
     assert_int_equal(answer_code, 1);
-    asker->cluster->looked_ms -= 1000;
-    calls_expire(asker->cluster, now + 2);
+    caller->cluster->silence_checked_ms -= 1000;
+    calls_expire(caller->cluster, now + 2);
     assert_int_equal(answer_code, ERR_UNKNOWN_OUTCOME);
 }
 
@@ -801,12 +804,12 @@ static void test_requests_without_answer_are_unknown(void **state)
     assert_int_equal(answers[0].rc, ERR_UNKNOWN_OUTCOME);
 }
 
-static struct cluster_asker asker_of(unsigned asked, struct answer *answer)
+static struct cluster_caller asker_of(unsigned asked, struct answer *answer)
 {
     trio.members[asked].requests = 0;
     assert_int_equal(ask(0, asked + 1, 100, 60000, answer), 0);
     trio_run_until(&trio, is_requested, "a request");
-    return trio.members[asked].asker;
+    return trio.members[asked].caller;
 }
 
 /* Large answers wait for one another. Where more waits for a member than may,
@@ -816,7 +819,7 @@ static void test_answers_that_do_not_fit_are_unknown(void **state)
 {
     enum { FIT = BOUND_ANSWERS_QUEUE_BYTES / BOUND_CALL_BYTES };
     struct answer fitting[FIT];
-    struct cluster_asker askers[FIT];
+    struct cluster_caller askers[FIT];
     (void)state;
     trio.options.election_timeout_ms = 2000;
     trio.options.heartbeat_ms = 100;
@@ -824,8 +827,8 @@ static void test_answers_that_do_not_fit_are_unknown(void **state)
     trio_submit(&trio, 1, 100);
     trio_agree(&trio);
     trio.members[1].keeps_requests = true;
-    const struct cluster_asker too_large = asker_of(1, &answers[0]);
-    const struct cluster_asker too_many = asker_of(1, &answers[1]);
+    const struct cluster_caller too_large = asker_of(1, &answers[0]);
+    const struct cluster_caller too_many = asker_of(1, &answers[1]);
     for (unsigned i = 0; i < FIT; i++)
         askers[i] = asker_of(1, &fitting[i]);
     struct buffer *body = buffer_new(BOUND_CALL_BYTES + 1);
@@ -852,8 +855,8 @@ static bool is_back(struct trio *three)
 {
     const struct cluster *first = three->members[0].cluster;
     const struct cluster *second = three->members[1].cluster;
-    return transport_connected(first->transport, 2, LANE_CALLS) &&
-           transport_connected(second->transport, 1, LANE_CALLS);
+    return transport_connected(first->transport, 2, CHANNEL_CALLS) &&
+           transport_connected(second->transport, 1, CHANNEL_CALLS);
 }
 
 /* Whoever was asked does not know that the asker has ended and come back: what
@@ -865,7 +868,7 @@ static void test_an_answer_to_an_earlier_run_is_nobodys(void **state)
     trio_submit(&trio, 1, 100);
     trio_agree(&trio);
     trio.members[1].keeps_requests = true;
-    const struct cluster_asker before = asker_of(1, &answers[0]);
+    const struct cluster_caller before = asker_of(1, &answers[0]);
     trio_stop(&trio, 0);
     assert_int_equal(answers[0].rc, ERR_UNKNOWN_OUTCOME);
     trio_open(&trio, 0);
@@ -893,18 +896,18 @@ static void test_answers_that_are_lost_are_unknown(void **state)
     trio_submit(&trio, 1, 100);
     trio_agree(&trio);
     trio.members[1].keeps_requests = true;
-    const struct cluster_asker asker = asker_of(1, &answers[0]);
+    const struct cluster_caller caller = asker_of(1, &answers[0]);
     (void)asker_of(1, &answers[1]);
     struct cluster *asked = trio.members[1].cluster;
     struct buffer *body = entry_copy(slice_text("an answer to that"));
     for (unsigned i = 0; i < asked->transport->peers_count; i++)
-        lane_restart(&asked->transport->peers[i]->lanes[LANE_CALLS]);
-    assert_int_equal(cluster_answer(asked, &asker, body), ERR_UNAVAILABLE);
+        lane_restart(&asked->transport->peers[i]->lanes[CHANNEL_CALLS]);
+    assert_int_equal(cluster_answer(asked, &caller, body), ERR_UNAVAILABLE);
     trio_run_until(&trio, is_answered, "the end of a request");
     assert_int_equal(answers[0].rc, ERR_UNKNOWN_OUTCOME);
     /* The other one is still being served. */
     assert_int_equal(answers[1].count, 0);
-    assert_int_equal(cluster_answer(asked, &trio.members[1].asker, body), 0);
+    assert_int_equal(cluster_answer(asked, &trio.members[1].caller, body), 0);
     buffer_unref(body);
     trio_run_until(&trio, are_answered, "an answer");
     assert_int_equal(answers[1].rc, 0);
@@ -917,10 +920,10 @@ static void test_a_quiet_member_is_not_silent(void **state)
     trio_open_all(&trio);
     trio_submit(&trio, 1, 100);
     trio_agree(&trio);
-    unsigned asker = other_than(trio_leader(&trio)->number);
-    unsigned asked = other_than(asker);
+    unsigned caller = other_than(trio_leader(&trio)->number);
+    unsigned asked = other_than(caller);
     trio.members[asked].keeps_requests = true;
-    assert_int_equal(ask(asker, asked + 1, 100, 60000, &answers[0]), 0);
+    assert_int_equal(ask(caller, asked + 1, 100, 60000, &answers[0]), 0);
     trio_run_for(&trio, 5000);
     assert_int_equal(answers[0].count, 0);
 }

@@ -32,12 +32,12 @@ static void test_frames_arrive_whole_and_in_order(void **state)
         uv_run(&loop, UV_RUN_NOWAIT);
     }
     run_until_all_arrived();
-    assert_true(two.received[LANE_ENTRIES] > 200);
-    assert_true(one.received[LANE_SMALL] == 600);
+    assert_true(two.received[CHANNEL_ENTRIES] > 200);
+    assert_true(one.received[CHANNEL_CONTROL] == 600);
     assert_int_equal(two.last_from, ONE);
     assert_int_equal(figures_of(&two).frames_received,
-                     one.sent[LANE_ENTRIES] + one.sent[LANE_SMALL] +
-                         one.sent[LANE_CALLS]);
+                     one.sent[CHANNEL_ENTRIES] + one.sent[CHANNEL_CONTROL] +
+                         one.sent[CHANNEL_CALLS]);
     assert_int_equal(figures_of(&one).frames_dropped, 0);
     assert_int_equal(one.disconnects + two.disconnects, 0);
 }
@@ -47,9 +47,9 @@ static void test_the_largest_entry_arrives(void **state)
     (void)state;
     meet();
     assert_int_equal(
-        station_send(&one, TWO, LANE_ENTRIES, BOUND_ENTRY_BYTES_MAX), 0);
+        station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX), 0);
     assert_int_equal(
-        station_send(&one, TWO, LANE_ENTRIES, BOUND_ENTRY_BYTES_MAX + 1),
+        station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX + 1),
         ERR_TOO_LARGE);
     run_until_all_arrived();
 }
@@ -64,7 +64,8 @@ static void test_payloads_are_lent_not_copied(void **state)
     assert_non_null(buffer);
     buffer->length = buffer->capacity;
     memset(buffer->data, 7, buffer->length);
-    assert_int_equal(station_send_buffer(&one, TWO, LANE_ENTRIES, buffer), 0);
+    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer),
+                     0);
     assert_int_equal(buffer->references, 2);
     run_until_all_arrived();
     station_run_ms(&loop, 1);
@@ -88,7 +89,7 @@ static void test_a_receiver_may_keep_what_came(void **state)
     (void)state;
     meet();
     two.on_frame = keep;
-    assert_int_equal(station_send(&one, TWO, LANE_ENTRIES, 100000), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 100000), 0);
     run_until_all_arrived();
     station_close(&two);
     assert_int_equal(kept->references, 1);
@@ -99,7 +100,7 @@ static void test_a_receiver_may_keep_what_came(void **state)
 static bool small_arrived(void *context)
 {
     (void)context;
-    return two.received[LANE_SMALL] == one.sent[LANE_SMALL];
+    return two.received[CHANNEL_CONTROL] == one.sent[CHANNEL_CONTROL];
 }
 
 /* A heartbeat, and a call, that are sent after 40 MiB of entries arrive before
@@ -108,12 +109,12 @@ static void test_small_frames_overtake_large_ones(void **state)
 {
     (void)state;
     meet();
-    assert_int_equal(station_send(&one, TWO, LANE_ENTRIES, 40 * 1024 * 1024),
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 40 * 1024 * 1024),
                      0);
-    assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
     station_run_until(&loop, small_arrived, NULL);
-    assert_int_equal(two.received[LANE_ENTRIES], 0);
-    assert_int_equal(station_send(&one, TWO, LANE_CALLS, 10), 0);
+    assert_int_equal(two.received[CHANNEL_ENTRIES], 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, 10), 0);
     run_until_all_arrived();
 }
 
@@ -124,7 +125,7 @@ static void test_the_stamp_travels(void **state)
     struct frame result = {
         .type = FRAME_REQUEST, .stamp = {UINT64_MAX, 77}, .call = {.id = 1}};
     assert_int_equal(transport_send(one.transport, TWO, &result), 0);
-    one.sent[LANE_CALLS] = 1;
+    one.sent[CHANNEL_CALLS] = 1;
     run_until_all_arrived();
     assert_true(two.last_stamp.promise_ms == UINT64_MAX);
     assert_int_equal(two.last_stamp.time_ms, 77);
@@ -149,7 +150,7 @@ static void test_a_peer_restarts(void **state)
         one.disconnects = 0;
         station_close(&two);
         station_run_until(&loop, one_has_lost_two, NULL);
-        assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0),
+        assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0),
                          ERR_UNAVAILABLE);
         two.options.listen = address;
         assert_int_equal(station_open(&two), 0);
@@ -222,7 +223,7 @@ static void test_a_peer_moves(void **state)
     assert_int_equal(
         transport_set_peer(one.transport, TWO, "nonsense", &one.error),
         ERR_INVALID);
-    assert_true(transport_connected(one.transport, TWO, LANE_SMALL));
+    assert_true(transport_connected(one.transport, TWO, CHANNEL_CONTROL));
 }
 
 /* What a look-up for the address before finds is of no more interest. */
@@ -289,11 +290,11 @@ static void test_a_node_takes_another_identity(void **state)
     transport_identify(one.transport, two.options.cluster_id, 2 << 16 | 1);
     two.gaps = true;
     while (!one_is_in_another_life(NULL)) {
-        (void)station_send(&one, TWO, LANE_SMALL, 0);
+        (void)station_send(&one, TWO, CHANNEL_CONTROL, 0);
         uv_run(&loop, UV_RUN_ONCE);
     }
     /* The answer finds the node in whatever life. */
-    assert_int_equal(station_send(&two, 2 << 16 | 1, LANE_SMALL, 0), 0);
+    assert_int_equal(station_send(&two, 2 << 16 | 1, CHANNEL_CONTROL, 0), 0);
 }
 
 static void leave(struct station *station, uint64_t peer)
@@ -309,7 +310,8 @@ static void test_a_callback_may_remove_the_peer(void **state)
     station_close(&two);
     while (one.disconnects == 0)
         uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0), ERR_NOT_FOUND);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0),
+                     ERR_NOT_FOUND);
 }
 
 static void on_gone(void *context)
@@ -329,12 +331,12 @@ static void test_a_callback_may_close_everything(void **state)
     (void)state;
     meet();
     two.on_frame = go;
-    assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0), 0);
-    assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
     while (!two.closed)
         uv_run(&loop, UV_RUN_ONCE);
     two.transport = NULL;
-    assert_int_equal(two.received[LANE_SMALL], 1);
+    assert_int_equal(two.received[CHANNEL_CONTROL], 1);
 }
 
 static void test_peers_are_bounded(void **state)
@@ -359,7 +361,7 @@ static void meet_stranger(int fds[LANES], int *listener)
     uint16_t port;
     char address[32];
     struct handshake_options options =
-        credentials(HANDSHAKE_LISTENER, TWO, LANE_SMALL);
+        credentials(HANDSHAKE_LISTENER, TWO, CHANNEL_CONTROL);
     assert_int_equal(station_open(&one), 0);
     *listener = stranger_listen(&port);
     snprintf(address, sizeof address, "127.0.0.1:%u", port);
@@ -392,18 +394,19 @@ static void test_what_does_not_fit_is_dropped(void **state)
     buffer->length = buffer->capacity;
     memset(buffer->data, 0, buffer->length);
     while (rc == 0)
-        rc = station_send_buffer(&one, TWO, LANE_ENTRIES, buffer);
+        rc = station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer);
     assert_int_equal(rc, ERR_BUSY);
-    size_t queued = transport_queued(one.transport, TWO, LANE_ENTRIES);
+    size_t queued = transport_queued(one.transport, TWO, CHANNEL_ENTRIES);
     assert_in_range(queued, BOUND_ENTRIES_QUEUE_BYTES - 1024 * 1024 - 1024,
                     BOUND_ENTRIES_QUEUE_BYTES);
     assert_int_equal(figures_of(&one).frames_dropped, 1);
     /* The other lanes are not affected. */
-    assert_int_equal(station_send(&one, TWO, LANE_SMALL, 0), 0);
-    assert_int_equal(station_send(&one, TWO, LANE_CALLS, 1000), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, 1000), 0);
     /* Once something was taken, there is room again. */
-    while (station_send_buffer(&one, TWO, LANE_ENTRIES, buffer) == ERR_BUSY) {
-        stranger_read(fds[LANE_ENTRIES], 1024 * 1024);
+    while (station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer) ==
+           ERR_BUSY) {
+        stranger_read(fds[CHANNEL_ENTRIES], 1024 * 1024);
         uv_run(&loop, UV_RUN_NOWAIT);
     }
     /* And nothing is held when all is over. */
@@ -421,9 +424,9 @@ static void test_heartbeats_are_bounded_too(void **state)
     meet_stranger(fds, &listener);
     int rc = 0;
     for (int i = 0; rc == 0 && i < 1000000; i++)
-        rc = station_send(&one, TWO, LANE_SMALL, 0);
+        rc = station_send(&one, TWO, CHANNEL_CONTROL, 0);
     assert_int_equal(rc, ERR_BUSY);
-    assert_true(transport_queued(one.transport, TWO, LANE_SMALL) <=
+    assert_true(transport_queued(one.transport, TWO, CHANNEL_CONTROL) <=
                 BOUND_SMALL_QUEUE_BYTES);
     close_stranger(fds, listener);
 }
@@ -445,12 +448,13 @@ static void test_a_peer_that_takes_nothing_is_cut(void **state)
     assert_non_null(buffer);
     buffer->length = buffer->capacity;
     memset(buffer->data, 0, buffer->length);
-    assert_int_equal(station_send_buffer(&one, TWO, LANE_ENTRIES, buffer), 0);
+    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer),
+                     0);
     assert_int_equal(buffer->references, 2);
     station_run_until(&loop, is_lost, NULL);
     assert_int_equal(buffer->references, 1);
-    assert_int_equal(transport_queued(one.transport, TWO, LANE_ENTRIES), 0);
-    assert_false(transport_connected(one.transport, TWO, LANE_ENTRIES));
+    assert_int_equal(transport_queued(one.transport, TWO, CHANNEL_ENTRIES), 0);
+    assert_false(transport_connected(one.transport, TWO, CHANNEL_ENTRIES));
     buffer_unref(buffer);
     close_stranger(fds, listener);
 }
@@ -463,11 +467,11 @@ static void test_a_slow_peer_is_kept(void **state)
     int listener;
     one.options.times.idle_ms = SLOW_MS;
     meet_stranger(fds, &listener);
-    assert_int_equal(station_send(&one, TWO, LANE_ENTRIES, 32 * 1024 * 1024),
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 32 * 1024 * 1024),
                      0);
     for (int i = 0; i < 15; i++) {
         station_run_ms(&loop, SLOW_MS / 10);
-        stranger_read(fds[LANE_ENTRIES], 2 * 1024 * 1024);
+        stranger_read(fds[CHANNEL_ENTRIES], 2 * 1024 * 1024);
     }
     assert_int_equal(one.disconnects, 0);
     close_stranger(fds, listener);
@@ -479,7 +483,7 @@ static void test_a_listener_that_speaks_is_cut(void **state)
     int fds[LANES];
     int listener;
     meet_stranger(fds, &listener);
-    stranger_send(fds[LANE_SMALL], "x", 1);
+    stranger_send(fds[CHANNEL_CONTROL], "x", 1);
     station_run_until(&loop, is_lost, NULL);
     close_stranger(fds, listener);
 }

@@ -14,9 +14,9 @@
 static bool encrypts(const struct station *from, const struct station *to)
 {
     bool all = true;
-    for (unsigned lane = 0; lane < LANES; lane++)
+    for (unsigned channel = 0; channel < LANES; channel++)
         all &= transport_encrypts(from->transport, to->options.raft_id,
-                                  (enum frame_lane)lane);
+                                  (enum frame_channel)channel);
     return all;
 }
 

@@ -50,12 +50,12 @@ static void on_deposed(void *context)
     member->deposed++;
 }
 
-static void on_requested(void *context, const struct cluster_asked *asked)
+static void on_requested(void *context, const struct cluster_call *asked)
 {
     struct trio_member *member = context;
     static const char prefix[4] = "re: ";
     member->requests++;
-    member->asker = asked->asker;
+    member->caller = asked->caller;
     if (member->keeps_requests)
         return;
     struct buffer *answer = buffer_new(asked->body.length + sizeof prefix);
@@ -63,7 +63,8 @@ static void on_requested(void *context, const struct cluster_asked *asked)
     answer->length = answer->capacity;
     memcpy(answer->data, prefix, sizeof prefix);
     memcpy(answer->data + sizeof prefix, asked->body.data, asked->body.length);
-    assert_int_equal(cluster_answer(member->cluster, &asked->asker, answer), 0);
+    assert_int_equal(cluster_answer(member->cluster, &asked->caller, answer),
+                     0);
     buffer_unref(answer);
 }
 

@@ -29,7 +29,7 @@ struct trio_member {
     /* Of other members' requests: answered at once with "re: " before what
      * was asked, or kept when told so. */
     bool keeps_requests;
-    struct cluster_asker asker; /* Of the last one kept. */
+    struct cluster_caller caller; /* Of the last one kept. */
     unsigned requests;
     /* By index; 0: not handed over. Kept over restarts. */
     uint64_t hashes[TRIO_ENTRIES];

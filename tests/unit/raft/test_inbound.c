@@ -23,7 +23,7 @@ static void test_a_silent_guest_is_cut(void **state)
     (void)state;
     one.options.times.idle_ms = SHORT_MS;
     open_both();
-    int fd = come_in(LANE_SMALL);
+    int fd = come_in(CHANNEL_CONTROL);
     assert_int_equal(figures_of(&one).guests, 1);
     stranger_run_until_cut(&loop, fd);
     assert_int_equal(figures_of(&one).guests, 0);
@@ -40,7 +40,7 @@ static void test_half_a_handshake_is_cut(void **state)
 {
     (void)state;
     struct handshake_options options =
-        credentials(HANDSHAKE_DIALER, THREE, LANE_SMALL);
+        credentials(HANDSHAKE_DIALER, THREE, CHANNEL_CONTROL);
     struct handshake handshake;
     struct error error = {0};
     one.options.times.handshake_ms = SHORT_MS;
@@ -80,7 +80,7 @@ static struct frame request_of(uint64_t number)
 static bool second_arrived(void *context)
 {
     (void)context;
-    return one.received[LANE_SMALL] == 2;
+    return one.received[CHANNEL_CONTROL] == 2;
 }
 
 static void test_frames_come_in_any_pieces(void **state)
@@ -88,7 +88,7 @@ static void test_frames_come_in_any_pieces(void **state)
     (void)state;
     uint8_t bytes[256];
     open_both();
-    int fd = come_in(LANE_SMALL);
+    int fd = come_in(CHANNEL_CONTROL);
     struct frame first = heartbeat_of(1);
     struct frame second = heartbeat_of(2);
     size_t length = frame_bytes(&first, bytes);
@@ -104,10 +104,11 @@ static void test_frames_come_in_any_pieces(void **state)
 
 /* Bytes from somebody who is through the handshake: the connection ends, and
  * nothing of it is handed on. */
-static void expect_cut(enum frame_lane lane, const void *bytes, size_t length)
+static void expect_cut(enum frame_channel channel, const void *bytes,
+                       size_t length)
 {
     uint64_t refused = figures_of(&one).frames_refused;
-    int fd = come_in(lane);
+    int fd = come_in(channel);
     stranger_send(fd, bytes, length);
     stranger_run_until_cut(&loop, fd);
     assert_int_equal(figures_of(&one).frames_refused, refused + 1);
@@ -123,18 +124,18 @@ static void test_a_damaged_frame_ends_the_connection(void **state)
     open_both();
     struct frame frame = heartbeat_of(1);
     size_t length = frame_bytes(&frame, bytes);
-    expect_cut(LANE_ENTRIES, bytes, length); /* The wrong lane. */
-    expect_cut(LANE_CALLS, bytes, length);
+    expect_cut(CHANNEL_ENTRIES, bytes, length); /* The wrong lane. */
+    expect_cut(CHANNEL_CALLS, bytes, length);
     frame = request_of(1);
     length = frame_bytes(&frame, bytes);
-    expect_cut(LANE_SMALL, bytes, length);
+    expect_cut(CHANNEL_CONTROL, bytes, length);
     bytes[length - 1] ^= 1; /* In the fields. */
-    expect_cut(LANE_CALLS, bytes, length);
+    expect_cut(CHANNEL_CALLS, bytes, length);
     bytes[36] ^= 0x80; /* A length in the header. */
-    expect_cut(LANE_CALLS, bytes, length);
+    expect_cut(CHANNEL_CALLS, bytes, length);
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)rand_r(&seed);
-    expect_cut(LANE_CALLS, bytes, sizeof bytes);
+    expect_cut(CHANNEL_CALLS, bytes, sizeof bytes);
     /* One address, one window, one line. */
     assert_int_equal(figures_of(&one).complaints, 1);
 }
@@ -143,10 +144,10 @@ static void test_a_member_that_dials_again_replaces_itself(void **state)
 {
     (void)state;
     open_both();
-    int first = come_in(LANE_SMALL);
-    int other_lane = come_in(LANE_CALLS);
+    int first = come_in(CHANNEL_CONTROL);
+    int other_lane = come_in(CHANNEL_CALLS);
     assert_int_equal(figures_of(&one).guests, 2);
-    int second = come_in(LANE_SMALL);
+    int second = come_in(CHANNEL_CONTROL);
     stranger_run_until_cut(&loop, first);
     assert_int_equal(figures_of(&one).guests, 2);
     close(first);
@@ -171,7 +172,7 @@ static void test_garbage_harms_nobody(void **state)
         send_some(&one, TWO, 2000);
         send_some(&two, ONE, 2000);
         uv_run(&loop, UV_RUN_NOWAIT);
-        assert_true(figures_of(&one).strangers <= BOUND_STRANGERS);
+        assert_true(figures_of(&one).strangers <= BOUND_HANDSHAKES);
     }
     for (unsigned i = 0; i < CROWD; i++) {
         stranger_run_until_cut(&loop, fds[i]);
@@ -186,7 +187,7 @@ static void test_garbage_harms_nobody(void **state)
 static void test_a_crowd_of_strangers_keeps_no_member_out(void **state)
 {
     (void)state;
-    enum { CROWD = 2 * BOUND_STRANGERS };
+    enum { CROWD = 2 * BOUND_HANDSHAKES };
     static int fds[CROWD];
     one.options.times.handshake_ms = 60000; /* Only the bound ends them. */
     open_both();
@@ -194,12 +195,12 @@ static void test_a_crowd_of_strangers_keeps_no_member_out(void **state)
         fds[i] = stranger_dial(transport_port(one.transport));
         uv_run(&loop, UV_RUN_NOWAIT);
     }
-    while (figures_of(&one).strangers < BOUND_STRANGERS)
+    while (figures_of(&one).strangers < BOUND_HANDSHAKES)
         uv_run(&loop, UV_RUN_ONCE);
     station_add(&one, &two);
     station_add(&two, &one);
     station_run_until_met(&one, &two);
-    assert_true(figures_of(&one).strangers <= BOUND_STRANGERS);
+    assert_true(figures_of(&one).strangers <= BOUND_HANDSHAKES);
     stranger_run_until_cut(&loop, fds[0]);
     assert_int_equal(figures_of(&one).complaints, 1);
     for (unsigned i = 0; i < CROWD; i++)
@@ -222,7 +223,8 @@ static void test_a_wrong_secret_keeps_out(void **state)
     station_run_until(&loop, has_refused_five, &one);
     assert_int_equal(two.connects, 0);
     assert_int_equal(figures_of(&one).guests, 0);
-    assert_int_equal(station_send(&two, ONE, LANE_SMALL, 0), ERR_UNAVAILABLE);
+    assert_int_equal(station_send(&two, ONE, CHANNEL_CONTROL, 0),
+                     ERR_UNAVAILABLE);
     assert_int_equal(figures_of(&one).complaints, 1);
     assert_int_equal(figures_of(&two).complaints, 1);
 }

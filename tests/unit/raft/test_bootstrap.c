@@ -1,5 +1,5 @@
 /* First members agree: in any order, with late ones, without lost ones. */
-#include "raft/founding.h"
+#include "raft/bootstrap.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,19 +14,19 @@ static const struct cluster_address others[3] = {
     {1, "a:1"}, {2, "b:2"}, {3, "c:1"}};
 
 /* What `from` says, heard by `to`, which can dial it, when `from` has reached all. */
-static int tell(const struct founding *from, struct founding *to,
+static int tell(const struct bootstrap *from, struct bootstrap *to,
                 uint64_t *ret_log_id)
 {
-    uint8_t statement[FOUNDING_STATEMENT];
+    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
     struct error error = {0};
-    founding_reach(to, from->node_id, true, from->log_id != 0);
-    struct founding teller = *from;
+    bootstrap_set_peer(to, from->node_id, true, from->log_id != 0);
+    struct bootstrap teller = *from;
     for (uint32_t id = 1; id <= 3; id++)
-        founding_reach(&teller, id, true, false);
-    founding_state(&teller, statement);
-    int rc =
-        founding_hear(to, from->node_id, slice_of(statement, sizeof statement),
-                      ret_log_id, &error);
+        bootstrap_set_peer(&teller, id, true, false);
+    bootstrap_encode(&teller, statement);
+    int rc = bootstrap_receive(to, from->node_id,
+                               slice_of(statement, sizeof statement),
+                               ret_log_id, &error);
     assert_true((rc == 0) == (error.text[0] == '\0'));
     return rc;
 }
@@ -34,11 +34,11 @@ static int tell(const struct founding *from, struct founding *to,
 static void test_all_come_to_the_same_id(void **state)
 {
     (void)state;
-    struct founding three[3];
+    struct bootstrap three[3];
     uint64_t ids[3] = {0};
     uint64_t id;
     for (uint32_t i = 0; i < 3; i++)
-        founding_init(&three[i], i + 1, 100 + i, members, 3);
+        bootstrap_init(&three[i], i + 1, 100 + i, members, 3);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(tell(&three[(i + 1) % 3], &three[i], &id), 0);
         assert_int_equal(id, 0); /* One has not spoken. */
@@ -52,20 +52,20 @@ static void test_all_come_to_the_same_id(void **state)
  * loss of its volume it would say something else. */
 static void hear_late(uint64_t nonce, int expected)
 {
-    struct founding first;
-    struct founding second;
-    struct founding late;
+    struct bootstrap first;
+    struct bootstrap second;
+    struct bootstrap late;
     uint64_t id;
     uint64_t late_id;
-    founding_init(&first, 1, 100, members, 3);
-    founding_init(&second, 2, 101, members, 3);
-    founding_init(&late, 3, 102, members, 3);
+    bootstrap_init(&first, 1, 100, members, 3);
+    bootstrap_init(&second, 2, 101, members, 3);
+    bootstrap_init(&late, 3, 102, members, 3);
     assert_int_equal(tell(&second, &first, &id), 0);
     assert_int_equal(tell(&late, &first, &id), 0);
     assert_int_not_equal(id, 0);
-    founding_done(&first, 1, 100, id);
-    founding_done(&second, 2, 101, id);
-    founding_init(&late, 3, nonce, members, 3);
+    bootstrap_init_done(&first, 1, 100, id);
+    bootstrap_init_done(&second, 2, 101, id);
+    bootstrap_init(&late, 3, nonce, members, 3);
     assert_int_equal(tell(&first, &late, &late_id), 0);
     assert_int_equal(late_id, 0);
     assert_int_equal(tell(&second, &late, &late_id), expected);
@@ -93,22 +93,22 @@ static void test_a_lost_one_does_not(void **state)
 static void test_all_must_be_reached(void **state)
 {
     (void)state;
-    struct founding three[3];
+    struct bootstrap three[3];
     struct error error = {0};
     uint64_t id;
     for (uint32_t i = 0; i < 3; i++)
-        founding_init(&three[i], i + 1, 100 + i, members, 3);
+        bootstrap_init(&three[i], i + 1, 100 + i, members, 3);
     assert_int_equal(tell(&three[2], &three[0], &id), 0);
     assert_int_equal(tell(&three[1], &three[0], &id), 0);
     assert_int_not_equal(id, 0);
     uint64_t founded = id;
     assert_int_equal(tell(&three[2], &three[1], &id), 0);
-    founding_reach(&three[1], 3, false, false);
+    bootstrap_set_peer(&three[1], 3, false, false);
     assert_int_equal(tell(&three[0], &three[1], &id), 0);
     assert_int_equal(id, 0);
-    assert_true(founding_lacks(&three[1], &error));
+    assert_true(bootstrap_describe_wait(&three[1], &error));
     assert_non_null(strstr(error.text, "node 3 is not reached"));
-    founding_done(&three[0], 1, 100, founded);
+    bootstrap_init_done(&three[0], 1, 100, founded);
     assert_int_equal(tell(&three[0], &three[1], &id), 0);
     assert_true(id == founded);
 }
@@ -118,22 +118,22 @@ static void test_all_must_be_reached(void **state)
 static void test_nobody_founds_while_two_others_are_apart(void **state)
 {
     (void)state;
-    struct founding three[3];
+    struct bootstrap three[3];
     struct error error = {0};
-    uint8_t statement[FOUNDING_STATEMENT];
+    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
     uint64_t id = 0;
     for (uint32_t i = 0; i < 3; i++)
-        founding_init(&three[i], i + 1, 100 + i, members, 3);
+        bootstrap_init(&three[i], i + 1, 100 + i, members, 3);
     for (int together = 0; together <= 1; together++) {
         for (uint32_t other = 1; other <= 3; other += 2) {
-            founding_reach(&three[1], other, true, false);
-            founding_reach(&three[other - 1], 2, true, false);
-            founding_reach(&three[other - 1], 4 - other, together, false);
-            founding_state(&three[other - 1], statement);
+            bootstrap_set_peer(&three[1], other, true, false);
+            bootstrap_set_peer(&three[other - 1], 2, true, false);
+            bootstrap_set_peer(&three[other - 1], 4 - other, together, false);
+            bootstrap_encode(&three[other - 1], statement);
             assert_int_equal(
-                founding_hear(&three[1], other,
-                              slice_of(statement, sizeof statement), &id,
-                              &error),
+                bootstrap_receive(&three[1], other,
+                                  slice_of(statement, sizeof statement), &id,
+                                  &error),
                 0);
         }
         assert_int_equal(id != 0, together);
@@ -145,56 +145,56 @@ static void test_nobody_founds_while_two_others_are_apart(void **state)
 static void test_what_is_lacking_is_named(void **state)
 {
     (void)state;
-    struct founding own;
-    struct founding alone;
+    struct bootstrap own;
+    struct bootstrap alone;
     struct error error = {0};
     uint64_t id;
-    founding_init(&own, 3, 100, members, 3);
-    founding_reach(&own, 1, true, false);
-    founding_reach(&own, 2, true, false);
-    assert_true(founding_lacks(&own, &error));
+    bootstrap_init(&own, 3, 100, members, 3);
+    bootstrap_set_peer(&own, 1, true, false);
+    bootstrap_set_peer(&own, 2, true, false);
+    assert_true(bootstrap_describe_wait(&own, &error));
     assert_non_null(strstr(error.text, "does it reach this node (3)"));
     /* Its cluster may be one of several, which must not be thrown away. */
-    founding_reach(&own, 1, true, true);
-    assert_true(founding_lacks(&own, &error));
+    bootstrap_set_peer(&own, 1, true, true);
+    assert_true(bootstrap_describe_wait(&own, &error));
     assert_non_null(strstr(error.text, "/api/cluster there tells"));
     assert_null(strstr(error.text, "move"));
-    founding_done(&alone, 1, 0, 77);
+    bootstrap_init_done(&alone, 1, 0, 77);
     assert_int_equal(tell(&alone, &own, &id), ERR_CONFLICT);
-    assert_true(founding_lacks(&own, &error));
+    assert_true(bootstrap_describe_wait(&own, &error));
     assert_non_null(strstr(error.text, "node 1 has a cluster of its own"));
-    founding_done(&own, 3, 100, 7);
-    assert_false(founding_lacks(&own, &error));
+    bootstrap_init_done(&own, 3, 100, 7);
+    assert_false(bootstrap_describe_wait(&own, &error));
 }
 
 static void test_strangers_are_refused(void **state)
 {
     (void)state;
-    struct founding own;
-    struct founding other;
+    struct bootstrap own;
+    struct bootstrap other;
     uint64_t id;
-    uint8_t statement[FOUNDING_STATEMENT];
+    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
     struct error error = {0};
-    founding_init(&own, 1, 100, members, 3);
-    founding_init(&other, 2, 101, others, 3);
+    bootstrap_init(&own, 1, 100, members, 3);
+    bootstrap_init(&other, 2, 101, others, 3);
     assert_int_equal(tell(&other, &own, &id), ERR_CONFLICT);
     /* A cluster of its own. */
-    founding_done(&other, 2, 0, 77);
+    bootstrap_init_done(&other, 2, 0, 77);
     assert_int_equal(tell(&other, &own, &id), ERR_CONFLICT);
     /* Nobody of the list. */
-    founding_done(&other, 4, 5, 77);
+    bootstrap_init_done(&other, 4, 5, 77);
     assert_int_equal(tell(&other, &own, &id), ERR_CONFLICT);
-    founding_state(&other, statement);
-    assert_false(founding_waits(slice_of(statement, sizeof statement)));
+    bootstrap_encode(&other, statement);
+    assert_false(bootstrap_sender_waits(slice_of(statement, sizeof statement)));
     assert_int_equal(
-        founding_hear(&own, 2, slice_of(statement, 7), &id, &error),
+        bootstrap_receive(&own, 2, slice_of(statement, 7), &id, &error),
         ERR_CORRUPT);
     statement[0] = 9;
-    assert_int_equal(founding_hear(&own, 2,
-                                   slice_of(statement, sizeof statement), &id,
-                                   &error),
+    assert_int_equal(bootstrap_receive(&own, 2,
+                                       slice_of(statement, sizeof statement),
+                                       &id, &error),
                      ERR_VERSION);
-    assert_false(founding_waits(slice_of(statement, 7)));
+    assert_false(bootstrap_sender_waits(slice_of(statement, 7)));
 }
 
 int main(void)

@@ -1,4 +1,4 @@
-#include "raft/door.h"
+#include "raft/join.h"
 
 #include "base/memory.h"
 #include "raft/disk.h"
@@ -11,7 +11,7 @@
 enum {
     VERSION = 1,
     FLAG_EMPTY = 1,
-    FLAG_LEAVES = 2,
+    FLAG_DAMAGED = 2,
     DIAL_MS = 2000,
     /* The kind of call that a request is; answers have their verdict there. */
     KIND_REQUEST = 1,
@@ -20,34 +20,35 @@ enum {
 
 /* ---- Request ---- */
 
-void door_request_encode(struct encoder *out,
-                         const struct door_request *request)
+void join_request_encode(struct encoder *out,
+                         const struct join_request *request)
 {
     encoder_u8(out, VERSION);
-    encoder_u8(out, (uint8_t)request->wish);
+    encoder_u8(out, (uint8_t)request->type);
     encoder_u8(out, (uint8_t)((request->empty ? FLAG_EMPTY : 0) |
-                              (request->leaves ? FLAG_LEAVES : 0)));
+                              (request->damaged ? FLAG_DAMAGED : 0)));
     encoder_u64(out, request->raft_id);
     encoder_u64(out, request->last_index);
     encoder_string(out, slice_text(request->address));
 }
 
 /* Newer versions may add fields at the end. */
-bool door_request_decode(struct slice bytes, struct door_request *ret)
+bool join_request_decode(struct slice bytes, struct join_request *ret)
 {
     struct decoder from = decoder_of(bytes);
     struct endpoint endpoint;
     uint8_t version = decoder_u8(&from);
-    *ret = (struct door_request){.wish = decoder_u8(&from)};
+    *ret = (struct join_request){.type = decoder_u8(&from)};
     uint8_t flags = decoder_u8(&from);
     ret->empty = (flags & FLAG_EMPTY) != 0;
-    ret->leaves = (flags & FLAG_LEAVES) != 0;
+    ret->damaged = (flags & FLAG_DAMAGED) != 0;
     ret->raft_id = decoder_u64(&from);
     ret->last_index = decoder_u64(&from);
     struct slice address = decoder_string(&from);
-    if (from.failed || version < VERSION || address.length >= DOOR_ADDRESS ||
-        handshake_node(ret->raft_id) == 0 || ret->wish < DOOR_WANTS_STATE ||
-        ret->wish > DOOR_PROBES)
+    if (from.failed || version < VERSION ||
+        address.length >= MEMBER_ADDRESS_SIZE ||
+        handshake_node(ret->raft_id) == 0 || ret->type < JOIN_ADMIT ||
+        ret->type > JOIN_PROBE)
         return false;
     memcpy(ret->address, address.data, address.length);
     return endpoint_parse(ret->address, &endpoint, NULL) == 0;
@@ -73,14 +74,14 @@ static int send_frame(struct wire *wire, enum frame_type type, uint32_t kind,
     return rc;
 }
 
-int door_reply(struct wire *wire, enum door_verdict verdict, const char *text,
+int join_reply(struct wire *wire, enum join_verdict verdict, const char *text,
                struct error *error)
 {
     return send_frame(wire, FRAME_ANSWER, verdict, slice_text(text), error);
 }
 
 static int take_answer(const struct frame_header *header, struct buffer *body,
-                       struct door_answer *ret, struct error *error)
+                       struct join_answer *ret, struct error *error)
 {
     struct frame frame;
     int rc = frame_decode(header, body, 1, NULL, &frame, error);
@@ -92,7 +93,7 @@ static int take_answer(const struct frame_header *header, struct buffer *body,
     return 0;
 }
 
-static int read_answer(struct wire *wire, struct door_answer *ret,
+static int read_answer(struct wire *wire, struct join_answer *ret,
                        struct error *error)
 {
     uint8_t head[FRAME_HEADER];
@@ -102,7 +103,7 @@ static int read_answer(struct wire *wire, struct door_answer *ret,
         rc = frame_header_decode(head, &header, error);
     if (rc == 0 && (header.type != FRAME_ANSWER ||
                     frame_body_bytes(&header) > ANSWER_BYTES_MAX))
-        rc = error_set(error, ERR_CORRUPT, "its answer makes no sense");
+        rc = error_set(error, ERR_CORRUPT, "its answer is malformed");
     if (rc != 0)
         return rc;
     struct buffer *body = buffer_new(frame_body_bytes(&header));
@@ -118,29 +119,29 @@ static int read_answer(struct wire *wire, struct door_answer *ret,
 
 /* ---- Visiting ---- */
 
-static int begin_handshake(const struct door_visitor *visitor,
-                           const struct door_request *request,
+static int begin_handshake(const struct join_client *client,
+                           const struct join_request *request,
                            const struct wire *wire, struct handshake *ret,
                            struct error *error)
 {
     struct handshake_options options = {
         .role = HANDSHAKE_DIALER,
-        .secret = slice_of(visitor->key.bytes, visitor->key.length),
-        .is_safe = visitor->tls == SECURE_REQUIRE || wire_is_loopback(wire),
+        .secret = slice_of(client->key.bytes, client->key.length),
+        .is_safe = client->tls == SECURE_REQUIRE || wire_is_loopback(wire),
         .raft_id = request->raft_id,
-        .purpose = (enum frame_lane)HANDSHAKE_DOOR,
+        .purpose = (enum frame_channel)HANDSHAKE_JOIN,
         .instance = disk_random() | 1,
-        .level = visitor->level,
+        .level = client->level,
     };
-    memcpy(options.cluster_id, visitor->cluster_id, sizeof options.cluster_id);
+    memcpy(options.cluster_id, client->cluster_id, sizeof options.cluster_id);
     if (getrandom(options.nonce, sizeof options.nonce, 0) !=
         (ssize_t)sizeof options.nonce)
         return error_set(error, ERR_IO, "no random bytes");
     return handshake_init(ret, &options, error);
 }
 
-static int shake(struct wire *wire, struct handshake *handshake,
-                 struct error *error)
+static int run_handshake(struct wire *wire, struct handshake *handshake,
+                         struct error *error)
 {
     int rc = wire_write(wire, handshake_output(handshake), error);
     while (rc == 0 && !handshake_done(handshake)) {
@@ -164,53 +165,43 @@ static int shake(struct wire *wire, struct handshake *handshake,
     return rc;
 }
 
-static int ask(const struct door_visitor *visitor,
-               const struct door_request *request, struct wire *wire,
-               struct door_answer *ret_answer, struct error *error)
+static int ask(const struct join_client *client, const char *address,
+               bool with_tls, const struct join_request *request,
+               struct wire *wire, struct join_answer *ret_answer,
+               struct error *error)
 {
     struct handshake handshake;
+    struct endpoint endpoint;
     struct encoder body = {0};
-    int rc = begin_handshake(visitor, request, wire, &handshake, error);
+    int rc = wire_dial(address, DIAL_MS, wire, error);
+    if (rc == 0 && with_tls && endpoint_parse(address, &endpoint, NULL) == 0)
+        wire_secure(wire, client->credentials, endpoint.host);
     if (rc == 0)
-        rc = shake(wire, &handshake, error);
-    if (rc != 0)
-        return rc;
-    door_request_encode(&body, request);
-    rc = send_frame(wire, FRAME_REQUEST, KIND_REQUEST, encoder_slice(&body),
-                    error);
+        rc = begin_handshake(client, request, wire, &handshake, error);
+    if (rc == 0)
+        rc = run_handshake(wire, &handshake, error);
+    join_request_encode(&body, request);
+    if (rc == 0)
+        rc = send_frame(wire, FRAME_REQUEST, KIND_REQUEST, encoder_slice(&body),
+                        error);
     encoder_close(&body);
     return rc == 0 ? read_answer(wire, ret_answer, error) : rc;
 }
 
-static int dial(const struct door_visitor *visitor, bool with_tls,
-                struct wire *ret, struct error *error)
-{
-    struct endpoint endpoint;
-    int rc = wire_dial(visitor->address, DIAL_MS, ret, error);
-    if (rc != 0 || !with_tls)
-        return rc;
-    (void)endpoint_parse(visitor->address, &endpoint, NULL); /* Just dialed. */
-    wire_secure(ret, visitor->credentials, endpoint.host);
-    return 0;
-}
-
-int door_visit(const struct door_visitor *visitor,
-               const struct door_request *request, struct wire *ret_wire,
-               struct door_answer *ret_answer, struct error *error)
+int join_ask(const struct join_client *client, const char *address,
+             const struct join_request *request, struct wire *ret_wire,
+             struct join_answer *ret_answer, struct error *error)
 {
     struct wire wire = {0};
-    int rc = dial(visitor, visitor->tls >= SECURE_PREFER, &wire, error);
-    if (rc == 0)
-        rc = ask(visitor, request, &wire, ret_answer, error);
-    if (rc != 0 && visitor->tls == SECURE_PREFER && wire.file != 0) {
+    int rc = ask(client, address, client->tls >= SECURE_PREFER, request, &wire,
+                 ret_answer, error);
+    if (rc != 0 && client->tls == SECURE_PREFER && wire.file != 0) {
         wire_close(&wire);
-        rc = dial(visitor, false, &wire, error);
-        if (rc == 0)
-            rc = ask(visitor, request, &wire, ret_answer, error);
+        rc = ask(client, address, false, request, &wire, ret_answer, error);
     }
-    if (rc == 0 && ret_answer->verdict == DOOR_STATE)
+    if (rc == 0 && ret_answer->verdict == JOIN_SNAPSHOT)
         *ret_wire = wire;
     else
         wire_close(&wire);
-    return rc == 0 ? 0 : error_wrap(error, rc, "%.100s", visitor->address);
+    return rc == 0 ? 0 : error_wrap(error, rc, "%.100s", address);
 }

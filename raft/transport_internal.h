@@ -1,11 +1,11 @@
-/* transport_inside.h - what transport.c, transport_peer.c, transport_lane.c,
- * transport_write.c and transport_guest.c share; for no one else.
+/* transport_internal.h - what transport.c, transport_peer.c, transport_outbound.c,
+ * transport_write.c and transport_inbound.c share; for no one else.
  *
  * What has handles in the loop is freed when the last one has closed: peers
  * and guests count what holds them, the transport counts its listener, peers
  * and guests. */
-#ifndef POSTOFFICE_RAFT_TRANSPORT_INSIDE_H
-#define POSTOFFICE_RAFT_TRANSPORT_INSIDE_H
+#ifndef POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
+#define POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
 
 #include "base/bounds.h"
 #include "base/endpoint.h"
@@ -89,9 +89,9 @@ struct sealing {
     size_t writing_bytes; /* Plain ones, in the write under way; 0: none is. */
 };
 
-struct lane {
+struct channel {
     struct peer *peer;
-    enum frame_lane kind;
+    enum frame_channel kind;
     enum lane_state state;
     uv_timer_t timer; /* By state: the next dial, its end, the next look. */
     uv_tcp_t tcp;
@@ -135,7 +135,7 @@ struct peer {
     struct identity_refusals
         doubles; /* Other processes that say they are it, */
     char double_source[IP_ADDRESS_TEXT]; /* and from where. */
-    struct lane lanes[LANES];
+    struct channel lanes[LANES];
     struct sockaddr_storage found[PEER_ADDRESSES];
     unsigned found_count;
     uv_getaddrinfo_t lookup;
@@ -155,7 +155,7 @@ struct peer {
  * handshake_init(), ERR_IO. */
 int transport_shake(struct transport *transport, uv_tcp_t *tcp,
                     enum handshake_role role, uint64_t wanted,
-                    enum frame_lane purpose, struct handshake *ret,
+                    enum frame_channel purpose, struct handshake *ret,
                     struct error *error);
 /* Writes all of it, which is little, at once; with TLS (else NULL) also what
  * that has to say. Errors: ERR_IO. */
@@ -187,7 +187,7 @@ void peer_hurry(struct peer *peer, const struct ip_address *from);
 void peer_restart(struct peer *peer);
 /* For a lane that is RESOLVING: lane_connect() or lane_unresolved() follows,
  * perhaps at once. */
-void peer_resolve(struct peer *peer, struct lane *lane);
+void peer_resolve(struct peer *peer, struct channel *channel);
 void peer_complain(struct peer *peer, const struct error *error);
 /* Notes a second process. Whether it is certain that both live: until then it
  * is no more than what a restart looks like. */
@@ -196,30 +196,31 @@ bool peer_doubled(struct peer *peer, const char *source);
 void peer_reached(struct peer *peer);
 void peer_release(struct peer *peer);
 
-/* --- transport_lane.c --------------------------------------------------- */
+/* --- transport_outbound.c --------------------------------------------------- */
 
-void lane_init(struct lane *lane, struct peer *peer, enum frame_lane kind);
-void lane_connect(struct lane *lane); /* To the peer's first address. */
-void lane_unresolved(struct lane *lane);
-void lane_hurry(struct lane *lane);   /* Where it waits, it dials now. */
-void lane_restart(struct lane *lane); /* Cuts it, and dials at once. */
-void lane_end(struct lane *lane);     /* Cuts it for ever. */
-int lane_send(struct lane *lane, const struct frame *frame,
+void lane_init(struct channel *channel, struct peer *peer,
+               enum frame_channel kind);
+void lane_connect(struct channel *channel); /* To the peer's first address. */
+void lane_unresolved(struct channel *channel);
+void lane_hurry(struct channel *channel);   /* Where it waits, it dials now. */
+void lane_restart(struct channel *channel); /* Cuts it, and dials at once. */
+void lane_end(struct channel *channel);     /* Cuts it for ever. */
+int lane_send(struct channel *channel, const struct frame *frame,
               const struct frame_size *size);
 /* A write has failed: cuts it, unless it is cut already. */
-void lane_broken(struct lane *lane, int rc);
+void lane_broken(struct channel *channel, int rc);
 
 /* --- transport_write.c -------------------------------------------------- */
 
 /* On an open lane. */
-void lane_write(struct lane *lane, const struct frame *frame,
+void lane_write(struct channel *channel, const struct frame *frame,
                 const struct frame_size *size);
 /* Bytes that the kernel has not taken yet, about. */
-size_t lane_unwritten(const struct lane *lane);
+size_t lane_unwritten(const struct channel *channel);
 /* The line has closed: what waited for it is lost. */
-void lane_forget_writes(struct lane *lane);
+void lane_forget_writes(struct channel *channel);
 
-/* --- transport_guest.c -------------------------------------------------- */
+/* --- transport_inbound.c -------------------------------------------------- */
 
 void guest_accept(struct transport *transport, uv_stream_t *listener);
 /* Cuts other processes than this instance that say they are the peer. */

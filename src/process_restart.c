@@ -1,4 +1,4 @@
-#include "process_again.h"
+#include "process_restart.h"
 
 #include "base/logger.h"
 #include "base/memory.h"
@@ -14,7 +14,7 @@
 static const char own_program[] = "/proc/self/exe";
 static char **arguments;
 
-void process_remember(int argc, char **argv)
+void process_save_arguments(int argc, char **argv)
 {
     arguments = memory_new_zeroed((size_t)argc + 1, sizeof *arguments);
     for (int i = 0; i < argc; i++)
@@ -42,7 +42,7 @@ void process_hold_signals(void)
         sigaction(process_signals[i], &action, NULL);
 }
 
-void process_begin_anew(void)
+void process_restart(void)
 {
     logger_flush();
     thread_leave_signals();
@@ -50,7 +50,7 @@ void process_begin_anew(void)
     LOG_ERROR("node", "the process cannot begin anew: start the node again");
 }
 
-bool process_has_begun_anew(void)
+bool process_was_restarted(void)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel gives an address. */
     const char *program = (const char *)getauxval(AT_EXECFN);

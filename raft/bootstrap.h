@@ -1,4 +1,4 @@
-/* founding.h - how the first members of a cluster agree to begin it. No I/O.
+/* bootstrap.h - how the first members of a cluster agree to begin it. No I/O.
  *
  *     each, empty:   statement {list, nonce} to all the others
  *     all nonces known:  log id = hash(list, nonces)  --> found the log
@@ -19,66 +19,60 @@
  * The log id stands for the cluster: segments, vote file and handshakes carry
  * it.
  * Thread: the loop. */
-#ifndef POSTOFFICE_RAFT_FOUNDING_H
-#define POSTOFFICE_RAFT_FOUNDING_H
+#ifndef POSTOFFICE_RAFT_BOOTSTRAP_H
+#define POSTOFFICE_RAFT_BOOTSTRAP_H
 
 #include "base/bounds.h"
 #include "base/error.h"
 #include "raft/cluster.h"
 
-enum { FOUNDING_STATEMENT = 25 };
+enum { BOOTSTRAP_MESSAGE_BYTES = 25 };
 
-struct founding {
+struct bootstrap {
     uint64_t list;   /* Hash of the first members; 0: not looked at. */
     uint64_t log_id; /* 0: has not founded. */
     uint32_t node_id;
     unsigned count;
-    struct founding_member {
+    struct bootstrap_member {
         uint32_t node_id;
         uint64_t nonce; /* 0: has not spoken. */
         uint64_t log_id;
         bool reached;       /* At its address in the list. */
-        bool served;        /* It has a log, as its handshake says. */
+        bool has_log;       /* It has a log, as its handshake says. */
     } members[BOUND_PEERS]; /* By node id. */
 };
 
 /* A node that waits. `members` are those of cluster_options, in any order. */
-void founding_init(struct founding *founding, uint32_t node_id, uint64_t nonce,
-                   const struct cluster_address *members, size_t count);
+void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id,
+                    uint64_t nonce, const struct cluster_address *members,
+                    size_t count);
 /* A node that has a log. */
-void founding_done(struct founding *founding, uint32_t node_id, uint64_t nonce,
-                   uint64_t log_id);
+void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id,
+                         uint64_t nonce, uint64_t log_id);
 
 /* What it tells the others. */
-void founding_state(const struct founding *founding,
-                    uint8_t statement[FOUNDING_STATEMENT]);
+void bootstrap_encode(const struct bootstrap *bootstrap,
+                      uint8_t message[BOOTSTRAP_MESSAGE_BYTES]);
 
 /* Notes whether another one can be dialed now, and whether it has a log. Nodes
  * that the list does not name are ignored. */
-void founding_reach(struct founding *founding, uint32_t node_id, bool reached,
-                    bool served);
+void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id,
+                        bool reached, bool has_log);
 
 /* What another one tells. 0: noted; *ret_log_id is the id to found under, or 0
  * while somebody has not spoken or was not reached. Errors, with words:
  * ERR_CORRUPT, ERR_VERSION, ERR_CONFLICT (it has another list, or a cluster of
  * its own), ERR_STALE (the cluster was founded with an earlier state of this node,
  * which now can only join). */
-int founding_hear(struct founding *founding, uint32_t node_id,
-                  struct slice statement, uint64_t *ret_log_id,
-                  struct error *error);
+int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
+                      struct slice message, uint64_t *ret_log_id,
+                      struct error *error);
 
 /* Says in words whom a node still waits for, and why; false: for nobody. */
-bool founding_lacks(const struct founding *founding, struct error *ret);
-
-/* Whether another one has founded a cluster of several. Then this node can follow only
- * once it knows the nonces of all, which the one of a member that is away may be. */
-bool founding_was_missed(const struct founding *founding, struct error *ret);
-
-/* Whether a member that has a log does not speak to this node: it may know nothing of
- * it. */
-bool founding_sees_log(const struct founding *founding);
+bool bootstrap_describe_wait(const struct bootstrap *bootstrap,
+                             struct error *ret);
 
 /* Whether such a statement asks for an answer: it comes from one who waits. */
-bool founding_waits(struct slice statement);
+bool bootstrap_sender_waits(struct slice message);
 
 #endif

@@ -12,8 +12,8 @@
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
-#include "raft/door.h"
-#include "raft/transport_inside.h"
+#include "raft/join.h"
+#include "raft/transport_internal.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -131,7 +131,7 @@ void guest_end_all(struct transport *transport)
 
 static bool is_visitor(const struct guest *guest)
 {
-    return (int)guest->handshake.peer.purpose == HANDSHAKE_DOOR;
+    return (int)guest->handshake.peer.purpose == HANDSHAKE_JOIN;
 }
 
 /* It shows a certificate for where it says that it can be dialed; whom the cluster
@@ -139,9 +139,9 @@ static bool is_visitor(const struct guest *guest)
 static int check_visitor(const struct guest *guest, struct slice bytes,
                          struct error *error)
 {
-    struct door_request request;
+    struct join_request request;
     struct endpoint endpoint;
-    if (guest->secure == NULL || !door_request_decode(bytes, &request) ||
+    if (guest->secure == NULL || !join_request_decode(bytes, &request) ||
         endpoint_parse(request.address, &endpoint, NULL) != 0)
         return 0;
     return secure_check_host(guest->secure, endpoint.host, error);
@@ -172,14 +172,14 @@ static void let_in(struct guest *guest, const struct frame *frame)
     int rc = check_visitor(guest, frame->payload, &error);
     if (rc == 0)
         rc = take_over(guest, &wire, &error);
-    if (rc != 0 || callbacks->visited == NULL) {
+    if (rc != 0 || callbacks->join_requested == NULL) {
         wire_close(&wire);
         refuse(guest, &error);
         return;
     }
     end(guest);
-    callbacks->visited(callbacks->context, guest->handshake.peer.raft_id,
-                       frame->payload, &wire);
+    callbacks->join_requested(callbacks->context, guest->handshake.peer.raft_id,
+                              frame->payload, &wire);
 }
 
 /* --- Frames ------------------------------------------------------------- */
@@ -221,7 +221,7 @@ static struct buffer *new_body(struct guest *guest, const uint8_t *bytes,
     bool fits = is_visitor(guest)
                     ? header->type == FRAME_REQUEST
                     : header->type == FRAME_PING ||
-                          header->lane == guest->handshake.peer.purpose;
+                          header->channel == guest->handshake.peer.purpose;
     if (!fits) {
         error_set(error, ERR_INVALID, "%s on the wrong connection",
                   frame_type_name(header->type));
@@ -350,9 +350,9 @@ static void come_in(struct guest *guest)
     struct error error = {0};
     if (!is_visitor(guest))
         end_predecessor(guest);
-    if (figures->guests == BOUND_GUESTS) {
+    if (figures->guests == BOUND_INBOUND_CONNECTIONS) {
         error_set(&error, ERR_BUSY, "%u connections are open already",
-                  BOUND_GUESTS);
+                  BOUND_INBOUND_CONNECTIONS);
         refuse(guest, &error);
         return;
     }
@@ -543,7 +543,7 @@ static void make_room(struct transport *transport)
 {
     struct guest *oldest = NULL;
     struct error error = {0};
-    if (transport->figures.strangers <= BOUND_STRANGERS)
+    if (transport->figures.strangers <= BOUND_HANDSHAKES)
         return;
     for (struct guest *guest = transport->guests; guest != NULL;
          guest = guest->older)
@@ -551,7 +551,7 @@ static void make_room(struct transport *transport)
             oldest = guest;
     assert(oldest != NULL);
     error_set(&error, ERR_BUSY, "more than %u connections without handshake",
-              BOUND_STRANGERS);
+              BOUND_HANDSHAKES);
     refuse(oldest, &error);
 }
 
@@ -600,7 +600,7 @@ void guest_accept(struct transport *transport, uv_stream_t *listener)
     uv_timer_start(&guest->timer, on_patience_end,
                    transport->times.handshake_ms, 0);
     int rc = transport_shake(transport, &guest->tcp, HANDSHAKE_LISTENER, 0,
-                             LANE_SMALL, &guest->handshake, &error);
+                             CHANNEL_CONTROL, &guest->handshake, &error);
     if (rc == 0) {
         code = uv_read_start((uv_stream_t *)&guest->tcp, on_room, on_read);
         rc = code == 0 ? 0 : transport_uv_error(&error, code, "read");

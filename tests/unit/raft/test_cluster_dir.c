@@ -1,6 +1,6 @@
 /* A node that goes on from a state that it was given: its log begins behind
  * entries that it never had. */
-#include "raft/cluster_home.h"
+#include "raft/cluster_dir.h"
 
 #include "shell.h"
 
@@ -33,7 +33,7 @@ static int remove_directory(void **state)
 static void make_home(const char *path)
 {
     struct error error = {0};
-    struct cluster_home_seed seed = {
+    struct cluster_dir_seed seed = {
         .vote = {.term = TERM + 3,
                  .log_id = 99,
                  .node_id = 1,
@@ -41,10 +41,10 @@ static void make_home(const char *path)
         .base = {.index = BEHIND, .term = TERM, .configuration_index = BEHIND},
         .segment_bytes = 64 * 1024,
     };
-    seed.base.configuration =
-        cluster_home_alone(vote_raft_id(&seed.vote), "127.0.0.1:4001");
+    seed.base.configuration = cluster_single_configuration(
+        vote_raft_id(&seed.vote), "127.0.0.1:4001");
     assert_non_null(seed.base.configuration);
-    int rc = cluster_home_make(path, &seed, &error);
+    int rc = cluster_dir_create(path, &seed, &error);
     buffer_unref(seed.base.configuration);
     if (rc != 0)
         fail_msg("%s", error.text);

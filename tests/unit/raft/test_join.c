@@ -2,7 +2,7 @@
  * transport on a loop. */
 #include "authority.h"
 
-#include "raft/door.h"
+#include "raft/join.h"
 #include "raft/transport.h"
 
 #include <pthread.h>
@@ -24,17 +24,17 @@ static struct house {
     uv_loop_t loop;
     uv_async_t left;
     struct transport *transport;
-    enum door_verdict verdict;
+    enum join_verdict verdict;
     /* What the member has heard, and the visitor. */
-    struct door_request heard;
+    struct join_request heard;
     uint64_t from;
     bool heard_well;
     pthread_t giver;
     struct wire given;
-    struct door_visitor visitor;
-    struct door_request request;
+    struct join_client client;
+    struct join_request request;
     char address[32];
-    struct door_answer answer;
+    struct join_answer answer;
     struct error error;
     int rc;
     size_t state_bytes;
@@ -52,14 +52,14 @@ static void *give_state(void *argument)
     return NULL;
 }
 
-static void on_visited(void *context, uint64_t from, struct slice request,
-                       struct wire *wire)
+static void on_join_requested(void *context, uint64_t from,
+                              struct slice request, struct wire *wire)
 {
     (void)context;
     house.from = from;
-    house.heard_well = door_request_decode(request, &house.heard);
-    assert_int_equal(door_reply(wire, house.verdict, "words", NULL), 0);
-    if (house.verdict != DOOR_STATE) {
+    house.heard_well = join_request_decode(request, &house.heard);
+    assert_int_equal(join_reply(wire, house.verdict, "words", NULL), 0);
+    if (house.verdict != JOIN_SNAPSHOT) {
         wire_close(wire);
         return;
     }
@@ -81,8 +81,8 @@ static void *visit(void *argument)
     uint8_t bytes[65536];
     size_t length = 1;
     (void)argument;
-    house.rc = door_visit(&house.visitor, &house.request, &wire, &house.answer,
-                          &house.error);
+    house.rc = join_ask(&house.client, house.address, &house.request, &wire,
+                        &house.answer, &house.error);
     while (wire.file != 0 && length > 0 &&
            wire_read_some(&wire, bytes, sizeof bytes, &length, NULL) == 0)
         house.state_bytes += length;
@@ -100,7 +100,7 @@ static void on_left(uv_async_t *async)
 /* Of the member and of the visitor, with whom the latter's certificate is for. */
 static struct {
     enum secure_mode member;
-    enum secure_mode visitor;
+    enum secure_mode client;
     const char *name;
 } tls;
 
@@ -111,12 +111,12 @@ static struct ssl_ctx_st *issue(struct authority *authority,
 }
 
 /* One visit, with the secrets that both sides have. */
-static void play(enum door_verdict verdict, const char *secret,
+static void play(enum join_verdict verdict, const char *secret,
                  const char *known)
 {
     struct authority *authority = authority_new();
     struct ssl_ctx_st *own = issue(authority, tls.member, "127.0.0.1");
-    struct ssl_ctx_st *its = issue(authority, tls.visitor, tls.name);
+    struct ssl_ctx_st *its = issue(authority, tls.client, tls.name);
     const struct transport_options options = {
         .listen = "127.0.0.1:0",
         .raft_id = 1 << 16 | 1,
@@ -125,8 +125,8 @@ static void play(enum door_verdict verdict, const char *secret,
         .tls = tls.member,
         .credentials = own,
     };
-    const struct transport_callbacks callbacks = {.received = on_received,
-                                                  .visited = on_visited};
+    const struct transport_callbacks callbacks = {
+        .received = on_received, .join_requested = on_join_requested};
     pthread_t thread;
     house = (struct house){.verdict = verdict};
     uv_loop_init(&house.loop);
@@ -136,12 +136,10 @@ static void play(enum door_verdict verdict, const char *secret,
                      0);
     snprintf(house.address, sizeof house.address, "127.0.0.1:%u",
              transport_port(house.transport));
-    house.visitor = (struct door_visitor){.address = house.address,
-                                          .level = 3,
-                                          .tls = tls.visitor,
-                                          .credentials = its};
-    handshake_key_set(&house.visitor.key, slice_text(known));
-    house.request = (struct door_request){.wish = DOOR_WANTS_STATE,
+    house.client =
+        (struct join_client){.level = 3, .tls = tls.client, .credentials = its};
+    handshake_key_set(&house.client.key, slice_text(known));
+    house.request = (struct join_request){.type = JOIN_ADMIT,
                                           .raft_id = 7 << 16 | 3,
                                           .empty = true,
                                           .last_index = 12,
@@ -160,9 +158,9 @@ static void play(enum door_verdict verdict, const char *secret,
 static void test_a_request_is_answered_with_words(void **state)
 {
     (void)state;
-    play(DOOR_REFUSED, "a secret of the cluster", "a secret of the cluster");
+    play(JOIN_REFUSED, "a secret of the cluster", "a secret of the cluster");
     assert_int_equal(house.rc, 0);
-    assert_int_equal(house.answer.verdict, DOOR_REFUSED);
+    assert_int_equal(house.answer.verdict, JOIN_REFUSED);
     assert_string_equal(house.answer.text, "words");
     assert_true(house.heard_well);
     assert_int_equal(house.from, 7 << 16 | 3);
@@ -175,7 +173,7 @@ static void test_a_request_is_answered_with_words(void **state)
 static void test_a_state_comes_behind_the_answer(void **state)
 {
     (void)state;
-    play(DOOR_STATE, "", "");
+    play(JOIN_SNAPSHOT, "", "");
     assert_int_equal(house.rc, 0);
     assert_int_equal(house.state_bytes, STATE_BYTES);
 }
@@ -183,7 +181,7 @@ static void test_a_state_comes_behind_the_answer(void **state)
 static void test_a_stranger_is_not_let_in(void **state)
 {
     (void)state;
-    play(DOOR_STATE, "a secret of the cluster", "another secret, a guess");
+    play(JOIN_SNAPSHOT, "a secret of the cluster", "another secret, a guess");
     assert_int_not_equal(house.rc, 0);
     assert_int_equal(house.from, 0);
     assert_non_null(strstr(house.error.text, "secret"));
@@ -200,13 +198,13 @@ static void test_with_tls(void **state)
     tls.name = "node3.example";
     for (unsigned i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         tls.member = modes[i][0];
-        tls.visitor = modes[i][1];
-        play(DOOR_STATE, "", "");
+        tls.client = modes[i][1];
+        play(JOIN_SNAPSHOT, "", "");
         assert_int_equal(house.rc, 0);
         assert_int_equal(house.state_bytes, STATE_BYTES);
         assert_string_equal(house.heard.address, "node3.example:4001");
     }
-    tls.member = tls.visitor = SECURE_OFF;
+    tls.member = tls.client = SECURE_OFF;
 }
 
 static void test_tls_that_does_not_fit(void **state)
@@ -217,37 +215,36 @@ static void test_tls_that_does_not_fit(void **state)
     tls.name = "node3.example";
     for (unsigned i = 0; i < sizeof modes / sizeof modes[0]; i++) {
         tls.member = modes[i][0];
-        tls.visitor = modes[i][1];
-        play(DOOR_STATE, "", "");
+        tls.client = modes[i][1];
+        play(JOIN_SNAPSHOT, "", "");
         assert_int_not_equal(house.rc, 0);
         assert_int_equal(house.from, 0);
     }
     /* It says that it is node3.example. */
-    tls.member = tls.visitor = SECURE_REQUIRE;
+    tls.member = tls.client = SECURE_REQUIRE;
     tls.name = "node4.example";
-    play(DOOR_STATE, "", "");
+    play(JOIN_SNAPSHOT, "", "");
     assert_int_not_equal(house.rc, 0);
     assert_int_equal(house.from, 0);
-    tls.member = tls.visitor = SECURE_OFF;
+    tls.member = tls.client = SECURE_OFF;
 }
 
 static void test_a_malformed_request_is_refused(void **state)
 {
     struct encoder good = {0};
-    struct door_request request = {.wish = DOOR_WANTS_STATE,
-                                   .raft_id = 2,
-                                   .address = "node2.example:4001"};
-    struct door_request found;
+    struct join_request request = {
+        .type = JOIN_ADMIT, .raft_id = 2, .address = "node2.example:4001"};
+    struct join_request found;
     (void)state;
-    door_request_encode(&good, &request);
+    join_request_encode(&good, &request);
     struct slice bytes = encoder_slice(&good);
-    assert_true(door_request_decode(bytes, &found));
+    assert_true(join_request_decode(bytes, &found));
     for (size_t length = 0; length < bytes.length; length++)
-        assert_false(door_request_decode(slice_of(bytes.data, length), &found));
+        assert_false(join_request_decode(slice_of(bytes.data, length), &found));
     encoder_close(&good);
     strcpy(request.address, "no port");
-    door_request_encode(&good, &request);
-    assert_false(door_request_decode(encoder_slice(&good), &found));
+    join_request_encode(&good, &request);
+    assert_false(join_request_decode(encoder_slice(&good), &found));
     encoder_close(&good);
 }
 
