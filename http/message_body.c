@@ -1,6 +1,6 @@
-/* The bodies that publish. The payload is never read, only checked and cut
- * out; attributes are encoded as they are walked. This is the path of every
- * message: without escapes in it nothing is allocated. */
+/* Parses the request bodies that publish. The payload is only validated, and attributes are
+ * encoded while they are scanned. Every message takes this path, so it allocates nothing
+ * unless the JSON has escapes. */
 #include "base/bounds.h"
 #include "http/request_body.h"
 #include "storage/model/command.h"
@@ -11,10 +11,10 @@ static const char *const names[] = {"topic", "payload",     "attributes",
 struct attribute_walk {
     struct slice names[BOUND_ATTRIBUTES];
     unsigned count;
-    size_t bytes; /* Names and values. */
+    size_t bytes; /* The size of all names and values. */
 };
 
-/* Adds one attribute; NULL, or what is wrong with it. */
+/* Adds one attribute. Returns an error text, or NULL. */
 static const char *add_attribute(struct attribute_walk *walk, struct slice name,
                                  const struct json_value *value,
                                  struct arena *arena, struct encoder *out)
@@ -35,7 +35,8 @@ static const char *add_attribute(struct attribute_walk *walk, struct slice name,
     return NULL;
 }
 
-/* The size of names and values; errors go to the problem. */
+/* Encodes the attributes and returns the size of their names and values. Errors go to the
+ * problem. */
 static size_t read_attributes(struct body_fields *fields, struct encoder *out)
 {
     const struct json_value *object = body_fields_filled(fields, "attributes");
@@ -67,7 +68,7 @@ static size_t read_attributes(struct body_fields *fields, struct encoder *out)
     return walk.bytes;
 }
 
-/* What has been scanned, all but the payload's size. */
+/* Reads the fields that single and bulk requests share: all except the payload. */
 static bool read_shared(struct body_fields *fields, enum body_schedule schedule,
                         struct encoder *attributes, struct message *ret_message,
                         struct slice *ret_topic, size_t *ret_bytes)
@@ -180,9 +181,8 @@ bool request_body_next_line(struct slice *body, struct slice *ret_line)
     return false;
 }
 
-/* Cuts the list into messages that are otherwise like `shared`. One walk: it
- * is the second over a body that may be the largest allowed, and the loop
- * waits for it. */
+/* Splits the list into messages that take their other fields from `shared`. It scans the list
+ * only once, because the body may be large and the loop waits. */
 static void split(struct slice list, const struct message *shared,
                   size_t shared_bytes, const struct body_limits *limits,
                   struct arena *arena, struct problem *problem,

@@ -13,10 +13,10 @@ static_assert(BOUND_TARGET == 2048, "it is told in words below");
 static const char *const no_scheme = "it begins with neither http:// nor "
                                      "https://";
 
-/* ---- White space around it ---- */
+/* ---- Trimming ---- */
 
-/* Spaces, breaks, and what chats and documents put beside a link: no-break and
- * zero-width spaces, a byte order mark. */
+/* White space, and the invisible characters that chats and documents put around a link:
+ * no-break and zero-width spaces, and a byte order mark. */
 static const char *const blanks[] = {
     " ", "\t", "\r", "\n", "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf"};
 enum { BLANKS = sizeof blanks / sizeof *blanks };
@@ -36,7 +36,7 @@ static struct slice trim(struct slice text)
     for (unsigned i = 0; i < BLANKS; i++)
         if (slice_take_prefix(&text, blanks[i]) ||
             take_suffix(&text, blanks[i]))
-            i = UINT32_MAX; /* From the first one again. */
+            i = UINT32_MAX; /* Starts again with the first one. */
     return text;
 }
 
@@ -47,7 +47,7 @@ static bool must_be_escaped(uint8_t byte)
     return byte <= ' ' || byte >= 0x7f || strchr("\"<>\\^`{|}", byte) != NULL;
 }
 
-/* False: it holds a control character. */
+/* Percent-encodes the text. Returns false if it holds a control character. */
 static bool escape(struct encoder *out, struct slice text)
 {
     static const char digits[] = "0123456789ABCDEF";
@@ -66,9 +66,10 @@ static bool escape(struct encoder *out, struct slice text)
     return true;
 }
 
-/* ---- All of it ---- */
+/* ---- Parsing ---- */
 
-/* Up to the last @, as browsers and the original read it. */
+/* Removes and decodes the credentials. They end at the last @, as in browsers and the original
+ * Postoffice. */
 static struct slice take_credentials(struct slice *authority,
                                      struct arena *arena)
 {
@@ -87,7 +88,7 @@ static struct slice take_credentials(struct slice *authority,
         encoder_u8(&out, byte);
     }
     if (!colon)
-        encoder_u8(&out, ':'); /* A name without a password. */
+        encoder_u8(&out, ':'); /* The user name has no password. */
     struct slice kept = arena_copy(arena, encoder_slice(&out));
     encoder_close(&out);
     return kept;
@@ -98,8 +99,8 @@ static bool holds(struct slice text, char byte)
     return text.length > 0 && memchr(text.data, byte, text.length) != NULL;
 }
 
-/* The original took "host:80/path" for http. Not so what has another scheme, or
- * is just a word. */
+/* Returns whether the text is like "host:80/path", which the original Postoffice took for
+ * http. Another scheme or a single word does not count. */
 static bool lacks_scheme_only(struct slice text)
 {
     struct slice authority =
@@ -130,7 +131,7 @@ const char *target_read(struct slice text, struct arena *arena,
         slice_of(rest.data, endpoint_authority_length(rest));
     rest =
         slice_of(rest.data + authority.length, rest.length - authority.length);
-    /* Some read what is behind a backslash as the path. */
+    /* Some parsers take a backslash for the start of the path. */
     bool odd = holds(authority, '\\');
     target.credentials = take_credentials(&authority, arena);
     const char *fault = endpoint_fault(odd ? slice_of(NULL, 0) : authority);
@@ -147,7 +148,7 @@ const char *target_read(struct slice text, struct arena *arena,
     return fault;
 }
 
-/* What stands alone in front of the @ may be a token. */
+/* A user name without a password may be a token, so it is masked. */
 struct slice target_masked(struct slice url, struct arena *arena)
 {
     struct slice rest = url;

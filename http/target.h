@@ -1,9 +1,8 @@
-/* target.h - the target of an HTTP publisher: an absolute http or https URL
- * (RFC 3986) of at most BOUND_TARGET bytes of visible ASCII, without
- * credentials. Which addresses may be reached is decided elsewhere.
+/* target.h - parses the target of an HTTP publisher. The result is an absolute http or https
+ * URL (RFC 3986) of at most BOUND_TARGET bytes of visible ASCII, without credentials. Which
+ * addresses may be reached is decided elsewhere.
  *
- * People paste URLs, and the original took them as they were. What it delivered
- * to is taken and made one:
+ * The original Postoffice accepted URLs as people paste them, so those are normalized:
  *
  *     " 127.0.0.1:80/grüße {id} "    "http://127.0.0.1:80/gr%C3%BC%C3%9Fe%20%7Bid%7D"
  *     "http://user:p%40ss@host/"     "http://host/" and "user:p@ss"
@@ -19,11 +18,11 @@
 
 struct target {
     struct slice url;
-    struct slice credentials; /* USER:PASSWORD; empty: it has none. */
+    struct slice credentials; /* USER:PASSWORD, or empty. */
 };
 
-/* NULL; else what is wrong, to stand behind "is invalid: ". Never holds a part
- * of the text, which may be a password. */
+/* Returns NULL, or the reason that follows "is invalid: ". The reason never quotes the text,
+ * which may hold a password. */
 const char *target_read(struct slice text, struct arena *arena,
                         struct target *ret);
 

@@ -1,4 +1,4 @@
-/* The bodies about topics. */
+/* Parses the request bodies about topics. */
 #include "base/bounds.h"
 #include "http/request_body.h"
 
@@ -9,7 +9,7 @@ enum {
 };
 static const uint64_t backlog_bytes_max = UINT64_C(1) << 50;
 
-/* Printable ASCII: what can stand in a URL. */
+/* Returns whether the text is printable ASCII without spaces, as in a URL. */
 static bool is_visible(struct slice text)
 {
     for (size_t i = 0; i < text.length; i++)
@@ -18,7 +18,7 @@ static bool is_visible(struct slice text)
     return true;
 }
 
-/* RFC 6901: steps behind slashes; a tilde is followed by 0 or 1. */
+/* Returns whether this is a JSON pointer (RFC 6901). */
 static bool is_pointer(struct slice text)
 {
     if (text.length == 0 || text.length > BOUND_INDEXED_POINTER ||
@@ -53,7 +53,7 @@ static void read_indexed(struct body_fields *fields, struct slice *ret)
     body_fields_list(fields, "indexed_fields", &pointers, ret);
 }
 
-/* What is given; blank stands for the default. */
+/* Reads the options and returns which were given. A blank one means its default. */
 static uint32_t read_options(struct body_fields *fields,
                              struct topic_options *options)
 {

@@ -45,14 +45,14 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
     }
 }
 
-/* ---- On an answer ---- */
+/* ---- Advice after an error response ---- */
 
 static bool begins_with(const char *text, const char *start)
 {
     return text != NULL && strncmp(text, start, strlen(start)) == 0;
 }
 
-/* The command that lists what the request named in vain; NULL: nothing is missing. */
+/* Returns the command that lists the kind of thing that was not found, or NULL. */
 static const char *find_list(const struct invocation *invocation,
                              const struct answer *answer)
 {
@@ -83,7 +83,7 @@ static const char *find_list(const struct invocation *invocation,
                : NULL;
 }
 
-/* "postoffice topic create" found what "postoffice topic list" shows. */
+/* After a conflict in "postoffice topic create", points to "postoffice topic list". */
 static void advise_on_taken(const struct invocation *invocation)
 {
     const char *last = strrchr(invocation->path, ' ');

@@ -1,11 +1,10 @@
-/* advice.h - what a person can do next when a request has failed.
- * Thread: main. */
+/* advice.h - tells the user what to do after a request has failed. Thread: main. */
 #ifndef POSTOFFICE_CLI_ADVICE_H
 #define POSTOFFICE_CLI_ADVICE_H
 
 #include "client.h"
 
-/* Both print lines to standard error. */
+/* Both functions print to standard error. */
 void advise_on_silence(const struct client *client,
                        enum client_failure failure);
 void advise_on_answer(const struct invocation *invocation,

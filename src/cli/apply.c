@@ -1,4 +1,4 @@
-/* `postoffice apply`: topics and publishers as a file defines them. */
+/* `postoffice apply` makes topics and publishers match a definitions file. */
 #include "apply.h"
 #include "outcome.h"
 #include "terminal.h"
@@ -32,8 +32,9 @@ static void report(const struct pool_answer *taken,
     client_report(taken->client, invocation, &taken->answer);
 }
 
-/* Leaves refusals to the run. After another failure sends nothing more, and waits for what is under way: that may fail, too,
- * and mostly for the same reason. */
+/* The run handles refused changes itself. After any other failure this sends nothing more and
+ * waits for the requests in flight. Only the first failure is reported in full, because the
+ * others usually have the same cause. */
 int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation)
 {
@@ -63,7 +64,7 @@ int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
     return failures == 0 ? STATUS_DONE : STATUS_FAILED;
 }
 
-/* ---- What will change ---- */
+/* ---- Printing the plan ---- */
 
 static void print_text(struct encoder *out, const char *text)
 {

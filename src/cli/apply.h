@@ -1,11 +1,11 @@
-/* apply.h - what `postoffice apply` and `postoffice export` share. Thread: main. */
+/* apply.h - the part that `postoffice apply` and `postoffice export` share. Thread: main. */
 #ifndef POSTOFFICE_CLI_APPLY_H
 #define POSTOFFICE_CLI_APPLY_H
 
 #include "client_pool.h"
 #include "src/definitions/run.h"
 
-/* Sends what there is to send in this phase. Returns the exit status. */
+/* Sends all requests of the run's current phase. Returns the exit status. */
 int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation);
 

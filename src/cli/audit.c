@@ -1,4 +1,4 @@
-/* `postoffice audit`: who changed what. */
+/* `postoffice audit` lists who changed what. */
 #include "storage/model/audit.h"
 #include "client.h"
 #include "path.h"

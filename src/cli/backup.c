@@ -1,4 +1,4 @@
-/* `postoffice backup`: the state of a running node as a file, which is verified while
+/* `postoffice backup` downloads the state of a running node to a file, and verifies it while
  * it arrives. */
 #include "client.h"
 #include "copy_words.h"
@@ -12,7 +12,8 @@ struct download {
     struct new_file file;
     struct copy_loader *loader;
     struct copy_meter meter;
-    struct error error; /* Of the file or the stream; code 0: none. */
+    /* An error in the file or the download; code 0: none. */
+    struct error error;
 };
 
 static bool take(void *context, struct slice bytes)

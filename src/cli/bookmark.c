@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Version 0.2.0 knows no groups, and must not repeat a request that had them. */
+/* Version 0.2.0 does not know groups, so it must refuse a checkpoint that has them. */
 enum { FORMAT = 2, FORMAT_GROUPED = 3, DIGEST_DIGITS = 16 };
 
 /* ---- Reading ---- */

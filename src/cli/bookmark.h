@@ -1,13 +1,11 @@
-/* bookmark.h - how far a stream of messages has come, in a file.
+/* checkpoint.h - the file in which `send --resume` records its progress.
  *
- * It is written before each request and after its answer, synced and put in
- * place whole: so after any end of the program or machine it tells of no more
- * than was stored. What was sent and not yet noted is sent again in one request
- * as before, which gives it the same idempotency keys, and stored once.
+ * The file is synced and replaced atomically before each request and after each answer. After
+ * a crash it therefore never counts more messages than were stored. A request whose answer was
+ * not recorded is repeated with the same lines and the same idempotency keys, so its messages
+ * are stored once.
  *
- * A digest of all lines that were passed tells whether a later input begins
- * with the same ones.
- * Thread: main. */
+ * A digest of the finished lines shows whether a later run has the same input. Thread: main. */
 #ifndef POSTOFFICE_CLI_BOOKMARK_H
 #define POSTOFFICE_CLI_BOOKMARK_H
 
@@ -16,21 +14,22 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { BOOKMARK_KEY_SIZE = 224 }; /* With the NUL; ":LINE:n" goes behind. */
+/* Includes the NUL, and leaves room for ":LINE:n". */
+enum { BOOKMARK_KEY_SIZE = 224 };
 
 struct bookmark {
-    char key[BOOKMARK_KEY_SIZE]; /* What all idempotency keys begin with. */
-    uint64_t line;               /* Lines that are done with. */
+    char key[BOOKMARK_KEY_SIZE]; /* The prefix of all idempotency keys. */
+    uint64_t line;               /* The number of finished lines. */
     uint64_t until;              /* Lines up to here may be stored already. */
-    bool grouped;                /* Those were sent with ?group=topic. */
-    uint64_t
-        digest; /* Of the lines that are done with, and of what was put around them. */
+    bool grouped; /* The lines up to `until` were sent with ?group=topic. */
+    /* The digest of the message prefix and the finished lines. */
+    uint64_t digest;
     uint64_t stored;
     uint64_t refused;
 };
 
-/* *ret_found is false when there is no such file. ERR_INVALID: it is none of
- * ours. */
+/* Sets *ret_found to false if the file does not exist. Returns ERR_INVALID if it is not a
+ * checkpoint. */
 int bookmark_load(const char *path, struct bookmark *ret_bookmark,
                   bool *ret_found, struct error *error);
 int bookmark_save(const char *path, const struct bookmark *bookmark,

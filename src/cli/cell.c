@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { TIME_DATE = 10, TIME_SECONDS = 19 }; /* Of YYYY-MM-DDThh:mm:ss.sssZ */
+/* Offsets in YYYY-MM-DDThh:mm:ss.sssZ. */
+enum { TIME_DATE = 10, TIME_SECONDS = 19 };
 
 static void add_time(struct encoder *out, const char *text)
 {
@@ -20,8 +21,7 @@ static void add_time(struct encoder *out, const char *text)
                 slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
 }
 
-/* Two clocks are compared, the node's and ours: what is a little in the future
- * is now. */
+/* The node's clock may be ahead of ours, so a time in the future counts as now. */
 static void add_age(struct encoder *out, const char *text)
 {
     struct tm parts = {0};
@@ -70,7 +70,7 @@ static void add_string(struct encoder *out, enum cell_kind kind,
         visible_add(out, slice_of(text, json_string_length(value)));
 }
 
-/* Texts one after the other; what else a list may hold stays JSON. */
+/* Adds a list of strings, separated by commas. Returns false for any other list. */
 static bool add_list(struct encoder *out, const json_t *list)
 {
     size_t i;

@@ -1,5 +1,4 @@
-/* `postoffice check`: whether a backup, or the data of a node that does not run, is
- * whole. */
+/* `postoffice check` verifies a backup, or the data directory of a stopped node. */
 #include "copy_words.h"
 #include "invocation.h"
 

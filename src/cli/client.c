@@ -14,27 +14,27 @@
 
 enum {
     CONNECT_SECONDS = 10,
-    /* Longer than a node waits for a leader before it answers 503. */
+    /* This is longer than a node waits for a leader before it answers 503. */
     ANSWER_SECONDS = 60,
-    /* A page of the largest messages has less; a stranger's endless answer is
-     * cut here. */
+    /* This limit stops an endless answer. A page of the largest messages is smaller. */
     ANSWER_BYTES_MAX = 64 * 1024 * 1024,
-    PART_BYTES = 256 * 1024, /* Of a long one, at most. */
+    PART_BYTES = 256 * 1024, /* The buffer size for streamed answers. */
 };
 
 struct client {
     CURL *easy;
     char *url;
-    char *shown;         /* The same without a name and password. */
-    char *authorization; /* The header; NULL: none. */
+    char *shown;         /* The URL without user name and password. */
+    char *authorization; /* The whole header line, or NULL. */
     struct encoder body;
     json_t *json;
     char words[CURL_ERROR_SIZE];
-    client_part *part; /* For a long answer; NULL: it is gathered. */
+    /* Receives a streamed answer; NULL: it goes into `body`. */
+    client_part *part;
     void *part_context;
     bool only_read; /* The last request was a GET. */
     bool any_body;
-    struct curl_slist *headers; /* Of the request that is under way. */
+    struct curl_slist *headers; /* The headers of the request in flight. */
 };
 
 static size_t on_answer(char *bytes, size_t size, size_t count, void *argument)
@@ -53,7 +53,7 @@ static size_t on_answer(char *bytes, size_t size, size_t count, void *argument)
     return size * count;
 }
 
-/* Which may be a token: messages end in logs. */
+/* Removes the credentials, because error messages end up in logs. */
 static char *without_password(const char *url)
 {
     struct encoder shown = {0};
@@ -85,7 +85,7 @@ static void take_url(struct client *client, const struct invocation *invocation)
     client->shown = without_password(client->url);
 }
 
-/* A line break in it would begin a header of its own. */
+/* Refuses control characters, because a line break would start another header. */
 static void take_token(struct client *client,
                        const struct invocation *invocation)
 {
@@ -104,7 +104,7 @@ static void take_token(struct client *client,
     encoder_close(&header);
 }
 
-/* In place of the system's own: a PEM file, or NULL. */
+/* Returns the PEM file that replaces the system's CA certificates, or NULL. */
 static const char *find_authority(const struct invocation *invocation)
 {
     const char *file = flag_or_variable(invocation, "ca-file");
@@ -124,7 +124,7 @@ struct client *client_new(const struct invocation *invocation)
     curl_global_init(CURL_GLOBAL_DEFAULT);
     client->easy = curl_easy_init();
     CURL *easy = client->easy;
-    /* A proxy of http_proxy would get the token, and could not reach this machine's node. */
+    /* A proxy from http_proxy would see the token, and cannot reach our loopback address. */
     struct endpoint node;
     if (endpoint_of_url(slice_text(client->url), &node) &&
         endpoint_is_loopback(&node))
@@ -187,7 +187,7 @@ const char *client_authorization(const struct client *client)
     return client->authorization;
 }
 
-/* Headers of one request; the caller frees them. */
+/* Returns the headers of one request. The caller frees them. */
 static struct curl_slist *make_headers(const struct client *client,
                                        const struct client_request *request)
 {
@@ -203,7 +203,7 @@ static struct curl_slist *make_headers(const struct client *client,
     }
     if (client->authorization != NULL)
         headers = curl_slist_append(headers, client->authorization);
-    /* Else curl waits up to a second before it sends a large body. */
+    /* Without this, curl waits up to a second before it sends a large body. */
     headers = curl_slist_append(headers, "expect:");
     encoder_close(&line);
     return headers;
@@ -239,15 +239,15 @@ CURL *client_begin(struct client *client, const struct client_request *request)
     return easy;
 }
 
-/* Why the node's certificate was refused. OpenSSL has nothing against one that is
- * for another host: curl looks at the name by itself. */
+/* Returns why the node's certificate was refused. If OpenSSL reports no error, the host name
+ * is wrong, because curl checks that itself. */
 static enum client_failure certificate_failure(CURL *easy)
 {
     long result = 0;
     curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &result);
     switch (result) {
     case X509_V_OK:
-    case X509_V_ERR_UNSPECIFIED: /* Its certificates were not judged yet. */
+    case X509_V_ERR_UNSPECIFIED: /* The chain was not verified yet. */
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         return CLIENT_WRONG_NAME;

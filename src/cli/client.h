@@ -1,6 +1,4 @@
-/* client.h - requests of the command line to a node's API, one at a time over
- * a kept-alive connection.
- *
+/* client.h - sends requests to a node's API, one at a time over a persistent connection.
  * Thread: main. */
 #ifndef POSTOFFICE_CLI_CLIENT_H
 #define POSTOFFICE_CLI_CLIENT_H
@@ -13,40 +11,41 @@
 
 struct client;
 
-/* --url, --token and --ca-file, or POSTOFFICE_URL, POSTOFFICE_TOKEN and
- * POSTOFFICE_CA_FILE. What cannot be used is a usage error (exits 2). Never
- * NULL. */
+/* Creates a client from --url, --token and --ca-file, or POSTOFFICE_URL, POSTOFFICE_TOKEN and
+ * POSTOFFICE_CA_FILE. Exits with a usage error if one of them is invalid. */
 struct client *client_new(const struct invocation *invocation);
 void client_free(struct client *client); /* NULL is fine. */
-/* Gives requests up after so long; otherwise a node may take a minute. */
+/* Sets the timeout of requests. The default is a minute. */
 void client_set_patience(struct client *client, long patience_ms);
-/* To be shown: without the password that it may hold. */
+/* Returns the URL without its credentials, for messages. */
 const char *client_url(const struct client *client);
-/* Whether the last request could not change anything. */
+/* Returns whether the last request was a GET. */
 bool client_only_read(const struct client *client);
 
-/* Why there was no answer. */
+/* The reason why there was no answer. */
 enum client_failure {
     CLIENT_ANSWERED,
-    CLIENT_BROKEN,     /* The request may have been carried out. */
-    CLIENT_CUT,        /* The same, and not a byte came back. */
-    CLIENT_UNREADABLE, /* A 2xx that is no answer of the API. */
-    /* From here on nothing was sent. */
-    CLIENT_REFUSED,         /* Nobody listens, or there is no such host. */
-    CLIENT_UNTRUSTED,       /* The certificate is of an unknown authority. */
-    CLIENT_WRONG_NAME,      /* The certificate is for another host. */
-    CLIENT_BAD_CERTIFICATE, /* It has expired, for instance. */
-    CLIENT_NO_TLS,          /* The other side does not speak TLS. */
+    CLIENT_BROKEN, /* The request may have been carried out. */
+    CLIENT_CUT,    /* Like CLIENT_BROKEN, and no byte came back. */
+    /* The status is 2xx, but the body is not from our API. */
+    CLIENT_UNREADABLE,
+    /* With the following failures, nothing was sent. */
+    CLIENT_REFUSED,    /* The connection was refused, or the host is unknown. */
+    CLIENT_UNTRUSTED,  /* An unknown CA has signed the certificate. */
+    CLIENT_WRONG_NAME, /* The certificate is for another host. */
+    /* The certificate is invalid, for example expired. */
+    CLIENT_BAD_CERTIFICATE,
+    CLIENT_NO_TLS, /* The server does not speak TLS. */
 };
 
-/* Borrowed from the client until its next request. */
+/* An answer is valid until the client's next request. */
 struct answer {
     enum client_failure failure;
     long status;             /* 0 without an answer. */
-    struct slice body;       /* As it came. */
-    const json_t *json;      /* The same, read; NULL: it is not JSON. */
-    const char *words;       /* Why there was none. */
-    uint64_t retry_after_ms; /* As it asks to wait; 0: it does not. */
+    struct slice body;       /* The bytes as received. */
+    const json_t *json;      /* The parsed body; NULL: it is not JSON. */
+    const char *words;       /* The text for `failure`. */
+    uint64_t retry_after_ms; /* From Retry-After; 0: none. */
 };
 
 struct client_request {
@@ -55,8 +54,8 @@ struct client_request {
     struct slice body;           /* May be empty. */
     const char *type;            /* NULL: application/json. */
     const char *idempotency_key; /* NULL: none. */
-    /* The caller checks the body of a 2xx. Otherwise one that is no JSON object with `data`
-     * counts as no answer, so that nobody takes it for an empty one. */
+    /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object
+     * with `data` is a failure, so that it is not mistaken for an empty result. */
     bool any_body;
 };
 
@@ -70,50 +69,47 @@ typedef bool client_row(void *context, const json_t *row);
 bool client_each_row(struct client *client, const struct invocation *invocation,
                      const char *path, client_row *visit, void *context);
 
-/* Takes a part of a long answer; false ends the request. */
+/* Receives a part of a streamed answer. Returning false aborts the request. */
 typedef bool client_part(void *context, struct slice bytes);
-/* The same as client_call() for a GET whose good answer goes to `part` as it comes.
- * It may take any time, but not stand still for a minute. */
+/* Sends a GET and passes the body of a 200 to `part` as it arrives. It times out only if no
+ * byte arrives for a minute. */
 struct answer client_stream(struct client *client, const char *path,
                             client_part *part, void *context);
 
 /* Returns whether the same request may succeed later. */
 bool answer_may_pass(const struct answer *answer);
-/* Returns whether the node has refused this parameter, as one of an older version does. */
+/* Returns whether the node has refused this query parameter, as an older version does. */
 bool answer_refuses(const struct answer *answer, const char *parameter);
 /* Turns a 2xx that lacks what the caller needs into a failure. */
 void answer_unreadable(struct answer *answer);
 
-/* Says on standard error what is wrong and what to do about it. */
+/* Prints the error and advice to standard error. */
 void client_report(const struct client *client,
                    const struct invocation *invocation,
                    const struct answer *answer);
 
-/* Says on standard error what the node has ignored, as one of an older version does. */
+/* Prints the answer's warnings to standard error, such as fields that an older node ignored. */
 void client_warn(const struct invocation *invocation,
                  const struct answer *answer);
 
-/* ---- The whole of a command that asks once and shows what it is told ---- */
+/* ---- Helpers that run a whole command ---- */
 
-/* Shows an answer's `data` for people. */
+/* Prints an answer's `data` for people. */
 typedef void answer_show(const struct invocation *invocation,
                          const json_t *data);
 
-/* Sends the request, then shows its answer: by `show`, or with --json as it
- * came; a refusal is reported. Takes the path and the body (NULL: none).
- * Returns the exit status. */
+/* Sends the request and prints the answer with `show`, or unchanged with --json. Reports
+ * errors. Frees the path and the body, which may be NULL. Returns the exit status. */
 int client_ask(const struct invocation *invocation, const char *method,
                struct encoder *path, json_t *body, answer_show *show);
 
-/* A list, page by page: shows it as a table, or `none` when it is empty. Its
- * options are list_flags, or they include them: --limit is how many are
- * shown at most, --all shows all there are. Takes the path. */
+/* Fetches a list page by page and prints it as a table, or prints `none` if it is empty. The
+ * command's flags must include list_flags. Frees the path. */
 int client_list(const struct invocation *invocation, struct encoder *path,
                 const struct grid_column *columns, const char *none);
 extern const struct flag list_flags[];
 
-/* Prints an answer's body for --json: as it is; on a terminal with what could
- * act on it escaped. */
+/* Prints an answer's body for --json. On a terminal, control characters are escaped. */
 void answer_print(const struct answer *answer);
 
 #endif

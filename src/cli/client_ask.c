@@ -1,4 +1,4 @@
-/* A command that asks once, and shows what it is told. */
+/* Runs a command that sends one request and prints the answer. */
 #include "client.h"
 #include "terminal.h"
 

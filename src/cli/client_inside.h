@@ -1,6 +1,5 @@
-/* client_inside.h - what client.c lends to event_wait.c, which speaks with the
- * same node over a connection of its own, and to client_pool.c, which transfers
- * several requests at once. Thread: main. */
+/* client_internal.h - the parts of client.c that event_wait.c and client_pool.c need to run
+ * transfers of their own. Thread: main. */
 #ifndef POSTOFFICE_CLI_CLIENT_INSIDE_H
 #define POSTOFFICE_CLI_CLIENT_INSIDE_H
 
@@ -8,16 +7,15 @@
 
 #include <curl/curl.h>
 
-/* A handle with all settings of the client's; the caller frees it, before the
- * client. */
+/* Returns a new handle with the client's settings. The caller frees it before the client. */
 CURL *client_new_handle(const struct client *client);
-/* The URL with all that it says, unlike client_url(). */
+/* Returns the URL with its credentials, unlike client_url(). */
 const char *client_base(const struct client *client);
-/* The header; NULL: none. */
+/* Returns the whole header line, or NULL. */
 const char *client_authorization(const struct client *client);
 
-/* client_call() in two halves, for whoever transfers the handle in between. The
- * request's body must live until the end. */
+/* These are the two halves of client_call(); the caller performs the transfer in between. The
+ * request's body must stay valid until client_end(). */
 CURL *client_begin(struct client *client, const struct client_request *request);
 struct answer client_end(struct client *client, CURLcode code);
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 struct member {
-    SLIST_ENTRY(member) link; /* Of those at rest. */
+    SLIST_ENTRY(member) link; /* Links the idle members. */
     struct client *client;
     char *body;
     const void *context;
@@ -32,14 +32,14 @@ struct client_pool *client_pool_new(const struct invocation *invocation)
     struct client_pool *pool = memory_new_zeroed(1, sizeof *pool);
     pool->invocation = invocation;
     SLIST_INIT(&pool->resting);
-    /* Its settings are checked here. */
+    /* Creating a client checks the flags, so errors show before the first request. */
     struct member *first = member_new(pool);
     SLIST_INSERT_HEAD(&pool->resting, first, link);
     pool->multi = curl_multi_init();
     return pool;
 }
 
-/* Waits for requests that are under way: nobody may think that nothing of them was done. */
+/* Waits for the requests in flight, so that none takes effect after the program has ended. */
 void client_pool_free(struct client_pool *pool)
 {
     struct pool_answer late;

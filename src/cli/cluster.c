@@ -1,4 +1,4 @@
-/* `postoffice cluster`: its members, and who leads. */
+/* `postoffice cluster` lists and changes the members. */
 #include "client.h"
 #include "member_words.h"
 #include "outcome.h"
@@ -151,8 +151,8 @@ static void show_released(const struct invocation *invocation,
     puts("the feature level rises once every member knows the next one");
 }
 
-/* The topic that holds the level (storage/model/feature_level.h): a node of any version
- * can make and delete it. */
+/* The feature level is held while this topic exists (storage/model/feature_level.h). A node of
+ * any version can create and delete a topic. */
 #define HOLD_TOPIC "postoffice.hold-level"
 
 static int hold_level(struct invocation *invocation)

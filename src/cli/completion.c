@@ -1,5 +1,5 @@
-/* `postoffice completion`: the completion scripts of the shells. They contain no
- * commands or flags, but ask `postoffice completion candidates`. */
+/* `postoffice completion` prints the completion scripts of the shells. They contain no
+ * commands or flags, but call `postoffice completion candidates`. */
 #include "completion.h"
 
 #include "invocation.h"

@@ -1,8 +1,7 @@
-/* `postoffice completion topics` and `publishers`: names that a running node has, for
- * the completions of the shells.
+/* `postoffice completion topics` and `publishers` print the names that a running node has.
  *
- * A person waits for them with a finger on the tab key: a node that does not answer at
- * once is given up, and a shell drops what goes to standard error. */
+ * The user has pressed the tab key and is waiting, so the timeout is short. The shells'
+ * scripts discard standard error. */
 #include "completion.h"
 
 #include "client.h"
@@ -12,8 +11,8 @@
 
 enum { PATIENCE_MS = 1500 };
 
-/* Prints a line for each entry of the first page: a name, and perhaps a tab and words
- * about it. */
+/* Prints a line for each entry of the first page: a name, and optionally a tab and a
+ * description. */
 static int print_names(const struct invocation *invocation, const char *path,
                        void (*add)(struct encoder *line, const json_t *entry))
 {

@@ -5,8 +5,8 @@
 
 enum { CONFLICT = 409 };
 
-/* Returns whether it is as the request wants it. Which messages a publisher began with
- * cannot be seen any more. */
+/* Returns whether the existing object has the requested options. `from_now` is ignored,
+ * because the API does not show it. */
 static bool is_wanted(const json_t *found, json_t *body)
 {
     const char *name;
@@ -20,7 +20,7 @@ static bool is_wanted(const json_t *found, json_t *body)
     return true;
 }
 
-/* Returns what is there already, to be released, or NULL. */
+/* Returns the existing object if it matches the request, or NULL. The caller releases it. */
 static json_t *find(struct client *client, const struct creation *creation)
 {
     const struct client_request request = {.method = "GET",
@@ -44,7 +44,7 @@ static void print_json(json_t *found)
     json_decref(whole);
 }
 
-/* Returns the exit status of what was refused. */
+/* Handles an error response and returns the exit status. */
 static int take_refusal(struct client *client,
                         const struct invocation *invocation,
                         const struct creation *creation,

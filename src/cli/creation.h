@@ -1,5 +1,4 @@
-/* creation.h - a `create` that can be repeated: it succeeds if there already is what it
- * asks for.
+/* creation.h - an idempotent `create`: it succeeds if an equal object already exists.
  * Thread: main. */
 #ifndef POSTOFFICE_CLI_CREATION_H
 #define POSTOFFICE_CLI_CREATION_H
@@ -7,11 +6,12 @@
 #include "client.h"
 
 struct creation {
-    const char *path;        /* Where to create it. */
-    const char *existing;    /* Where one in its way is found: it, or a list. */
-    json_t *body;            /* Freed. */
-    answer_show *show;       /* Once it is created. */
-    answer_show *show_found; /* If it was there. */
+    const char *path; /* The path for the POST. */
+    /* The path of the existing object, or of a list that has it. */
+    const char *existing;
+    json_t *body;            /* creation_run() frees it. */
+    answer_show *show;       /* Prints the new object. */
+    answer_show *show_found; /* Prints the object that already existed. */
 };
 
 /* Returns the exit status. */

@@ -8,11 +8,10 @@
 #include <stdlib.h>
 
 enum {
-    AGAIN_MS = 1000, /* From the end of one stream to the next. */
-    /* The node sends a line each 15 seconds: without any it is gone, whatever
-     * the connection says. */
+    AGAIN_MS = 1000, /* The pause before reconnecting. */
+    /* The node sends a line every 15 seconds, so a longer silence means that it is gone. */
     SILENT_SECONDS = 40,
-    LINE_BYTES_MAX = 4096, /* Of a stranger's endless line the rest is lost. */
+    LINE_BYTES_MAX = 4096, /* Longer lines are truncated. */
 };
 
 struct event_wait {
@@ -22,9 +21,9 @@ struct event_wait {
     CURL *easy; /* NULL: there is no stream. */
     struct curl_slist *headers;
     struct encoder line;
-    char last_id[64]; /* Empty: none has come. */
+    char last_id[64]; /* Empty before the first event. */
     bool happened;
-    uint64_t again_ms; /* Without a stream: when to begin the next. */
+    uint64_t again_ms; /* When to reconnect. */
 };
 
 /* ---- The stream ---- */
@@ -94,7 +93,7 @@ static void run(struct event_wait *wait)
     curl_multi_perform(wait->multi, &running);
     if (wait->easy == NULL || running > 0)
         return;
-    /* One that was refused from the start says nothing new. */
+    /* A stream that never delivered an event was refused, which is no reason to wake up. */
     wait->happened = wait->happened || wait->last_id[0] != '\0';
     wait->again_ms = clock_ms() + AGAIN_MS;
     end(wait);

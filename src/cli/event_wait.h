@@ -1,11 +1,8 @@
-/* event_wait.h - to be woken when something happens on a node (GET
- * /api/events), instead of asking it again and again.
+/* event_wait.h - waits for events from a node (GET /api/events), instead of polling it often.
  *
- * Only that something happened is told: what it was is found out by asking.
- * So it does no harm when events are lost, or swallowed by a proxy: whoever
- * waits asks now and then in any case. A stream that breaks is taken up again
- * behind the last event that came.
- * Thread: main. */
+ * It reports only that something has happened; the caller then asks the node. The caller also
+ * polls now and then, so lost events do no harm. A broken stream is resumed after the last
+ * event. Thread: main. */
 #ifndef POSTOFFICE_CLI_EVENT_WAIT_H
 #define POSTOFFICE_CLI_EVENT_WAIT_H
 
@@ -13,13 +10,13 @@
 
 struct event_wait;
 
-/* `path` with its query; copied. The client is borrowed. Never NULL. */
+/* Copies `path`, which includes the query, and borrows the client. Never returns NULL. */
 struct event_wait *event_wait_new(const struct client *client,
                                   const char *path);
 void event_wait_free(struct event_wait *wait); /* NULL is fine. */
 
-/* Returns as soon as something has happened since the last call, or the stream
- * has broken, and after `most_ms` at the latest. */
+/* Returns when an event has arrived since the last call, when the stream has broken, or after
+ * `most_ms`. */
 void event_wait(struct event_wait *wait, uint64_t most_ms);
 
 #endif

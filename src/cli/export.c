@@ -1,4 +1,4 @@
-/* `postoffice export`: topics and publishers as a file for `postoffice apply`. */
+/* `postoffice export` prints topics and publishers as a file for `postoffice apply`. */
 #include "apply.h"
 
 #include <ctype.h>
@@ -31,7 +31,7 @@ static json_t *variable_of(long long id, const char *kind, const char *field)
     return variable;
 }
 
-/* The API does not show them: whoever applies the file gives them by variables. */
+/* Replaces credentials by references to environment variables, because the API masks them. */
 static void name_credentials(json_t *entry, long long id)
 {
     json_t *headers = json_object_get(entry, "headers");
@@ -95,7 +95,7 @@ static void print(const json_t *topics, const json_t *publishers)
     json_decref(all);
 }
 
-/* Reads the lists as if nothing were to be changed. */
+/* Uses a run without definitions to read the lists, and does not carry out its plan. */
 static int run(struct invocation *invocation)
 {
     struct definitions none = {0};

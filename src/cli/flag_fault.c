@@ -2,8 +2,8 @@
 
 #include "base/similar.h"
 
-/* The flags that a shortened name may stand for, "--retry-seconds, --resume". Returns
- * the only or exact one; NULL: there is none, or they are several. */
+/* Returns the flag that has this name, or the only one that begins with it; otherwise NULL.
+ * Appends the flags that begin with it to `candidates`. */
 static const struct flag *find(const struct invocation *invocation,
                                struct slice name, struct encoder *candidates)
 {
@@ -46,7 +46,7 @@ static const char *most_similar(const struct invocation *invocation,
     return similar.best;
 }
 
-/* Whether a word such as -jx has a letter that is no flag. */
+/* Returns whether a word such as -jx has a letter that is not a flag. */
 static bool has_unknown_letter(const struct invocation *invocation,
                                const char *word)
 {
@@ -63,7 +63,7 @@ static bool has_unknown_letter(const struct invocation *invocation,
 void flag_fault(const struct invocation *invocation, char *const *words,
                 int next)
 {
-    /* The parser has passed the word, unless more letters follow in it. */
+    /* The parser has moved past the word, unless more letters follow in it. */
     const char *word = has_unknown_letter(invocation, words[next])
                            ? words[next]
                            : words[next - 1];
@@ -72,7 +72,8 @@ void flag_fault(const struct invocation *invocation, char *const *words,
     bool is_long = strncmp(word, "--", 2) == 0;
     const char *start = is_long ? word + 2 : word + 1;
     struct slice text = slice_of(start, strcspn(start, "="));
-    int shown = (int)strcspn(word, "="); /* Its value may be a secret. */
+    /* The value is left out: it may be a secret. */
+    int shown = (int)strcspn(word, "=");
     const struct flag *flag = NULL;
     if (is_long)
         flag = find(invocation, text, &candidates);

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 enum {
-    GAP = 2, /* Columns between two cells. */
-    /* Text is cut no shorter while columns can be left out. */
+    GAP = 2, /* The spaces between two cells. */
+    /* Columns are hidden before text is truncated below these widths. */
     TEXT_MIN = 12,
     NAME_MIN = 20,
 };
@@ -23,7 +23,7 @@ static unsigned column_count(const struct grid *grid)
     return count;
 }
 
-/* ---- Which columns, and how wide ---- */
+/* ---- Choosing the columns and their widths ---- */
 
 static bool may_be_cut(const struct grid *grid, unsigned i)
 {
@@ -32,7 +32,7 @@ static bool may_be_cut(const struct grid *grid, unsigned i)
            kind == CELL_DELIVERIES;
 }
 
-/* How narrow a column may become. */
+/* Returns the minimum width of a column. */
 static size_t least_width(const struct grid *grid, unsigned i)
 {
     size_t width = grid->widths[i];
@@ -55,7 +55,7 @@ static size_t full_width(const struct grid *grid, unsigned i)
     return grid->widths[i];
 }
 
-/* The shown column of the highest rank; `count` when none may go. */
+/* Returns the visible column with the highest rank, or `count` if none may be hidden. */
 static unsigned least_important(const struct grid *grid, unsigned count)
 {
     unsigned found = count;
@@ -76,8 +76,7 @@ static size_t one_column(const struct grid *grid, unsigned i)
     return 1;
 }
 
-/* The widest column whose text may be cut further and stay above its least width;
- * `count`: none. */
+/* Returns the widest column that can still be narrowed, or `count` if there is none. */
 static unsigned widest_text(const struct grid *grid, unsigned count,
                             size_t least_of(const struct grid *, unsigned))
 {
@@ -103,8 +102,8 @@ static void fit(struct grid *grid, unsigned count)
         grid->widths[victim]--;
 }
 
-/* Chooses what is kept of texts that are too wide: their beginning, or what tells
- * names apart. */
+/* Chooses what is kept of texts that are too wide: the beginning, or for names the part that
+ * differs. */
 static void choose_cuts(struct grid *grid, unsigned count,
                         const struct encoder *cells, size_t row_count)
 {
@@ -117,7 +116,6 @@ static void choose_cuts(struct grid *grid, unsigned count,
 
 /* ---- Printing ---- */
 
-/* The end of the last column is left ragged. */
 static void print_padding(size_t columns)
 {
     printf("%*s", (int)columns, "");

@@ -1,10 +1,8 @@
-/* grid.h - tables that fit the terminal.
+/* grid.h - prints tables that fit the terminal.
  *
- * A table is a list of columns, each with the member of a row that it shows.
- * Columns are as wide as what is in them. When that is too wide for a terminal,
- * text is cut first; then the columns of the highest rank are left out, and a
- * last line says which.
- * Thread: main. */
+ * Each column shows one member of the rows, and is as wide as its content. If the table is too
+ * wide for the terminal, text is truncated first. Then the columns with the highest rank are
+ * hidden, and a last line names them. Thread: main. */
 #ifndef POSTOFFICE_CLI_GRID_H
 #define POSTOFFICE_CLI_GRID_H
 
@@ -15,32 +13,32 @@ enum { GRID_COLUMNS_MAX = 16 };
 
 struct grid_column {
     const char *title;
-    const char *member; /* Dots lead below: "last_error.text". */
+    const char *member; /* A path such as "last_error.text". */
     enum cell_kind kind;
-    unsigned rank; /* 0: always shown. */
+    unsigned rank; /* Higher ranks are hidden first; 0: never hidden. */
 };
 
-/* Zero but for its columns. */
+/* Initialize `columns` and leave the rest zero. */
 struct grid {
     const struct grid_column *columns; /* Ends with a NULL title. */
     bool begun;
     bool hidden[GRID_COLUMNS_MAX];
     size_t widths[GRID_COLUMNS_MAX];
-    struct shortening names[GRID_COLUMNS_MAX]; /* Of columns that are cut. */
+    /* How each column's text is shortened. */
+    struct shortening names[GRID_COLUMNS_MAX];
 };
 
-/* Prints the rows, an array of objects, with the titles before the first ones.
- * What is called again goes on with the columns that the first call chose. */
+/* Prints an array of objects. The first call also prints the titles; later calls continue the
+ * same table. */
 void grid_rows(struct grid *grid, const json_t *rows);
-/* Says which columns were left out. */
+/* Prints which columns were hidden. */
 void grid_end(const struct grid *grid);
 
-/* A whole table at once. */
+/* Prints a whole table. */
 void grid_print(const struct grid_column *columns, const json_t *rows);
 
-/* "name  value" for each member of an object, nested ones with dots; long
- * values go on below. Members named in `skip` (ends with NULL; or NULL) are
- * left out. */
+/* Prints "name value" for each member of an object, with dots in the names of nested ones.
+ * Wraps long values. Leaves out the members in `skip`, which ends with NULL or is NULL. */
 void sheet_print(const json_t *object, const char *const *skip);
 
 #endif

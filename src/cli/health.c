@@ -1,4 +1,4 @@
-/* `postoffice health`: a node's probes as an exit code, for containers without curl. */
+/* `postoffice health` turns a node's probes into an exit code, for containers without curl. */
 #include "client.h"
 
 #include "base/slice_parse.h"

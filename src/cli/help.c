@@ -1,4 +1,4 @@
-/* `COMMAND --help', from the command's description. */
+/* Prints `COMMAND --help' from the command's description. */
 #include "subcommand.h"
 #include "terminal.h"
 
@@ -6,9 +6,9 @@
 #include <string.h>
 
 enum {
-    HELP_COLUMNS = 29, /* Where the words about a flag begin. */
+    HELP_COLUMNS = 29, /* The column where a flag's description begins. */
     GAP = 2,
-    WIDTH_MIN = 60, /* Below that a terminal breaks the lines. */
+    WIDTH_MIN = 60, /* A narrower terminal wraps the lines itself. */
     WIDTH_STANDARD = 80,
     WIDTH_MAX = 100, /* Longer lines are hard to read. */
 };
@@ -21,8 +21,7 @@ static size_t width(void)
     return columns > WIDTH_MAX ? WIDTH_MAX : columns;
 }
 
-/* Prints text in lines that begin at a column, the first of them where the
- * output stands. */
+/* Prints wrapped text. The first line continues the current one; the others are indented. */
 static void print_paragraph(FILE *to, const char *text, size_t indent)
 {
     struct slice rest = slice_text(text);

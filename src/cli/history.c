@@ -1,4 +1,4 @@
-/* `postoffice history`: what has happened lately. */
+/* `postoffice history` lists recent events. */
 #include "client.h"
 #include "path.h"
 

@@ -1,4 +1,4 @@
-/* What the commands ask about their flags and arguments. */
+/* Gives commands access to their flags and arguments. */
 #include "invocation.h"
 
 #include "base/setting_text.h"
@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 enum {
-    NUMBER_DIGITS_MAX = 18, /* Fits what JSON libraries take for integers. */
+    NUMBER_DIGITS_MAX = 18, /* Such a number fits a 64-bit JSON integer. */
     NODE_ID_MAX = 65535,
 };
 

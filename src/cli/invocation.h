@@ -1,8 +1,7 @@
-/* invocation.h - one call of a command: what its arguments were.
+/* invocation.h - the parsed command line of one call.
  *
- * Options are asked for by their names; a name that the command does not
- * describe is a bug and asserts. All text lives as long as argv.
- * Thread: main. */
+ * Flags are looked up by name. A name that the command does not describe is a bug and asserts.
+ * All text lives as long as argv. Thread: main. */
 #ifndef POSTOFFICE_CLI_INVOCATION_H
 #define POSTOFFICE_CLI_INVOCATION_H
 
@@ -11,68 +10,68 @@
 #include "subcommand.h"
 
 enum {
-    /* More flags in one call than a person or script has a use for. */
+    /* No realistic call has this many flags. */
     INVOCATION_VALUES_MAX = 256,
     INVOCATION_ARGUMENTS_MAX = 8,
 };
 
 struct invocation_value {
     const struct flag *flag;
-    const char *text; /* NULL: a switch. */
-    uint64_t number;  /* Of a FLAG_NUMBER. */
+    const char *text; /* NULL for a switch. */
+    uint64_t number;  /* The value of a FLAG_NUMBER. */
 };
 
 struct invocation {
     const struct subcommand *root;
     const struct subcommand *command;
     const char *path; /* Such as "postoffice topic create". */
-    struct invocation_value values[INVOCATION_VALUES_MAX]; /* As given. */
+    /* In the order given. */
+    struct invocation_value values[INVOCATION_VALUES_MAX];
     unsigned value_count;
     const char *arguments[INVOCATION_ARGUMENTS_MAX];
     unsigned argument_count;
 };
 
-/* Parses argv[1..] by the command's description; prints help or a usage error
- * and exits (0 or 2) where a program of the command line does. */
+/* Parses argv[1..] by the command's description. Exits after printing help (status 0) or a
+ * usage error (status 2). */
 void invocation_parse(struct invocation *invocation, int argc, char **argv);
 
 bool flag_given(const struct invocation *invocation, const char *name);
-/* The last one given; NULL: none. */
+/* Returns the last value given, or NULL. */
 const char *flag_text(const struct invocation *invocation, const char *name);
-/* The same, or the environment's: --data-dir is POSTOFFICE_DATA_DIR. The value is
- * cleaned as `serve` cleans it (base/setting_text.h); NULL: it is empty. */
+/* Like flag_text(), but falls back to the environment: --data-dir is POSTOFFICE_DATA_DIR.
+ * Cleans the value as `serve` does (base/setting_text.h). Returns NULL if it is empty. */
 const char *flag_or_variable(const struct invocation *invocation,
                              const char *name);
-/* The last one given, or `otherwise`. */
+/* Returns the last value given, or `otherwise`. */
 uint64_t flag_number(const struct invocation *invocation, const char *name,
                      uint64_t otherwise);
-/* --node-id or its variable, 1 without either. */
+/* Returns --node-id or its variable; the default is 1. */
 uint32_t flag_node_id(const struct invocation *invocation);
-/* NULL when there is none. */
+/* Returns NULL if the argument was not given. */
 const char *argument_at(const struct invocation *invocation, unsigned index);
 
-/* A body with a member for each flag given whose place is there; a text that
- * is empty is null: the default. Never NULL; the caller releases it. What does
- * not fit is a usage error (exits 2). */
+/* Returns a request body with a member for each given PLACE_BODY flag. An empty value becomes
+ * null, which means the default. The caller releases it. Exits with a usage error if a value
+ * is invalid. */
 json_t *flag_body(const struct invocation *invocation);
-/* "?a=b&c=d" of the flags given whose place is there, onto the path. */
+/* Appends the given PLACE_QUERY flags to the path, as "?a=b&c=d". */
 void flag_query(const struct invocation *invocation, struct encoder *path);
 
-/* Adds what a member of a request is called on this command line, such as
- * "--seconds-timeout" for seconds_timeout and "NAME" for name. False: nothing here
- * sets it. */
+/* Appends the flag or argument that sets a member of the request, such as "--seconds-timeout"
+ * for seconds_timeout and "NAME" for name. Returns false if there is none. */
 bool flag_of_member(const struct invocation *invocation, struct slice member,
                     struct encoder *out);
 
-/* Whether text is a whole number that JSON libraries take. */
+/* Returns whether the text is a whole number that fits a JSON integer. */
 bool is_number(const char *text);
 
-/* "postoffice topic create: WORDS", how to get help, and exit status 2. */
+/* Prints "postoffice topic create: MESSAGE" and how to get help, then exits with status 2. */
 _Noreturn void usage_error(const struct invocation *invocation,
                            const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Flushes standard output. Returns false, and says so once, if some of it was lost. */
+/* Flushes standard output. Returns false if output was lost, and reports that once. */
 bool output_flush(void);
 
 #endif

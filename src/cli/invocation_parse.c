@@ -1,4 +1,4 @@
-/* The command line, parsed by argp from the tables of subcommand.h. */
+/* Parses the command line with argp, from the tables of subcommand.h. */
 #include "base/setting_text.h"
 #include "invocation.h"
 
@@ -11,22 +11,22 @@
 
 enum {
     KEY_USAGE = 0xfff,
-    KEY_FIRST = 0x1000, /* Of flags without a letter. */
+    KEY_FIRST = 0x1000, /* The first key for flags without a letter. */
 };
 
-/* What JSON libraries take for integers. */
+/* The largest number of 18 digits, which fits a JSON integer. */
 static const uint64_t NUMBER_MAX = 999999999999999999;
 
 /* ---- The tables that argp reads ---- */
 
-/* Asks for help, in all the ways that people try. */
+/* All of these flags ask for help. */
 static const struct argp_option help_entries[] = {
     {.name = "help", .key = '?'},
     {.key = 'h'},
     {.name = "usage", .key = KEY_USAGE}};
 enum { HELP_ENTRIES = sizeof help_entries / sizeof *help_entries };
 
-/* The parser's input: the command's flags with the common ones behind. */
+/* The parser's input: the command's flags, followed by the common ones. */
 struct parse {
     struct invocation *invocation;
     const struct flag *flags[FLAGS_MAX];
@@ -51,7 +51,7 @@ static void make_entries(struct parse *parse)
     memcpy(parse->entries + parse->count, help_entries, sizeof help_entries);
 }
 
-/* ---- What is given ---- */
+/* ---- Checking values ---- */
 
 static bool is_one_of(const char *text, const char *words)
 {
@@ -73,7 +73,7 @@ static bool is_json(const char *text)
     return value != NULL;
 }
 
-/* "a|b|c" as people say it: "a, b or c". The last call's is kept. */
+/* Turns "a|b|c" into "a, b or c". The result is valid until the next call. */
 static const char *choice_words(const char *choices)
 {
     static char words[256];
@@ -90,7 +90,7 @@ static const char *choice_words(const char *choices)
     return words;
 }
 
-/* Longer numbers than JSON libraries take are none. */
+/* Refuses numbers that do not fit a JSON integer. */
 static bool take_number(const struct flag *flag, const char *text,
                         uint64_t *ret_number)
 {
@@ -110,8 +110,8 @@ static const char *expected_number(const struct flag *flag, const char *text)
     return words;
 }
 
-/* What was expected instead; NULL: the text is fine. Empty text means the
- * flag's default, where a request is made of it. */
+/* Returns what was expected instead of the text, or NULL if it is valid. An empty value is
+ * valid in a request body, where it means the default. */
 static const char *expected(const struct flag *flag, const char *text)
 {
     const char *words;
@@ -162,7 +162,7 @@ static void take_flag(struct parse *parse, unsigned index, const char *text)
         take_number(flag, text, &value->number);
 }
 
-/* The word of `arguments` at this place; its length 0: there is none. */
+/* Returns the placeholder of the argument at this index, or an empty slice. */
 static struct slice argument_word(const struct subcommand *command,
                                   unsigned index)
 {
@@ -178,7 +178,7 @@ static void take_argument(struct invocation *invocation, const char *text)
 {
     unsigned index = invocation->argument_count;
     struct slice word = argument_word(invocation->command, index);
-    /* As of a script whose variable is empty. */
+    /* This usually comes from an empty variable in a script. */
     if (text[0] == '\0' && word.length > 0)
         usage_error(invocation, "%.*s is empty", (int)word.length,
                     (const char *)word.data);
@@ -215,7 +215,7 @@ static error_t parse_flag(int key, char *text, struct argp_state *state)
     struct parse *parse = state->input;
     if (key == 'h' || key == '?' || key == KEY_USAGE)
         answer_help(parse->invocation, key);
-    if (key == ARGP_KEY_ERROR) /* Nothing of ours fails in another way. */
+    if (key == ARGP_KEY_ERROR) /* Only a wrong flag gets here. */
         flag_fault(parse->invocation, state->argv, state->next);
     if (key == ARGP_KEY_ARG) {
         take_argument(parse->invocation, text);

@@ -6,8 +6,8 @@ struct json_values json_values_of(struct slice text, bool whole_lists)
                                 .whole_lists = whole_lists};
 }
 
-/* Whether a value can end before this byte: 1 and 2 are two values, 12 is one, and of
- * 1,2 nobody knows. */
+/* Returns whether a value may end at the current byte. Numbers and literals need white space
+ * after them: "1 2" is two values, but "1,2" is refused. */
 static bool is_between(const struct json_scan *scan, enum json_kind kind)
 {
     return kind >= KIND_STRING || scan->at == scan->end ||

@@ -1,12 +1,12 @@
-/* json_values.h - the messages of a text: its JSON values one after the other, and
- * each element of a list as one of its own.
+/* json_values.h - splits a text into messages: each top-level JSON value is one, except that
+ * each element of a top-level list is one.
  *
  *     {"a": 1}            {"a": 1}
  *     [2, 3]              2
  *     "x"                 3
  *                         "x"
  *
- * Thread: any. Values borrow from the text. */
+ * Values point into the text. Thread: any. */
 #ifndef POSTOFFICE_CLI_JSON_VALUES_H
 #define POSTOFFICE_CLI_JSON_VALUES_H
 
@@ -14,15 +14,15 @@
 
 struct json_values {
     struct json_scan scan;
-    struct json_scan list; /* Of the list whose elements are taken. */
+    struct json_scan list; /* Scans the current list. */
     bool whole_lists;      /* A list is one message. */
     bool in_list;
 };
 
 struct json_values json_values_of(struct slice text, bool whole_lists);
 
-/* False at the end of the text, or at what is no JSON: then values->scan.failure says
- * what is wrong there. */
+/* Returns false at the end of the text, or at invalid JSON; values->scan.failure then says
+ * what is wrong. */
 bool json_values_next(struct json_values *values, struct json_value *ret_value);
 
 #endif

@@ -8,7 +8,7 @@ enum {
     CHUNK_BYTES = 64 * 1024,
 };
 
-/* What was taken makes room. */
+/* Removes the returned lines from the buffer. */
 static void forget_taken(struct lines *lines)
 {
     struct encoder *buffer = &lines->buffer;
@@ -20,7 +20,7 @@ static void forget_taken(struct lines *lines)
     lines->taken = 0;
 }
 
-/* LINE_TAKEN: there is more to look at. */
+/* Reads more input. Returns LINE_TAKEN if the caller should look at the buffer again. */
 static enum line_kind fill(struct lines *lines, bool wait)
 {
     struct pollfd source = {.fd = lines->fd, .events = POLLIN};
@@ -37,7 +37,7 @@ static enum line_kind fill(struct lines *lines, bool wait)
     return LINE_TAKEN;
 }
 
-/* The line that ends within what was read, or with the input. */
+/* Takes the next complete line from the buffer. The last line needs no line feed. */
 static bool take(struct lines *lines, struct slice *ret_line)
 {
     if (lines->taken == lines->buffer.length)
@@ -53,8 +53,8 @@ static bool take(struct lines *lines, struct slice *ret_line)
     return true;
 }
 
-/* Cuts what is too long to its bound, so that it is the same however it was
- * read. */
+/* Truncates a long line to the limit, so that the result does not depend on the size of the
+ * reads. */
 static enum line_kind judge(struct slice *line)
 {
     if (line->length <= LINE_BYTES_MAX)

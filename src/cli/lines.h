@@ -1,9 +1,7 @@
-/* lines.h - lines from a file descriptor, without waiting when none is there.
+/* lines.h - reads lines from a file descriptor, optionally without blocking.
  *
- * So a sender can hand on what it has gathered before it waits for more, be
- * its input a file or a pipe that is silent for hours. A line has a bound; one
- * that is longer is skipped and reported as such.
- * Thread: main. */
+ * A sender can so flush its batch before it waits for a pipe that may stay silent for hours. A
+ * line above the limit is reported and skipped. Thread: main. */
 #ifndef POSTOFFICE_CLI_LINES_H
 #define POSTOFFICE_CLI_LINES_H
 
@@ -11,24 +9,23 @@
 
 struct lines {
     int fd;
-    struct encoder buffer; /* What was read and not yet taken. */
-    size_t taken;          /* Of the buffer. */
-    bool skipping;         /* Within a line that is too long. */
-    bool ended;            /* Nothing more comes. */
-    uint64_t number;       /* Of the line that was taken last, from 1. */
-    uint64_t bytes;        /* Read so far. */
+    struct encoder buffer; /* The input that was read. */
+    size_t taken;          /* Bytes of the buffer that were returned. */
+    bool skipping;         /* The rest of a long line is being skipped. */
+    bool ended;            /* The input has ended. */
+    uint64_t number;       /* The number of the last returned line, from 1. */
+    uint64_t bytes;        /* Bytes read so far. */
 };
 
-/* What a node takes at most in one request, so that a longer line could not be
- * sent anyhow. */
+/* A node accepts no larger request, so a longer line could never be sent. */
 enum { LINE_BYTES_MAX = 32 * 1024 * 1024 };
 
 enum line_kind {
-    LINE_TAKEN,    /* Without its end; valid until the next call. */
-    LINE_TOO_LONG, /* Its beginning. */
-    LINE_NONE_YET, /* Only when not waiting. */
+    LINE_TAKEN, /* A line without its line feed, valid until the next call. */
+    LINE_TOO_LONG, /* Only the beginning of the line is returned. */
+    LINE_NONE_YET, /* No line is ready, and `wait` is false. */
     LINE_END,
-    LINE_FAILED, /* errno tells. */
+    LINE_FAILED, /* errno has the reason. */
 };
 
 enum line_kind lines_next(struct lines *lines, bool wait,

@@ -1,4 +1,4 @@
-/* Lists of any length, page by page: only one page is in memory. */
+/* Fetches lists of any length page by page, so that only one page is in memory. */
 #include "client.h"
 #include "path.h"
 #include "terminal.h"
@@ -32,12 +32,13 @@ struct walk {
     struct client *client;
     struct grid grid;
     bool prints_json;
-    uint64_t left; /* How many more are wanted. */
+    uint64_t left; /* The number of rows still wanted. */
     uint64_t shown;
-    char cursor[CURSOR_SIZE]; /* Of the next page; empty: the last was it. */
+    /* The cursor of the next page; empty after the last. */
+    char cursor[CURSOR_SIZE];
 };
 
-/* What is asked for: the filters, and a page of what is left. */
+/* Adds the limit and cursor of the next page to the query. */
 static void add_page(const struct walk *walk, struct encoder *path)
 {
     char number[32];

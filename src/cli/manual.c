@@ -1,10 +1,10 @@
-/* The manual page, in the macros of man(7). */
+/* `postoffice manual` prints the manual page, in the macros of man(7). */
 #include "invocation.h"
 
 #include <ctype.h>
 
-/* Text of a paragraph: a line that begins with a dot would be a request, a
- * dash is one to be copied, a backslash itself. */
+/* Escapes text for roff: a dot or quote at the start of a line, dashes, backslashes and
+ * backquotes. */
 static void add_text(struct encoder *out, const char *text)
 {
     bool first = true;
@@ -79,7 +79,7 @@ static void add_command(struct encoder *out, const char *path,
     }
 }
 
-/* The same for every command that talks to a node; any one tells them. */
+/* Adds the flags that all API commands share. It takes them from `status`. */
 static void add_common(struct encoder *out)
 {
     const struct flag *flags[FLAGS_MAX];

@@ -9,7 +9,7 @@ static double number_in(const json_t *object, const char *name)
     return json_number_value(json_object_get(object, name));
 }
 
-/* "node 3 gets the state  [########............]  41 %  560 of about 1352 MB, 190 MB/s" */
+/* Prints "node 3 is copying the state [####......] 41 % 560 of about 1352 MB, 190 MB/s". */
 static void print_progress(const json_t *member, const json_t *progress)
 {
     double of = number_in(progress, "of");

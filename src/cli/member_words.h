@@ -1,11 +1,11 @@
-/* member_words.h - lines about members that a table has no room for: how far a copy of
- * the state is, and what is wrong. */
+/* member_notes.h - prints what does not fit the table of members: the progress of a state
+ * copy, and problems. */
 #ifndef POSTOFFICE_CLI_MEMBER_WORDS_H
 #define POSTOFFICE_CLI_MEMBER_WORDS_H
 
 #include <jansson.h>
 
-/* Of GET /api/cluster; prints nothing when all is well. */
+/* Takes the members from GET /api/cluster. Prints nothing if all are healthy. */
 void member_words_print(const json_t *members);
 
 #endif

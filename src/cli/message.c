@@ -1,4 +1,4 @@
-/* `postoffice message` and `explain`: one message, and what becomes of it. */
+/* `postoffice message` and `explain` show one message and its deliveries. */
 #include "base/json_scan.h"
 #include "client.h"
 #include "path.h"
@@ -19,7 +19,7 @@ static struct encoder path_of(const struct invocation *invocation,
 
 /* ---- show ---- */
 
-/* The member of an object, as it is written there; empty: none. */
+/* Returns the unparsed text of an object's member, or an empty slice. */
 static struct slice member_of(struct slice object, const char *wanted)
 {
     struct json_scan scan = json_scan_of(object);
@@ -52,7 +52,7 @@ static const struct grid_column attempt_columns[] = {
     {NULL, NULL, CELL_TEXT, 0},
 };
 
-/* As one line; on a terminal, as lines that fit. */
+/* Prints the text as one line, or wrapped on a terminal. */
 static void print_text(const json_t *text)
 {
     struct encoder visible = {0}, lines = {0};
@@ -132,7 +132,8 @@ static void show_with_headers(struct slice body)
     print_message(body, true);
 }
 
-/* Not by client_ask(), for the answer holds a payload. */
+/* Like client_ask(), but `show_body` gets the raw body, so that the payload is shown
+ * unchanged. */
 static int ask(struct invocation *invocation, const char *method,
                const char *after, void (*show_body)(struct slice body))
 {
@@ -185,7 +186,7 @@ static const struct subcommand command_show = {
 
 /* ---- retry, discard ---- */
 
-/* A line for a person; scripts get what `show' prints. */
+/* Prints one line on a terminal. Scripts get the output of `show'. */
 static void show_decision(struct slice body, const char *done)
 {
     struct slice id = member_of(member_of(body, "data"), "id");
@@ -272,7 +273,7 @@ static void show_explanation(const struct invocation *invocation,
     sheet_print(data, apart);
 }
 
-/* By one line a publisher. */
+/* Prints one line per publisher. */
 static void show_explanations(struct slice body)
 {
     json_t *answer = json_tree_read(body, false, NULL);

@@ -1,11 +1,11 @@
-/* `postoffice message request`: what a target would get, as it would get it. */
+/* `postoffice message request` shows the request that a target would get. */
 #include "client.h"
 #include "path.h"
 #include "terminal.h"
 
 #include <stdio.h>
 
-/* The body is JSON, and stays so: its escapes mean the same to the receiver. */
+/* The body is JSON, so it gets JSON escapes, which keep its meaning. */
 static void show_request(const struct invocation *invocation,
                          const json_t *data)
 {

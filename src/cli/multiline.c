@@ -4,7 +4,7 @@
 
 enum completeness { WHOLE, CUT_SHORT, MALFORMED };
 
-/* Whether it is JSON, or could become JSON by what follows. */
+/* Returns whether the text is complete JSON, the beginning of JSON, or neither. */
 static enum completeness look_at(struct slice text)
 {
     struct json_scan scan = json_scan_of(text);
@@ -14,8 +14,8 @@ static enum completeness look_at(struct slice text)
     return scan.at == scan.end ? CUT_SHORT : MALFORMED;
 }
 
-/* Follows the brackets of a line, outside of strings. False: more are closed
- * than were open, or a string is, which no line break may stand in. */
+/* Counts the open brackets outside of strings. Returns false if the line closes too many, or
+ * ends inside a string. */
 static bool follow_brackets(struct slice line, uint64_t *depth)
 {
     bool quoted = false;
@@ -37,7 +37,7 @@ static enum multiline_verdict judge(struct multiline *multiline, bool sound,
                                     struct slice *ret_text)
 {
     struct slice text = encoder_slice(&multiline->text);
-    /* Looking at all that is held with each line would take too long. */
+    /* Parsing the whole text again for each line would take quadratic time. */
     if (sound && multiline->depth > 0 && multiline->lines > 2)
         return MULTILINE_OPEN;
     enum completeness found = look_at(text);

@@ -1,39 +1,36 @@
-/* multiline.h - JSON texts from lines, also those that were written over
- * several: pretty-printed ones.
+/* multiline.h - joins lines into JSON texts, so that pretty-printed input works.
  *
  *     1                 a text
  *     {"a": 2}          a text
- *     {                 begins one,
- *       "a": 3          which goes on
- *     }                 and ends here
+ *     {                 begins a text,
+ *       "a": 3          continues it,
+ *     }                 and ends it
  *
- * A text begins with a line of its own and ends where its brackets are closed.
- * Within it a line break becomes a space, so that it fits one line again. No
- * I/O. Thread: any. */
+ * A text begins on a new line and ends where its brackets are closed. Line breaks in it become
+ * spaces. No I/O. Thread: any. */
 #ifndef POSTOFFICE_CLI_MULTILINE_H
 #define POSTOFFICE_CLI_MULTILINE_H
 
 #include "base/codec.h"
 
-/* Zero-initialised is empty. */
+/* A zeroed struct is empty. */
 struct multiline {
     struct encoder text;
-    uint64_t lines; /* In it; 0: none is held. */
-    uint64_t depth; /* Brackets that are open. */
+    uint64_t lines; /* The number of lines in `text`. */
+    uint64_t depth; /* The number of open brackets. */
 };
 
 enum multiline_verdict {
-    MULTILINE_WHOLE, /* *ret_text is a JSON text, until the next call. */
-    MULTILINE_OPEN,  /* More lines belong to it. */
-    MULTILINE_BAD, /* The lines that were held, this one included, are none. */
-    /* The one line that was held is none, and this one does not go on with it:
-     * add it again. */
+    MULTILINE_WHOLE, /* *ret_text is a JSON text, valid until the next call. */
+    MULTILINE_OPEN,  /* The text needs more lines. */
+    MULTILINE_BAD,   /* The buffered lines, including this one, are not JSON. */
+    /* The previous line is not JSON, and this line does not continue it. Add this line again. */
     MULTILINE_BAD_BEFORE,
 };
 
 enum multiline_verdict multiline_add(struct multiline *multiline,
                                      struct slice line, struct slice *ret_text);
-/* Drops what is held. */
+/* Discards the buffered lines. */
 void multiline_drop(struct multiline *multiline);
 void multiline_close(struct multiline *multiline);
 

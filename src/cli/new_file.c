@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* For the signal's handler; NULL: there is none. */
+/* The temporary file that the signal handler deletes, or NULL. */
 static const char *volatile unfinished;
 
 static void on_end(int number)
@@ -43,7 +43,7 @@ int new_file_open(const char *path, struct new_file *ret, struct error *error)
     size_t size = strlen(path) + sizeof ".XXXXXX";
     ret->place = memory_new(size);
     snprintf(ret->place, size, "%s.XXXXXX", path);
-    thread_leave_signals(); /* Until there is who removes the file. */
+    thread_leave_signals(); /* Blocks signals until the handler is installed. */
     ret->file = mkostemp(ret->place, O_CLOEXEC);
     int rc =
         ret->file >= 0 ? 0 : error_system(error, errno, "make %s", ret->place);

@@ -1,4 +1,4 @@
-/* `postoffice publisher`: list, show, and what is done with one. */
+/* `postoffice publisher` and its short subcommands. */
 #include "publisher.h"
 
 #include "client.h"
@@ -25,7 +25,7 @@ void publisher_show(const struct invocation *invocation, const json_t *data)
 
 /* ---- list, show ---- */
 
-/* Scripts read columns by their place: new ones go before the last. */
+/* Scripts read columns by position, so add new ones just before the last. */
 static const struct grid_column columns[] = {
     {"ID", "id", CELL_WORD, 0},
     {"TOPIC", "topic", CELL_NAME, 1},

@@ -1,4 +1,4 @@
-/* `postoffice publisher delete`: asks before messages are lost. */
+/* `postoffice publisher delete` asks before messages are lost. */
 #include "client.h"
 #include "outcome.h"
 #include "publisher.h"
@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-/* "12 waiting and 3 dead messages": what the publisher would take with it. False:
- * there is none. */
+/* Appends the counts of messages that would be lost: "12 waiting, 3 dead". Returns false if
+ * there are none. */
 static bool count_messages(const json_t *publisher, struct encoder *out)
 {
     static const struct {
@@ -28,8 +28,8 @@ static bool count_messages(const json_t *publisher, struct encoder *out)
 
 enum verdict { KEEP, AGREED, NOTHING_TO_LOSE };
 
-/* Asks when the publisher has messages that nobody will get without it. Keeps it if the
- * node does not tell. */
+/* Asks for confirmation if the publisher has undelivered messages. Returns KEEP if the node
+ * does not report the counts. */
 static enum verdict ask(const struct invocation *invocation,
                         struct client *client, const char *path)
 {
@@ -62,7 +62,7 @@ static void show_deleted(const struct invocation *invocation,
     printf("publisher %s is deleted\n", argument_at(invocation, 0));
 }
 
-/* Returns the exit status, or STATUS_GO_ON: it may be deleted in any case. */
+/* Returns the exit status, or STATUS_GO_ON if the caller should delete it unconditionally. */
 static int delete_carefully(const struct invocation *invocation,
                             struct client *client, const char *path)
 {

@@ -1,5 +1,4 @@
-/* `postoffice publisher discard`: gives up many messages at once, after their number was
- * shown. */
+/* `postoffice publisher discard` counts the matching messages, asks, and discards them. */
 #include "outcome.h"
 #include "path.h"
 #include "publisher.h"
@@ -8,9 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* ---- How many ---- */
+/* ---- Counting ---- */
 
-/* The same request with other members: the node counts or begins. */
+/* Sends the discard request. With `dry_run` the node only counts. */
 static struct answer ask(const struct invocation *invocation,
                          struct client *client, const char *path, bool dry_run)
 {
@@ -39,7 +38,7 @@ int discard_ask(const struct invocation *invocation, struct client *client,
         return STATUS_FAILED;
     }
     if (count == 0 && least[0] == '\0' && flag_given(invocation, "json"))
-        return STATUS_GO_ON; /* Whoever reads the answer gets one. */
+        return STATUS_GO_ON; /* A script expects a JSON answer. */
     if (count == 0 && least[0] == '\0') {
         fputs("there are no such messages to discard\n", stderr);
         return STATUS_DONE;

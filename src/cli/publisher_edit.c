@@ -8,7 +8,8 @@
 
 /* ---- create ---- */
 
-/* Many expect a new subscription to begin with the next message. */
+/* Warns of older messages, because many users expect a subscription to begin with the next
+ * one. */
 static void tell_older(const json_t *data)
 {
     long long older = json_count_of(data, "backlog");

@@ -1,4 +1,4 @@
-/* `postoffice publisher errors`: why a publisher's attempts failed lately. */
+/* `postoffice publisher errors` lists why recent attempts failed. */
 #include "publisher.h"
 
 #include "client.h"

@@ -1,4 +1,4 @@
-/* `postoffice publisher resume`: one, or all that are paused for one reason. */
+/* `postoffice publisher resume` resumes one publisher, or all that are paused for one reason. */
 #include "client.h"
 #include "outcome.h"
 #include "publisher.h"
@@ -23,7 +23,7 @@ static bool resume_id(struct resumption *resumption, json_int_t id)
         resumption->client, &(struct client_request){
                                 .method = "POST", .path = encoder_text(&path)});
     encoder_close(&path);
-    /* One that was deleted meanwhile needs nothing. */
+    /* A publisher that was deleted meanwhile is no error. */
     if (answer.status == 200)
         resumption->resumed++;
     else if (answer.status != 404)

@@ -1,4 +1,4 @@
-/* `postoffice publisher test`: one message to a publisher's target, now. */
+/* `postoffice publisher test` sends one message to a publisher's target at once. */
 #include "client.h"
 #include "publisher.h"
 #include "send.h"

@@ -1,4 +1,4 @@
-/* `postoffice recover`: goes on with one node after the loss of a majority. */
+/* `postoffice recover` makes a new cluster from one node after the majority was lost. */
 #include "invocation.h"
 
 #include "src/offline/recover.h"

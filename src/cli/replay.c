@@ -1,4 +1,4 @@
-/* `postoffice replay`: sends once more what has gone through. */
+/* `postoffice replay` sends settled messages again. */
 #include "replay.h"
 #include "client.h"
 #include "outcome.h"

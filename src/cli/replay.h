@@ -1,24 +1,23 @@
-/* replay.h - what the commands share that act on many of a publisher's messages.
+/* replay.h - the parts that `replay`, `publisher discard` and `publisher delete` share.
  * Thread: main. */
 #ifndef POSTOFFICE_CLI_REPLAY_H
 #define POSTOFFICE_CLI_REPLAY_H
 
 #include "client.h"
 
-/* Which messages, for POST /api/publishers/ID/replay. */
+/* The flags that select messages for POST /api/publishers/ID/replay. */
 extern const struct flag replay_filters[];
 
-/* Follows a replay until it has ended, on standard error if that is a terminal. Returns
- * the last answer; `path` is /api/replays/ID. Once the replay is known to run (`started`),
- * this waits a minute for a node that does not answer. */
+/* Polls /api/replays/ID at `path` until the replay has ended, and returns the last answer.
+ * Shows the progress if standard error is a terminal. Once the replay is known to run
+ * (`started`), it retries for a minute if the node does not answer. */
 struct answer replay_watch(struct client *client, const char *path,
                            bool started);
 
-/* Nothing stands against it; no exit status. */
+/* The caller continues; this is not an exit status. */
 enum { STATUS_GO_ON = -1 };
-/* Counts what the flags of this call would discard, shows the number and asks, unless
- * this is a script or --force is given. Returns STATUS_GO_ON, or the exit status when
- * that was all. */
+/* Prints how many messages this call would discard, and asks for confirmation on a terminal.
+ * Returns STATUS_GO_ON, or the exit status if nothing is to be discarded. */
 int discard_ask(const struct invocation *invocation, struct client *client,
                 const char *path);
 

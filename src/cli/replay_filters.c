@@ -1,4 +1,4 @@
-/* Which of a publisher's messages are meant, by all that is known of them. */
+/* The flags that select a publisher's messages for a replay or a discard. */
 #include "replay.h"
 #include "search.h"
 

@@ -1,11 +1,11 @@
-/* What an answer says is wrong, in the words of the command line. */
+/* Prints the API's errors, with flags in place of field names. */
 #include "advice.h"
 #include "client.h"
 #include "terminal.h"
 
 #include <stdio.h>
 
-/* A line on standard error, with nothing in it that acts on a terminal. */
+/* Prints an escaped line to standard error. */
 static void say(const char *before, const char *text, const char *after)
 {
     struct encoder line = {0};
@@ -23,16 +23,16 @@ static void report_silence(const struct client *client,
     advise_on_silence(client, answer->failure);
 }
 
-/* ---- In the words of the command line ---- */
+/* ---- Translating fields into flags ---- */
 
 static bool is_of_name(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
 }
 
-/* Adds what the API says with each parameter and member replaced by the flag that
- * sets it: "?force=true" and "basic_auth" are --force and --basic-auth. A single
- * plain word may mean something else, and stays. */
+/* Appends the API's text with parameters and members replaced by their flags: "?force=true"
+ * becomes --force, and "basic_auth" becomes --basic-auth. A word without an underscore stays,
+ * because it may be plain English. */
 static void add_translated(struct encoder *out, const char *text,
                            const struct invocation *invocation)
 {
@@ -55,7 +55,7 @@ static void add_translated(struct encoder *out, const char *text,
     }
 }
 
-/* What an error is about: a member of the body, a parameter, or a header. */
+/* Returns the body member, parameter or header that an error is about. */
 static const char *place_of(const json_t *error)
 {
     static const char *const places[] = {"pointer", "parameter", "header"};
@@ -65,7 +65,7 @@ static const char *place_of(const json_t *error)
     return place != NULL && place[0] == '/' ? place + 1 : place;
 }
 
-/* "--seconds-timeout is invalid: ...", or as the API has it: "errors/0: ...". */
+/* Appends "--seconds-timeout is invalid: ...", or "errors/0: ..." if the member has no flag. */
 static void add_error(struct encoder *out, const json_t *error,
                       const struct invocation *invocation)
 {
@@ -82,7 +82,7 @@ static void add_error(struct encoder *out, const json_t *error,
     add_translated(out, detail != NULL ? detail : "is refused", invocation);
 }
 
-/* Whether the problem's own words are those of its first error. */
+/* Returns whether the problem's detail only repeats its first error. */
 static bool is_about(const char *words, const json_t *error)
 {
     const char *place = place_of(error);
@@ -92,8 +92,7 @@ static bool is_about(const char *words, const json_t *error)
             words[length] == '.');
 }
 
-/* Prints the problem on the line that was begun, and each further error on one of
- * its own. */
+/* Prints the problem on the current line, and each further error on its own line. */
 static void report_problem(const json_t *problem,
                            const struct invocation *invocation)
 {
@@ -115,7 +114,7 @@ static void report_problem(const json_t *problem,
     {
         struct encoder line = {0};
         add_error(&line, error, invocation);
-        /* The API may say the same twice. */
+        /* The detail may already contain this error. */
         if (told.length == 0 ||
             strstr(encoder_text(&told), encoder_text(&line)) == NULL)
             say(told.length == 0 ? "" : "  ", encoder_text(&line), "");

@@ -1,4 +1,4 @@
-/* What flags become in a request: members of its body, or its query. */
+/* Turns flags into the body and the query of a request. */
 #include "base/setting_text.h"
 #include "invocation.h"
 #include "path.h"
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* As the API spells it: with underscores. */
+/* Writes the flag's name as the API spells it, with underscores. */
 static void member_name(const struct flag *flag, char *name, size_t size)
 {
     const char *from = flag->member != NULL ? flag->member : flag->name;
@@ -18,7 +18,7 @@ static void member_name(const struct flag *flag, char *name, size_t size)
     name[length] = '\0';
 }
 
-/* The object or list that a repeated flag fills, made at its first. */
+/* Returns the object or list that a repeated flag fills, and creates it if needed. */
 static json_t *gathered(json_t *body, const char *name, json_t *make(void))
 {
     json_t *found = json_object_get(body, name);
@@ -41,8 +41,8 @@ static int add_pair(json_t *body, const char *name, const char *text)
     return rc;
 }
 
-/* Adds a text, and makes a list of it only when there are several: nodes of
- * older versions take one. */
+/* Adds a string. It becomes a list only if there are several, because older nodes accept only
+ * a string. */
 static int add_text(json_t *body, const struct flag *flag, const char *name,
                     const char *text)
 {
@@ -135,7 +135,7 @@ void flag_query(const struct invocation *invocation, struct encoder *path)
             path_query(path, name, value->text != NULL ? value->text : "true");
             continue;
         }
-        /* attr.NAME=VALUE: the pair's name is a part of the parameter's. */
+        /* In attr.NAME=VALUE the pair's name is part of the parameter's name. */
         const char *equals = strchr(value->text, '=');
         struct encoder parameter = {0};
         encoder_print(&parameter, "%s%.*s", name, (int)(equals - value->text),
@@ -159,7 +159,7 @@ bool flag_of_member(const struct invocation *invocation, struct slice member,
         encoder_print(out, "--%s", flags[i]->name);
         return true;
     }
-    /* Paths name their subject by its id. */
+    /* The API calls the first argument "id" unless the command says otherwise. */
     const char *argument =
         command->argument_member != NULL ? command->argument_member : "id";
     if (command->arguments == NULL || !slice_is(member, argument))

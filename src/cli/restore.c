@@ -1,4 +1,4 @@
-/* `postoffice restore`: a backup as the beginning of a new cluster. */
+/* `postoffice restore` makes a new cluster from a backup. */
 #include "copy_words.h"
 #include "invocation.h"
 

@@ -1,4 +1,4 @@
-/* `postoffice search`: messages by all that is known of them. */
+/* `postoffice search` finds messages. */
 #include "search.h"
 
 #include "client.h"
@@ -108,7 +108,7 @@ const struct grid_column message_columns[] = {
     {NULL, NULL, CELL_TEXT, 0},
 };
 
-/* STATE is that of one delivery only: these tell which publishers lack the message. */
+/* STATE shows only one delivery, so UNDELIVERED names all publishers that lack the message. */
 static const struct grid_column found_columns[] = {
     MESSAGE_COLUMNS,
     {"UNDELIVERED", "deliveries", CELL_DELIVERIES, 1},

@@ -1,5 +1,5 @@
-/* `postoffice send`: publishes one message from the command line, or those of a file or
- * of standard input. */
+/* `postoffice send` publishes one message from the command line, or many from a file or
+ * standard input. */
 #include "send.h"
 
 #include "base/clock.h"
@@ -15,13 +15,13 @@
 #include <unistd.h>
 
 enum {
-    KEY_BYTES = 16, /* Of chance: no two streams have the same. */
+    KEY_BYTES = 16, /* Random bytes in an idempotency key. */
     RETRY_SECONDS = 60,
     WAIT_MS_MIN = 100,
     WAIT_MS_MAX = 5000,
 };
 
-/* ---- Until a node has taken it ---- */
+/* ---- Retries ---- */
 
 static void wait_before_retry(const struct answer *answer, uint64_t *wait_ms)
 {
@@ -176,8 +176,8 @@ static void resolve_schedule(const struct invocation *invocation,
     json_object_set_new(message, "schedule_at", json_string(due));
 }
 
-/* The message up to its payload, which goes in as it is: its bytes are the
- * message. Empty without a topic: lines are whole messages. */
+/* Returns the message's JSON up to its payload, which is appended byte for byte. Without
+ * --topic it is empty, because each line is then a whole message. */
 static struct encoder begin_message(const struct invocation *invocation)
 {
     struct encoder begun = {0};
@@ -188,7 +188,8 @@ static struct encoder begin_message(const struct invocation *invocation)
         if (json_object_get(object, "attributes") == NULL)
             json_object_set_new(object, "attributes", json_object());
         char *text = json_tree_text(object);
-        encoder_bytes(&begun, slice_of(text, strlen(text) - 1)); /* No } */
+        /* Leaves out the }. */
+        encoder_bytes(&begun, slice_of(text, strlen(text) - 1));
         encoder_bytes(&begun, slice_text(",\"payload\":"));
         free(text);
     } else if (json_object_size(object) > 0) {

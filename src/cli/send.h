@@ -1,16 +1,15 @@
-/* send.h - what the files of `postoffice send` share.
- * Thread: main. */
+/* send.h - the parts that the files of `postoffice send` share. Thread: main. */
 #ifndef POSTOFFICE_CLI_SEND_H
 #define POSTOFFICE_CLI_SEND_H
 
 #include "bookmark.h"
 #include "client.h"
 
-/* What stands around each payload: "{...,"payload":" and "}". Empty: lines are
- * whole messages. Adds to `body`. */
+/* Appends the prefix, the payload and "}" to `body`. With an empty prefix the payload is a
+ * whole message, and is appended alone. */
 void send_wrap(struct encoder *body, struct slice begun, struct slice payload);
 
-/* Whether it is one JSON value and nothing more. */
+/* Returns whether the text is exactly one JSON value. */
 bool send_is_json(struct slice text);
 /* Exits with a usage error unless the argument PAYLOAD is JSON. */
 void send_check_payload(const struct invocation *invocation,
@@ -19,32 +18,31 @@ void send_check_payload(const struct invocation *invocation,
 /* --attribute and --key. */
 extern const struct flag send_message_flags[];
 
-/* Why a request is not to be sent again as it was. */
+/* The result of a request after its retries. */
 enum delivery {
-    SENT,      /* There is an answer to show. */
-    TOO_LARGE, /* 413: smaller ones may be taken. */
-    UNGROUPED, /* The lines have to be sent without ?group=topic. */
-    GIVEN_UP,  /* Reported. */
+    SENT,      /* The node answered with 2xx. */
+    TOO_LARGE, /* The node answered 413; a smaller request may succeed. */
+    UNGROUPED, /* The lines must be sent without ?group=topic. */
+    GIVEN_UP,  /* The request failed, and the error was printed. */
 };
 
-/* Sends a request until a node has taken or refused it: while none does, it is
- * sent again for --retry-seconds, which its idempotency key makes safe. A
- * first request that finds nobody is given up at once (`first`). What is said
- * of it goes to standard error. */
+/* Sends a request, and retries transient failures for --retry-seconds. Its idempotency key
+ * makes that safe. The `first` request of a run is not retried if no node can be reached.
+ * Errors go to standard error. */
 enum delivery send_surely(const struct invocation *invocation,
                           struct client *client,
                           const struct client_request *request, bool first,
                           struct answer *ret_answer);
 
-/* Publishes what standard input has; returns the exit status. */
+/* Publishes the messages of standard input. Returns the exit status. */
 int send_stream(const struct invocation *invocation, struct client *client,
                 struct slice begun);
 
-/* The same with the messages of --file. */
+/* Publishes the messages of --file. Returns the exit status. */
 int send_file(const struct invocation *invocation, struct client *client,
               struct slice begun);
 
-/* Fills in a fresh beginning of idempotency keys, or --idempotency-key. */
+/* Writes the prefix of the idempotency keys: --idempotency-key, or a random one. */
 void send_make_key(const struct invocation *invocation,
                    char key[BOOKMARK_KEY_SIZE]);
 

@@ -1,8 +1,7 @@
-/* `postoffice send --file`: the messages of a file that is read whole.
+/* `postoffice send --file` reads a whole file and publishes its messages.
  *
- * So it may be written in any way: one JSON text over many lines, a list, or texts one
- * after the other. And it is checked before anything is sent: half of a file that was
- * cut is never published. */
+ * The file may hold one JSON text over many lines, a list, or several texts. It is checked
+ * before anything is sent, so that a truncated file is never published in part. */
 #include "base/text_file.h"
 #include "json_values.h"
 #include "stream.h"
@@ -15,9 +14,9 @@ enum { FILE_BYTES_MAX = 1024 * 1024 * 1024 };
 
 struct file_values {
     struct json_values all;
-    uint64_t number;      /* Of the value that was taken last, from 1. */
-    uint64_t line;        /* Where it begins. */
-    const uint8_t *start; /* The line is counted up to here. */
+    uint64_t number;      /* The number of the last returned value, from 1. */
+    uint64_t line;        /* The line on which that value begins. */
+    const uint8_t *start; /* Lines are counted up to here. */
 };
 
 static struct file_values values_of(const struct invocation *invocation,
@@ -46,7 +45,7 @@ static bool next(struct file_values *values, struct slice *ret_text)
     return true;
 }
 
-/* ---- Before anything is sent ---- */
+/* ---- Checking the file ---- */
 
 static bool has_topic(struct slice text)
 {
@@ -85,7 +84,7 @@ static bool is_blank(struct slice text)
     return json_scan_end(&scan);
 }
 
-/* Counts the messages; false: the file is not to be sent, with words. */
+/* Counts the messages. Prints an error and returns false if the file is invalid. */
 static bool check(const struct stream *stream, const char *path,
                   struct slice text, uint64_t *ret_count)
 {
@@ -111,7 +110,7 @@ static bool check(const struct stream *stream, const char *path,
 
 /* ---- Sending ---- */
 
-/* Adds the value as one line: white space between its parts means nothing. */
+/* Adds the value as one line. Its line breaks are only white space. */
 static void add_value(struct stream *stream, uint64_t line, struct slice value)
 {
     struct encoder text = {0};

@@ -1,13 +1,14 @@
-/* Messages from standard input, a line each, or over several lines.
+/* Publishes the JSON texts of standard input.
  *
- * Lines gather into requests of bounded size. A request that begins with line
- * N has the idempotency key KEY:N; the next one begins only when each of its
- * lines has an outcome. So however a request ends, the same lines are sent again
- * from the same N, none fewer, and what is stored already gives its id again.
+ * Lines are collected into requests of bounded size. A request that begins with line N has the
+ * idempotency key KEY:N, and the next request starts only when each line has a result. After a
+ * failure the same lines are therefore sent again with the same key, and a line that is
+ * already stored returns its id again.
  *
- *     read lines --> request --> node --> outcomes shown --> bookmark
- *                       ^                     |
- *                       +---- again, smaller -+  */
+ *     read lines --> request --> node --> print results --> checkpoint
+ *                       ^                      |
+ *                       +---- retry, smaller --+
+ */
 #include "base/utf8.h"
 #include "stream.h"
 #include "terminal.h"
@@ -29,8 +30,8 @@ static bool is_blank(struct slice line)
     return true;
 }
 
-/* Refuses the lines from `first` to `last` without asking a node. What is
- * before them goes first, so that the bookmark passes all in order. */
+/* Refuses the lines from `first` to `last` without asking a node. Earlier lines are sent
+ * first, so that the checkpoint advances in order. */
 static bool refuse_lines(struct stream *stream, uint64_t first,
                          const struct input_position *last, const char *why)
 {
@@ -50,8 +51,8 @@ static bool refuse_lines(struct stream *stream, uint64_t first,
     return stream_save(stream);
 }
 
-/* What it leaves open may be as long as the input: nobody can tell where it was
- * to end, and its lines are no messages of their own. */
+/* Stops at a JSON text that is never closed. Its end is unknown, so the following lines cannot
+ * be read as messages. */
 static bool give_up_open_text(struct stream *stream)
 {
     progress_clear(stream);
@@ -104,7 +105,7 @@ static bool take_line(struct stream *stream, enum line_kind kind,
     return take_text(stream, &before, line);
 }
 
-/* The input has ended within a text. */
+/* Refuses a JSON text that is still open when the input ends. */
 static bool refuse_open_text(struct stream *stream)
 {
     if (stream->multiline.lines == 0)
@@ -113,7 +114,7 @@ static bool refuse_open_text(struct stream *stream)
     return refuse_lines(stream, stream->text_line, &stream->at, "is not JSON");
 }
 
-/* Names an input that no line of which could be read. */
+/* Exits with an error if the input has another encoding than UTF-8. */
 static void check_encoding(struct slice line)
 {
     const char *encoding = utf8_other_encoding(line);
@@ -126,14 +127,14 @@ static void check_encoding(struct slice line)
     exit(STATUS_FAILED);
 }
 
-/* The input to its end. False: given up, with words. */
+/* Sends the input up to its end. Returns false after printing an error. */
 static bool send_all(struct stream *stream)
 {
     while (true) {
         struct slice line;
         stream->read = stream->lines.bytes;
-        /* What has gathered does not wait for a silent pipe, unless it was
-         * sent before together with what is still to come. */
+        /* A batch is sent when the pipe falls silent, unless an earlier run sent it together
+         * with lines that are still to come. */
         bool waits =
             stream->count == 0 || stream->lines.number < stream->mark.until;
         enum line_kind kind = lines_next(&stream->lines, waits, &line);
@@ -154,7 +155,7 @@ static bool send_all(struct stream *stream)
     }
 }
 
-/* Passes the lines that an earlier run has sent. */
+/* Skips the lines that an earlier run has sent. */
 static void skip_lines(struct stream *stream)
 {
     struct slice line;

@@ -1,11 +1,11 @@
-/* One object of an answer, a member a line. */
+/* Prints one object of an answer, one member per line. */
 #include "grid.h"
 #include "terminal.h"
 
 #include <stdio.h>
 
 enum {
-    NAME_COLUMNS_MAX = 28, /* A longer name stands on a line of its own. */
+    NAME_COLUMNS_MAX = 28, /* A longer name gets a line of its own. */
     VALUE_COLUMNS_MIN = 16,
     GAP = 2,
     NAME_BYTES = 128,
@@ -21,8 +21,8 @@ static bool is_skipped(const char *name, const char *const *skip)
     return false;
 }
 
-/* Objects are walked into, lists of objects too: "last_error.status",
- * "deliveries.1.state". */
+/* Visits each leaf of nested objects and lists of objects, with paths such as
+ * "last_error.status" and "deliveries.1.state". */
 static void walk(const char *prefix, const json_t *value,
                  const char *const *skip, visitor *visit, void *context)
 {
@@ -83,7 +83,7 @@ static enum cell_kind kind_of(const char *name)
     return ends_with(name, "state") ? CELL_STATE : CELL_TEXT;
 }
 
-/* In lines below each other, each at most `room` columns wide. */
+/* Prints the text in lines of at most `room` columns. */
 static void print_wrapped(struct slice text, size_t indent, size_t room)
 {
     do {

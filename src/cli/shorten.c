@@ -8,7 +8,7 @@
 
 static const char mark[] = "…";
 
-/* Drops at least so many columns: a wide character is not halved. */
+/* Drops at least this many columns. A wide character is dropped whole. */
 static struct slice without_columns(struct slice text, size_t columns)
 {
     struct slice dropped = visible_cut(text, columns);
@@ -39,7 +39,7 @@ void shorten_add(struct encoder *out, struct slice text,
     encoder_bytes(out, without_columns(text, columns - how->tail));
 }
 
-/* ---- How many become equal ---- */
+/* ---- Counting the names that become equal ---- */
 
 struct name {
     uint64_t whole;
@@ -62,10 +62,10 @@ static uint64_t hash(struct slice text)
 struct choice {
     const struct encoder *texts;
     size_t count;
-    size_t stride; /* From one text to the next. */
+    size_t stride; /* The distance between two texts in the array. */
     size_t width;
-    struct name *names; /* As many as texts. */
-    size_t confused;    /* Under the best shortening so far. */
+    struct name *names; /* One for each text. */
+    size_t confused;    /* The collisions of the best shortening so far. */
     struct shortening best;
 };
 
@@ -91,7 +91,7 @@ static void try(struct choice *choice, struct shortening how)
     }
 }
 
-/* How many columns all texts that must be cut begin with alike. */
+/* Returns the width of the prefix that all texts which must be cut have in common. */
 static size_t common_columns(const struct choice *choice)
 {
     struct slice common = {0};
@@ -113,7 +113,7 @@ static size_t common_columns(const struct choice *choice)
 struct shortening shorten_choose(const struct encoder *texts, size_t count,
                                  size_t stride, size_t width)
 {
-    size_t room = width > 0 ? width - 1 : 0; /* Beside the mark. */
+    size_t room = width > 0 ? width - 1 : 0; /* The mark takes one column. */
     size_t half = room / 2;
     struct choice choice = {
         .texts = texts,
@@ -129,7 +129,7 @@ struct shortening shorten_choose(const struct encoder *texts, size_t count,
             try(&choice, (struct shortening){.head = half - step,
                                              .tail = room - half + step});
     }
-    /* They may begin and end alike, and differ between. */
+    /* The names may differ only in the middle. */
     if (choice.confused > 0 && width > 4) {
         size_t common = common_columns(&choice);
         try(&choice, (struct shortening){.skip = common > 1 ? common - 1 : 1,

@@ -1,4 +1,4 @@
-/* `postoffice status`: how a running node is, for people and scripts. */
+/* `postoffice status` shows the state of the cluster and its deliveries. */
 #include "client.h"
 
 #include "base/slice_parse.h"
@@ -33,7 +33,7 @@ static const struct grid_column machine_columns[] = {
 
 /* ---- Deliveries ---- */
 
-/* Prints "NAME  VALUE", and where to look further when there is something. */
+/* Prints "NAME VALUE", and the command with details unless the value is 0 or empty. */
 static void print_fact(const char *name, const char *value, const char *command)
 {
     bool something = strcmp(value, "0") != 0 && strcmp(value, "-") != 0;
@@ -81,8 +81,8 @@ static void show_definitions(struct client *client)
     encoder_close(&line);
 }
 
-/* Prints what needs attention. Nothing of it when the node is of an older version,
- * or when the token may not read. */
+/* Prints the totals that need attention. Prints nothing if the node is too old, or if the
+ * token may not read. */
 static void show_deliveries(struct client *client)
 {
     struct client_request oldest = {
@@ -123,10 +123,10 @@ static void show_deliveries(struct client *client)
 /* Whether the node would accept a message. */
 struct writable {
     bool yes;
-    struct encoder reason; /* Why not, after ": "; empty: unknown. */
+    struct encoder reason; /* ": " and the reason why not; empty if unknown. */
 };
 
-/* Asks the probe, whose answer has the reason: "[-]write failed: REASON". */
+/* Asks the readiness probe, whose answer has the line "[-]write failed: REASON". */
 static struct writable ask_writable(struct client *client)
 {
     struct answer answer =
@@ -164,7 +164,7 @@ static void show_cluster(struct client *client, const json_t *data,
     grid_print(machine_columns, json_object_get(data, "members"));
 }
 
-/* Keeps the answer, which the next question to the node would replace. */
+/* Holds a reference to the answer, because the next request would free it. */
 static void show_answer(struct client *client, const json_t *answer,
                         const struct writable *writable)
 {

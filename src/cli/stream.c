@@ -1,5 +1,5 @@
-/* What all streams of messages have in common: they gather, begin where an earlier run
- * has ended, and end with words and a status. */
+/* Runs a stream of messages from any source: it resumes from the checkpoint, collects batches,
+ * and prints the totals. */
 #include "stream.h"
 
 #include "base/clock.h"
@@ -28,7 +28,7 @@ bool stream_is_full(const struct stream *stream)
     return stream->count == BATCH_LINES || stream->body.length >= BATCH_BYTES;
 }
 
-/* Passes what an earlier run has sent; false when the input is another one. */
+/* Skips what an earlier run has sent. Returns false if the input has changed since. */
 static bool go_on(struct stream *stream, const struct stream_source *source)
 {
     source->skip(stream);

@@ -1,7 +1,7 @@
-/* stream.h - what the files of a stream of messages share: its state.
+/* stream.h - the state of a `send` with many messages.
  *
- * send_stream.c reads lines, send_file.c a file; stream_batch.c sends and judges,
- * stream_progress.c tells a person. Thread: main. */
+ * send_stream.c reads standard input, send_file.c reads a file, stream_batch.c sends the
+ * requests, and stream_progress.c prints the progress. Thread: main. */
 #ifndef POSTOFFICE_CLI_STREAM_H
 #define POSTOFFICE_CLI_STREAM_H
 
@@ -11,79 +11,77 @@
 
 #include <xxhash.h>
 
-/* Of one request: much less than a node takes, so that a retry is cheap. */
+/* The limits of one request. They are far below a node's, so that a retry is cheap. */
 enum { BATCH_LINES = 1000, BATCH_BYTES = 1024 * 1024 };
 
-/* How far the input is read: a line, or a value of a file, and the digest of all up to
- * its end. */
+/* A position in the input: the number of a line or of a file's value, and the digest of the
+ * input up to its end. */
 struct input_position {
     uint64_t line;
     uint64_t digest;
 };
 
 struct batch_line {
-    uint64_t first; /* Line of the input where it begins. */
+    uint64_t first; /* The input line on which the message begins. */
     struct input_position last;
-    size_t end; /* In the body. */
+    size_t end; /* The offset of its end in the body. */
 };
 
 struct stream {
     const struct invocation *invocation;
     struct client *client;
     struct slice begun;
-    const char *resume; /* NULL: no bookmark. */
+    const char *resume; /* The path of the checkpoint, or NULL. */
     struct bookmark mark;
     struct lines lines;
     struct multiline multiline;
-    uint64_t text_line; /* Where the text begins that it holds. */
+    uint64_t text_line; /* The line on which the text in `multiline` begins. */
     struct input_position at;
     XXH3_state_t *digest;
     struct encoder body;
     struct batch_line batch[BATCH_LINES];
     unsigned count;
-    bool contacted; /* A node has answered. */
+    bool contacted; /* A request was sent before. */
     bool progress;
     bool ids;
     uint64_t began_ms;
     uint64_t shown_ms;
-    uint64_t before; /* Stored by earlier runs. */
-    uint64_t size;   /* Of the input, when it is a file; 0: unknown. */
-    uint64_t read;   /* Bytes of it. */
-    bool single;     /* It holds one message: no progress is shown. */
-    struct file_values *values; /* Of send_file.c. */
+    uint64_t before; /* Messages that earlier runs have stored. */
+    uint64_t size;   /* The size of the input in bytes; 0: unknown. */
+    uint64_t read;   /* Bytes read so far. */
+    bool single;     /* The input is one message, so no progress is shown. */
+    struct file_values *values; /* Only send_file.c uses this. */
 };
 
-/* Where messages come from. */
+/* A source of messages. */
 struct stream_source {
-    /* Passes the lines or values up to mark.line. */
+    /* Skips the lines or values up to checkpoint.line. */
     void (*skip)(struct stream *stream);
-    /* Sends the rest. False: given up, with words. */
+    /* Sends the rest. Returns false after printing an error. */
     bool (*send)(struct stream *stream);
 };
 
-/* Sends all messages; returns the exit status. The source and what it reads are the
- * caller's to close. */
+/* Sends all messages and returns the exit status. The caller closes the source. */
 int stream_run(struct stream *stream, const struct stream_source *source);
 
-/* Notes that this line or value was read. */
+/* Advances the input position past this line or value. */
 void stream_pass(struct stream *stream, uint64_t number, struct slice piece);
-/* Adds the JSON text that ends with what was passed last. It holds no line break;
- * `line` is where it begins, for people. */
+/* Adds a JSON text without line breaks to the batch. It ends at the current input position.
+ * `line` is where it begins, for error messages. */
 void stream_add(struct stream *stream, uint64_t line, struct slice text);
 bool stream_is_full(const struct stream *stream);
 
-/* Sends what has gathered, and notes how far that is. False: given up, with
- * words. */
+/* Sends the batch and saves the checkpoint. Returns false after printing an error. */
 bool stream_send(struct stream *stream);
-/* Writes the bookmark, where there is one. False: given up, with words. */
+/* Saves the checkpoint if --resume is given. Returns false after printing an error. */
 bool stream_save(struct stream *stream);
 
-/* The line of counts and rate that is written over itself. */
+/* Updates the progress line. */
 void progress_show(struct stream *stream);
 void progress_clear(const struct stream *stream);
-/* "12 stored, 1 refused, 8000/s", without an end of line. */
+/* Prints "12 stored, 1 refused, 8000/s" without a line feed. */
 void progress_counts(const struct stream *stream);
-/* "line 7: WORDS": the problem's detail, else `otherwise`. */
+/* Prints "line 7: " and the problem's detail, or `otherwise` if it has none. */
 void progress_refused(const struct stream *stream, uint64_t number,
                       const json_t *problem, const char *otherwise);
 

@@ -1,8 +1,8 @@
-/* One request of a stream, until each of its lines has an outcome that stays.
+/* Sends one batch of a stream until each of its lines has a final result.
  *
- * A cluster remembers a limited number of idempotency keys, so the lines of a topic share
- * one (?group=topic). Each line has its own if the key is the user's, who may repeat the
- * command with more lines, or with lines that were refused. */
+ * A cluster remembers a limited number of idempotency keys, so the lines of a topic share one
+ * (?group=topic). With --idempotency-key each line has its own, because the user may repeat
+ * the command with more lines, or with corrected ones. */
 #include "stream.h"
 
 #include "base/slice_parse.h"
@@ -13,12 +13,12 @@
 #include <unistd.h>
 
 enum {
-    /* Of a request some of whose lines were put off, unless --retry-seconds is less. */
+    /* The retries of a batch with transient errors, unless --retry-seconds ends them sooner. */
     OUTCOME_RETRIES = 20,
     OUTCOME_WAIT_US = 500 * 1000,
 };
 
-/* ---- How far it is ---- */
+/* ---- The checkpoint ---- */
 
 bool stream_save(struct stream *stream)
 {
@@ -31,7 +31,7 @@ bool stream_save(struct stream *stream)
     return false;
 }
 
-/* The first `count` lines of the batch are done with. */
+/* Removes the first `count` lines from the batch, and advances the checkpoint. */
 static bool pass(struct stream *stream, unsigned count)
 {
     const struct batch_line *last = &stream->batch[count - 1];
@@ -46,13 +46,13 @@ static bool pass(struct stream *stream, unsigned count)
         stream->batch[i] = stream->batch[i + count];
         stream->batch[i].end -= end;
     }
-    /* The bookmark stays behind ids that were lost: the next run prints them again. */
+    /* If ids could not be printed, the checkpoint stays, so that the next run prints them. */
     return output_flush() && stream_save(stream);
 }
 
 /* ---- One request ---- */
 
-/* Whether it may be taken when it is sent again. */
+/* Returns whether the line may succeed if it is sent again. */
 static bool is_put_off(const json_t *problem)
 {
     long long status = json_count_of(problem, "status");
@@ -79,7 +79,7 @@ static void show_outcome(struct stream *stream, unsigned i, struct slice text,
 
 enum outcomes { ALL_KNOWN, SOME_PUT_OFF, NOT_OUTCOMES };
 
-/* Shows each line's outcome, unless one of them may yet change. */
+/* Classifies the results of the lines, and prints them if `show` is set. */
 static enum outcomes show_outcomes(struct stream *stream, unsigned count,
                                    struct slice answer, bool show)
 {
@@ -99,14 +99,14 @@ static enum outcomes show_outcomes(struct stream *stream, unsigned count,
     return result;
 }
 
-/* From now on the first `count` lines may be stored. */
+/* Records that the first `count` lines may be stored from now on. */
 static bool note_sending(struct stream *stream, unsigned count)
 {
     stream->mark.until = stream->batch[count - 1].last.line;
     return stream_save(stream);
 }
 
-/* The first `count` lines. */
+/* Sends the first `count` lines. */
 static enum delivery send_lines(struct stream *stream, unsigned count,
                                 struct answer *ret_answer)
 {
@@ -129,7 +129,7 @@ static enum delivery send_lines(struct stream *stream, unsigned count,
     return delivery;
 }
 
-/* Returns the first problem that may pass, or NULL. The caller releases it. */
+/* Returns the first transient problem, or NULL. The caller releases it. */
 static json_t *find_put_off(struct slice answer, bool *ret_all_full)
 {
     json_t *found = NULL;
@@ -147,7 +147,7 @@ static json_t *find_put_off(struct slice answer, bool *ret_all_full)
     return found;
 }
 
-/* Returns SENT if the same request shall be sent again. */
+/* Returns SENT if the same request should be sent again. */
 static enum delivery judge_put_off(struct stream *stream, struct slice answer,
                                    unsigned tries)
 {
@@ -171,14 +171,14 @@ static enum delivery judge_put_off(struct stream *stream, struct slice answer,
     return delivery;
 }
 
-/* Sends the lines until each has an outcome that stays, and shows those. */
+/* Sends the lines until each has a final result, and prints the results. */
 static enum delivery settle(struct stream *stream, unsigned count,
                             struct answer *answer)
 {
     for (unsigned tries = 0;; tries++) {
         enum delivery delivery = send_lines(stream, count, answer);
         if (delivery != SENT && tries > 0 && delivery != GIVEN_UP) {
-            /* Some lines are stored, so that the request must stay as it is. */
+            /* Some lines are stored already, so the request must not change. */
             client_report(stream->client, stream->invocation, answer);
             return GIVEN_UP;
         }
@@ -203,8 +203,8 @@ static enum delivery settle(struct stream *stream, unsigned count,
     return SENT;
 }
 
-/* Returns how many lines the next request has. One that may have been stored is repeated
- * in the same way, and a group with exactly its lines. */
+/* Returns the number of lines for the next request. A grouped request that may have been
+ * stored is repeated with exactly the same lines. */
 static unsigned choose_lines(struct stream *stream, unsigned most)
 {
     struct bookmark *mark = &stream->mark;
@@ -218,8 +218,7 @@ static unsigned choose_lines(struct stream *stream, unsigned most)
     return count;
 }
 
-/* Sends what has gathered; halves what is too large for the node. False: given
- * up, with words. */
+/* Halves a request that is too large for the node. */
 bool stream_send(struct stream *stream)
 {
     unsigned most = stream->count;

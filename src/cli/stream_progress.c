@@ -1,4 +1,4 @@
-/* What a person sees of a stream: how far it is, and what was refused. */
+/* Prints the progress of a stream, and the lines that were refused. */
 #include "base/clock.h"
 #include "stream.h"
 #include "terminal.h"

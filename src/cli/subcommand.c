@@ -1,4 +1,4 @@
-/* From the program's name down to a command: `postoffice topic create`. */
+/* Finds the command that the arguments name, such as `postoffice topic create`, and runs it. */
 #include "subcommand.h"
 
 #include "base/codec.h"
@@ -23,7 +23,7 @@ const struct subcommand *subcommand_child(const struct subcommand *group,
     return NULL;
 }
 
-/* What every command that talks to a node has. */
+/* Every command that uses the API has these flags. */
 static const struct flag common_flags[] = {
     {.name = "url",
      .kind = FLAG_TEXT,
@@ -97,8 +97,7 @@ static bool asks_for_help(const char *word)
            strcmp(word, "help") == 0;
 }
 
-/* The command that a misspelt word, or the word of another program, stands for. NULL:
- * nobody knows. */
+/* Returns the command that the user probably meant by a misspelling or a synonym, or NULL. */
 static const char *find_meant(const struct subcommand *group, const char *word)
 {
     static const struct {
@@ -121,8 +120,7 @@ static const char *find_meant(const struct subcommand *group, const char *word)
     return similar.best;
 }
 
-/* Answers a command line that ends with a group, or goes on with a word that is
- * none of its commands. */
+/* Handles a command line that ends at a group, or continues with an unknown command. */
 static int answer_group(const struct subcommand *group, const char *path,
                         const char *word)
 {
@@ -147,8 +145,8 @@ static int answer_group(const struct subcommand *group, const char *path,
     return STATUS_USAGE;
 }
 
-/* Follows the words to a command below the root. Returns what is left of them;
- * its first one is the last that was followed. */
+/* Descends from the root as long as the words name commands. Returns the remaining words,
+ * beginning with the name of the command that was found. */
 static char **find_command(const struct subcommand **command,
                            struct encoder *path, char **words)
 {
@@ -178,8 +176,7 @@ bool output_flush(void)
     return false;
 }
 
-/* What was printed and is lost, such as a token that is shown once, is no
- * success. */
+/* Lost output, such as a token that is shown only once, makes the command fail. */
 static int finish_output(int status)
 {
     return !output_flush() && status == STATUS_DONE ? STATUS_FAILED : status;
@@ -193,7 +190,7 @@ static int run(const struct subcommand *root, const struct subcommand *command,
     int count = 0;
     while (words[count] != NULL)
         count++;
-    words[0] = (char *)path->data; /* What argp shows as the program's name. */
+    words[0] = (char *)path->data; /* argp shows this as the program's name. */
     invocation_parse(&invocation, count, words);
     if (command->talks)
         terminal_init();

@@ -1,10 +1,8 @@
-/* subcommand.h - what the program can be told, as data.
+/* subcommand.h - describes the program's commands as data.
  *
- * Every subcommand is a struct subcommand: its flags, its arguments and its
- * words. Parsing (by argp), --help, the manual page and the completions of
- * the shells all read this one description, so that they cannot differ. A
- * group, such as `topic`, has children and does nothing itself.
- * Thread: main. */
+ * A struct subcommand holds a command's flags, arguments and help. The parser, --help, the
+ * manual page and the shell completions all read this one description, so they cannot differ.
+ * A group, such as `topic`, only has children. Thread: main. */
 #ifndef POSTOFFICE_CLI_SUBCOMMAND_H
 #define POSTOFFICE_CLI_SUBCOMMAND_H
 
@@ -14,72 +12,72 @@
 
 struct invocation;
 
-/* What an flag takes, and what becomes of it in a request. */
+/* The type of a flag's value. */
 enum flag_kind {
-    FLAG_SWITCH, /* Nothing. */
+    FLAG_SWITCH, /* It takes no value. */
     FLAG_TEXT,
-    FLAG_CHOICE,  /* One of `words`, or of `value`, with | between them. */
+    FLAG_CHOICE,  /* One of `choices`, or else of `value`, separated by |. */
     FLAG_BOOLEAN, /* true or false. */
-    /* A whole number; its range is the node's to judge. It may have a unit when
-     * `value` names one (base/quantity.h). */
+    /* A whole number, whose range the node checks. It may have a unit if `value` names one
+     * (base/quantity.h). */
     FLAG_NUMBER,
-    FLAG_ID_OR_TIME, /* A whole number stays one, else it is text. */
+    FLAG_ID_OR_TIME, /* Sent as a number if it is one, else as a string. */
     FLAG_JSON,       /* A JSON value. */
-    FLAG_PAIR,       /* NAME=VALUE; together an object of texts. */
-    FLAG_LIST,       /* Texts; together a list. */
-    FLAG_FILE,       /* A file's name; completed as such. */
+    FLAG_PAIR,       /* NAME=VALUE; all pairs form an object. */
+    FLAG_LIST,       /* A string; all of them form a list. */
+    FLAG_FILE,       /* A file name. */
     FLAG_FOLDER,
-    FLAG_CREDENTIAL, /* A file that holds the value, which is not to be seen in
-                      * lists of processes. */
+    /* A file that holds the value, which keeps it out of the process list. */
+    FLAG_CREDENTIAL,
 };
 
 enum flag_place {
     PLACE_NOWHERE, /* The command reads it itself. */
-    PLACE_BODY,    /* A member of the body: its name with _ for -. */
-    PLACE_QUERY,   /* A query parameter: likewise. */
+    PLACE_BODY,    /* It becomes a body member, with _ in place of -. */
+    PLACE_QUERY,   /* It becomes a query parameter, named in the same way. */
 };
 
 struct flag {
-    const char *name; /* Without its two dashes; NULL ends a list. */
+    const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
     enum flag_kind kind;
-    const char *value; /* The word for it in --help; NULL for a switch. */
-    const char *words; /* Choices that would be too long for it. */
+    const char *value; /* The placeholder in --help; NULL for a switch. */
+    const char *words; /* The choices, if they are too long for `value`. */
     const char *help;
     enum flag_place place;
-    const char *member; /* Another name for it in requests; NULL: its own. */
+    const char *member; /* The name in requests, if it differs. */
     bool required;
-    bool repeated; /* Each one given counts, not only the last. */
-    int group;     /* In --help: equal ones stand together. */
-    /* Instead of all that: the flags of another list, at this place. */
+    bool repeated; /* Every occurrence counts, not only the last. */
+    int group;     /* --help puts a blank line between groups. */
+    /* If set, this entry stands for the flags of another list. */
     const struct flag *include;
 };
 
 struct subcommand {
     const char *name;
     const char *summary; /* One line without a full stop, for lists. */
-    const char *detail;  /* What else --help and the manual say; NULL: none. */
-    /* Words such as "NAME [PAYLOAD]": what is in brackets may be left out.
-     * NULL: it takes none. */
+    const char *detail;  /* More text for --help and the manual, or NULL. */
+    /* Placeholders such as "NAME [PAYLOAD]", where brackets mean optional. NULL: no arguments. */
     const char *arguments;
-    /* What the API's errors call the first argument, such as "name"; NULL: "id". */
+    /* The name of the first argument in the API's errors, such as "name". NULL means "id". */
     const char *argument_member;
-    const struct flag *flags; /* NULL: none of its own. */
-    /* Command lines, one a line, each with all that the command needs. */
+    const struct flag *flags; /* May be NULL. */
+    /* Complete command lines, one per line. */
     const char *example;
-    /* Talks to a node: has the common flags --url, --token, --json too. */
+    /* The command gets the common flags, such as --url and --json. */
     bool talks;
-    /* The command that lists what its argument names, told after a 404. */
+    /* The command that lists the valid arguments; it is suggested after a 404. */
     const char *lists;
     int (*run)(struct invocation *invocation); /* Returns an exit status. */
-    const struct subcommand *const *children;  /* A group; ends with NULL. */
+    /* The commands of a group; ends with NULL. */
+    const struct subcommand *const *children;
 };
 
 /* Exit statuses, the same for all commands. */
 enum {
     STATUS_DONE = 0,
-    STATUS_FAILED = 1,    /* With words on standard error. */
-    STATUS_USAGE = 2,     /* Asked in a wrong way. */
+    STATUS_FAILED = 1,    /* The reason is on standard error. */
+    STATUS_USAGE = 2,     /* The command line is wrong. */
     STATUS_CUT_SHORT = 3, /* `send` stopped before the end of its input. */
 };
 
@@ -87,19 +85,19 @@ enum {
  * runs it. Prints help and usage errors by itself. Returns the exit status. */
 int subcommand_main(const struct subcommand *root, int argc, char **argv);
 
-/* Prints what --help says of a command that is no group. */
+/* Prints the --help of a command that is not a group. */
 void help_print(const struct subcommand *command, const char *path, FILE *to);
-/* The first line of it. */
+/* Prints only the usage line. */
 void help_usage(const struct subcommand *command, const char *path, FILE *to);
 
-enum { FLAGS_MAX = 96 }; /* Of one command; asserted. */
+enum { FLAGS_MAX = 96 }; /* The most flags that one command can have. */
 
-/* All options of a command in their order, included ones and those common to
- * all commands that talk to a node too. Returns how many. */
+/* Collects all flags of a command in order, with included and common ones. Returns their
+ * number. */
 unsigned subcommand_flags(const struct subcommand *command,
                           const struct flag *ret_flags[FLAGS_MAX]);
 
-/* NULL when the group has none of this name. */
+/* Returns the group's command with this name, or NULL. */
 const struct subcommand *subcommand_child(const struct subcommand *group,
                                           const char *name);
 

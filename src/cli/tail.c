@@ -1,14 +1,12 @@
-/* `postoffice tail`: messages as they arrive.
+/* `postoffice tail` prints messages as they arrive.
  *
- * Whenever the node tells that some have come it asks for the newest ones and
- * shows those that it has not shown, oldest first. Events may be lost on their
- * way, so that it asks now and then in any case; and only for what has come
- * since it asked before, for filters may fit so little that the node would look
- * at all it has each time. When the node goes away it keeps asking, and goes on
- * where it stood.
+ * After each event from the node it polls for the newest messages, and prints the new ones,
+ * oldest first. It also polls every second, because events may be lost. Each poll covers only
+ * the time since the last one; otherwise a filter that rarely matches would make the node scan
+ * all its messages. If the node goes away, tail keeps polling and continues where it stopped.
  *
- * Messages die, fail or are delivered in another order than that of their ids. With a
- * filter for that, "new" means that the last question did not return the message. */
+ * Messages fail or are delivered in another order than that of their ids. With a filter on
+ * that, a message is new if the last poll did not return it. */
 #include "client.h"
 #include "event_wait.h"
 #include "path.h"
@@ -20,11 +18,11 @@
 #include <unistd.h>
 
 enum {
-    ASK_MS = 1000, /* At the latest. */
-    REST_MS = 50,  /* Between two questions, however much happens. */
+    ASK_MS = 1000, /* The longest time between two polls. */
+    REST_MS = 50,  /* The shortest time between two polls. */
     PAGE = 200,
-    PAGES_MAX = 50, /* So much may arrive between two questions; what is
-                     * more is not shown, and that is said. */
+    /* One poll reads at most this many pages, and reports if there are more. */
+    PAGES_MAX = 50,
     FIRST_STANDARD = 10,
     TIME_SIZE = 32,
 };
@@ -33,7 +31,7 @@ enum {
 enum way {
     BY_ID,   /* They have higher ids than the last one. */
     BY_TIME, /* They were processed since the last one. */
-    BY_LIST, /* All that match are read, as far as PAGES_MAX goes. */
+    BY_LIST, /* All matches are read, up to PAGES_MAX pages. */
 };
 
 struct tail {
@@ -42,15 +40,15 @@ struct tail {
     struct grid grid;
     enum way way;
     long long last; /* Ids up to this one are not new. */
-    json_t *known;  /* The ids that the last question returned, as names. */
-    /* BY_TIME: when the latest message was processed, at the first and the last question. */
+    json_t *known;  /* The ids that the last poll returned, as keys. */
+    /* For BY_TIME: the latest processing time at the first poll, and at the last. */
     char processed_first[TIME_SIZE];
     char processed_last[TIME_SIZE];
-    uint64_t left;         /* How many more to show. */
-    char since[TIME_SIZE]; /* When the newest message came that was there at the
-                            * last question; empty: there was none. */
+    uint64_t left; /* The number of messages still to print. */
+    /* When the newest message at the last poll was received; empty if there was none. */
+    char since[TIME_SIZE];
     bool begun;
-    bool away; /* The node does not answer, and that was said. */
+    bool away; /* The user was told that the node does not answer. */
 };
 
 static bool get(const struct tail *tail, struct encoder *path,
@@ -63,7 +61,7 @@ static bool get(const struct tail *tail, struct encoder *path,
     return ret_answer->status == 200;
 }
 
-/* Whether a message fits when it comes or never: its state is yet to change. */
+/* Returns whether a message matches the filters either when it arrives or never. */
 static bool fits_at_once(const struct invocation *invocation)
 {
     static const char *const later[] = {"state", "processed-from",
@@ -130,7 +128,7 @@ static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
     return get(tail, &path, ret_answer);
 }
 
-/* When the newest message of all came. */
+/* Asks when the newest message of the topic, or of all topics, was received. */
 static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
                        struct answer *ret_answer)
 {
@@ -149,7 +147,7 @@ static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
     return true;
 }
 
-/* Adds the page's messages above `last` to the list; false: the rest is known. */
+/* Adds the page's messages above `last` to the list. Returns false once it reaches older ones. */
 static bool gather(const struct tail *tail, const json_t *page, json_t *list)
 {
     size_t i;
@@ -163,7 +161,8 @@ static bool gather(const struct tail *tail, const json_t *page, json_t *list)
     return true;
 }
 
-/* All that may be new, newest first; at the first time the last few. */
+/* Collects all messages that may be new, newest first. The first poll collects only the last
+ * few. */
 static bool gather_all(struct tail *tail, json_t *list,
                        struct answer *ret_answer)
 {
@@ -185,7 +184,7 @@ static bool gather_all(struct tail *tail, json_t *list,
         memcpy(cursor, next, strlen(next) + 1);
         next = cursor;
     }
-    /* Older ones are out of sight. They are not new when they come into it. */
+    /* Older messages were not read, and must not count as new if a later poll reaches them. */
     if (tail->way == BY_LIST && json_array_size(list) > 0)
         tail->last =
             json_count_of(json_array_get(list, json_array_size(list) - 1),
@@ -196,7 +195,7 @@ static bool gather_all(struct tail *tail, json_t *list,
     return true;
 }
 
-/* Returns when the last of the message's deliveries was processed; empty: none was. */
+/* Returns when the last of the message's deliveries was processed, or "" if none was. */
 static const char *processed_at(const json_t *message)
 {
     const char *latest = "";
@@ -212,7 +211,7 @@ static const char *processed_at(const json_t *message)
     return latest;
 }
 
-/* Notes where the next question begins. */
+/* Records where the next poll begins. */
 static void advance(struct tail *tail, const json_t *newest)
 {
     if (tail->way == BY_ID)
@@ -224,7 +223,7 @@ static void advance(struct tail *tail, const json_t *newest)
         memcpy(tail->processed_first, tail->processed_last, TIME_SIZE);
 }
 
-/* Replaces the list by its messages that are new. */
+/* Keeps only the new messages in the list. */
 static void keep_new(struct tail *tail, json_t *list)
 {
     json_t *all = json_copy(list);
@@ -273,7 +272,7 @@ static void show_json(const json_t *messages)
     }
 }
 
-/* Oldest first, and no more than are wanted. */
+/* Prints the messages oldest first, up to --count. */
 static void show(struct tail *tail, const json_t *newest_first)
 {
     json_t *list = json_array();

@@ -7,13 +7,13 @@
 
 enum {
     COLUMNS_STANDARD = 80,
-    COLUMNS_MIN = 20, /* Narrower than that nothing can be laid out. */
+    COLUMNS_MIN = 20, /* No table fits a narrower terminal. */
     COLUMNS_MAX = 1000,
 };
 
 void terminal_init(void)
 {
-    /* Text is UTF-8, whatever the locale: widths are known for it alone. */
+    /* Our text is always UTF-8, and wcwidth() needs a locale that says so. */
     if (setlocale(LC_CTYPE, "C.UTF-8") == NULL)
         setlocale(LC_CTYPE, "");
 }

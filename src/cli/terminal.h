@@ -1,22 +1,20 @@
-/* terminal.h - what standard output can show, and text that is safe there.
+/* terminal.h - the width and colours of standard output, and escaping for it.
  *
- * Text from a server, or from a message, may hold control characters that
- * move the cursor, set the title or type keys. Nothing of that reaches a
- * terminal: what is not printable is shown escaped.
- * Thread: main. */
+ * Text from a server or a message may hold control characters that move the cursor, set the
+ * title or type keys. Everything that is not printable is therefore escaped. Thread: main. */
 #ifndef POSTOFFICE_CLI_TERMINAL_H
 #define POSTOFFICE_CLI_TERMINAL_H
 
 #include "base/codec.h"
 
-/* Once, before any of the others: the character set. */
+/* Sets the character set. Call it before the other functions. */
 void terminal_init(void);
 
-bool terminal_is_output(void); /* Standard output is a terminal. */
-/* Columns of the terminal. Without one there is no limit: whatever reads the
- * output gets all of it. */
+/* Returns whether standard output is a terminal. */
+bool terminal_is_output(void);
+/* Returns the terminal's width, or SIZE_MAX if the output goes to a file or pipe. */
 size_t terminal_columns(void);
-/* Colours: on a terminal, unless NO_COLOR is set or TERM is dumb. */
+/* Returns true on a terminal, unless NO_COLOR is set or TERM is dumb. */
 bool terminal_has_colours(void);
 
 enum terminal_colour {
@@ -28,25 +26,25 @@ enum terminal_colour {
     COLOUR_HEAD,
 };
 
-/* The sequences before and after coloured text; "" without colours. */
+/* Return the sequences that start and end coloured text, or "" without colours. */
 const char *terminal_paint(enum terminal_colour colour);
 const char *terminal_unpaint(enum terminal_colour colour);
 
-/* How a state reads: green, yellow, red, or as it is. */
+/* Returns the colour of a state such as "paused". */
 enum terminal_colour terminal_state_colour(const char *state);
 
-/* Adds text with all that could act on a terminal escaped: \n, \t, \x1b,
- * \u202e; a byte that is no UTF-8 as \x9b. */
+/* Appends the text with unprintable characters escaped: \n, \t, \x1b, \u202e. A byte that is
+ * not UTF-8 becomes \x9b or the like. */
 void visible_add(struct encoder *out, struct slice text);
-/* The same for JSON text, in JSON's own escapes (\u001b), so that it means
- * the same; white space between values stays. */
+/* Like terminal_escape(), but with JSON escapes (\u001b), so that the JSON keeps its meaning.
+ * Line feeds and tabs stay. */
 void visible_json(struct encoder *out, struct slice json);
-/* How many columns visible text takes. */
+/* Returns how many columns escaped text takes. */
 size_t visible_columns(struct slice text);
-/* The longest beginning of visible text that takes at most so many columns. */
+/* Returns the longest prefix of escaped text that fits the columns. */
 struct slice visible_cut(struct slice text, size_t columns);
-/* Takes the next line of that many columns off visible text: up to a space,
- * which is dropped, where there is one; at least a character. */
+/* Removes and returns the next line of escaped text. It breaks at a space if there is one, and
+ * takes at least one character. */
 struct slice visible_line(struct slice *text, size_t columns);
 /* Appends escaped text in lines that fit the terminal. The first line is indented by
  * `first_indent`, the others by `indent`. */

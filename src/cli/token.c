@@ -1,9 +1,8 @@
-/* `postoffice token`: makes, lists and revokes tokens, in a node's file or in
- * a running cluster.
+/* `postoffice token` creates, lists and revokes tokens, in a node's file or in a running
+ * cluster.
  *
- * A file is changed here and read again by its node at SIGHUP; the cluster's
- * tokens count at once. Either way the token itself is shown once, as the last
- * word of what is printed, and kept by nobody. */
+ * A node reloads its file within seconds; the cluster's tokens apply at once. A new token is
+ * printed once, as the last word of the output, and only its digest is stored. */
 #include "client.h"
 #include "path.h"
 #include "src/access/token_text.h"
@@ -15,7 +14,7 @@ static const char lists_tokens[] = "postoffice token list";
 
 /* ---- create ---- */
 
-/* What was asked for, checked before anything is written or sent. */
+/* Reads and checks the flags before anything is written or sent. */
 static struct token asked_for(const struct invocation *invocation,
                               struct arena *arena)
 {

@@ -1,7 +1,6 @@
-/* token_in_file.h - `postoffice token` on the file that a node reads.
+/* token_in_file.h - the subcommands of `postoffice token` for --file.
  *
- * Each prints what came of it and returns the exit status.
- * Thread: main. */
+ * Each prints its result and returns the exit status. Thread: main. */
 #ifndef POSTOFFICE_CLI_TOKEN_IN_FILE_H
 #define POSTOFFICE_CLI_TOKEN_IN_FILE_H
 
@@ -9,14 +8,14 @@
 #include "invocation.h"
 #include "src/access/token_file.h"
 
-/* Makes the token's text and adds its digest to the file. */
+/* Generates the token and adds its digest to the file. */
 int token_in_file_create(const struct invocation *invocation,
                          struct token *token);
 int token_in_file_list(const struct invocation *invocation,
                        const struct grid_column *columns);
 int token_in_file_revoke(const struct invocation *invocation, const char *name);
 
-/* {"name", "role", "topics": list or null}; the caller releases it. */
+/* Returns {"name", "role", "topics"}, where topics is a list or null. The caller releases it. */
 json_t *token_json(const struct token *token);
 
 #endif

@@ -1,10 +1,10 @@
-/* Text that cannot act on a terminal, and how wide it is. */
+/* Escapes text for a terminal, and measures and wraps it. */
 #include "base/utf8.h"
 #include "terminal.h"
 
 #include <wchar.h>
 
-/* One well-formed sequence, decoded. */
+/* Decodes one valid UTF-8 sequence. */
 static uint32_t code_point(const uint8_t *at, size_t length)
 {
     static const uint8_t masks[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
@@ -14,8 +14,7 @@ static uint32_t code_point(const uint8_t *at, size_t length)
     return code;
 }
 
-/* Turns the direction of what follows (Unicode TR 9), so that text could be
- * read as what it is not. */
+/* Returns whether this is a bidirectional control (Unicode TR 9), which can disguise text. */
 static bool turns_direction(uint32_t code)
 {
     return code == 0x061c || code == 0x200e || code == 0x200f ||
@@ -23,7 +22,7 @@ static bool turns_direction(uint32_t code)
            (code >= 0x2066 && code <= 0x2069);
 }
 
-/* Controls, line separators and what is no character have no width. */
+/* wcwidth() is negative for controls, line separators and unassigned code points. */
 static bool is_visible(uint32_t code)
 {
     if (code < 0x80)
@@ -86,7 +85,7 @@ void visible_json(struct encoder *out, struct slice json)
     }
 }
 
-/* The columns of the character at the beginning, and its length. */
+/* Returns the width of the first character, and its length in bytes. */
 static size_t first_columns(struct slice text, size_t *ret_length)
 {
     size_t length = utf8_length(text.data, text.length);

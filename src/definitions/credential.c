@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
-/* A certificate with its chain, and the text around it. */
+/* This leaves room for a certificate, its chain, and comments around them. */
 enum { CREDENTIAL_BYTES_MAX = 2 * BOUND_CLIENT_CERTIFICATE };
 
 json_t *credential_read(const char *path)

@@ -1,22 +1,23 @@
-/* credential.h - texts that are not given in the clear: keys, passwords, certificates.
- * Thread: any; blocks on the disk. */
+/* credential.h - reads keys, passwords and certificates from files. Thread: any; it blocks on
+ * the disk. */
 #ifndef POSTOFFICE_DEFINITIONS_CREDENTIAL_H
 #define POSTOFFICE_DEFINITIONS_CREDENTIAL_H
 
 #include <jansson.h>
 #include <stdint.h>
 
-/* Returns the file's text without a byte order mark and the line break at its end.
- * NULL: it is empty, longer than a credential, no UTF-8, or cannot be read. */
+/* Returns the file's text without a byte order mark and trailing line breaks. Returns NULL if
+ * the file is empty, too long, not UTF-8, or unreadable. */
 json_t *credential_read(const char *path);
 
 struct credential_stamp {
-    uint64_t
-        mark; /* Changes with the file; 0: it is missing, or no regular file. */
+    /* Changes when the file does; 0: it is missing or not a regular file. */
+    uint64_t mark;
     uint64_t changed_ms; /* Wall clock. */
 };
 
-/* Looks at the file. Follows links: Kubernetes replaces secrets by changing one. */
+/* Returns the file's stamp. Follows symbolic links, because Kubernetes replaces a secret by
+ * changing one. */
 struct credential_stamp credential_stamp(const char *path);
 
 #endif

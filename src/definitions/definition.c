@@ -1,5 +1,5 @@
-/* One entry: checked by the same code as a request's body, so that the API refuses and
- * stores nothing else than what is found here. */
+/* Reads one entry of a definitions file. The API's own parser checks it, so that the file and
+ * the API accept and store the same. */
 #include "definitions.h"
 
 #include "base/setting_text.h"
@@ -55,7 +55,8 @@ bool definition_is_internal(const json_t *topic)
 
 /* ---- Credentials ---- */
 
-/* Somebody may have written the secret in place of its variable. */
+/* Hides a name that looks like a secret, because the user may have written the value in its
+ * place. */
 static const char *shown_variable(const char *name)
 {
     bool usual =
@@ -66,7 +67,7 @@ static const char *shown_variable(const char *name)
                : "such variable (not shown: it may be a secret)";
 }
 
-/* Looks at the file before it is read, so that no later change is missed. */
+/* Records the file's stamp before it is read, so that no later change is missed. */
 static void note_file(struct definition *definition, const char *field,
                       const char *path)
 {
@@ -80,7 +81,7 @@ static void note_file(struct definition *definition, const char *field,
                                     (json_int_t)stamp.changed_ms));
 }
 
-/* The value that {"env": NAME} or {"file": PATH} stands for; NULL: it is not there. */
+/* Resolves {"env": NAME} or {"file": PATH}. Sets *ret to NULL if the value is missing. */
 static int find_credential(const json_t *reference, const char *field,
                            struct definition *definition, json_t **ret)
 {
@@ -117,7 +118,7 @@ static bool is_blank(const json_t *value)
            (json_is_string(value) && json_string_length(value) == 0);
 }
 
-/* Removes a credential that is not there, and notes which it was. */
+/* Removes a missing credential, and records which one it was. */
 static void leave_out(json_t *object, const char *name,
                       struct definition *definition)
 {
@@ -127,7 +128,7 @@ static void leave_out(json_t *object, const char *name,
     json_object_del(object, name);
 }
 
-/* Keeps the stored value of a header whose reference leads to nothing. */
+/* Keeps the stored value of a header whose reference cannot be resolved. */
 static void keep_header(json_t *headers, const char *name,
                         struct definition *definition)
 {
@@ -135,7 +136,7 @@ static void keep_header(json_t *headers, const char *name,
     json_object_set_new(headers, name, json_string(SECRET_MASK));
 }
 
-/* Replaces references in an object by what they stand for. */
+/* Replaces the references in an object by their values. */
 static int resolve(json_t *object, bool headers, const char *where,
                    struct definition *definition, struct error *error)
 {

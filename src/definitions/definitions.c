@@ -64,7 +64,7 @@ static int read_list(const json_t *root, const char *name, read_entry *read,
     return rc;
 }
 
-/* Two entries would take the same publisher. */
+/* Refuses a moved_from that would make two entries claim the same publisher. */
 static int check_moves(const struct definitions *definitions,
                        struct error *error)
 {

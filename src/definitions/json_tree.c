@@ -9,7 +9,7 @@
 
 enum {
     VERBATIM = 0xff,
-    /* An answer wraps the deepest value that a request may have. */
+    /* An answer adds a few levels around the deepest value of a request. */
     DEPTH_MAX = BOUND_JSON_DEPTH + 16,
 };
 
@@ -108,7 +108,7 @@ static json_t *read_array(struct reader *reader, unsigned depth)
     return array;
 }
 
-/* Returns a part of the value, or NULL, if the scan fails. */
+/* If the scan fails, this returns NULL or an incomplete value. */
 static json_t *read_value(struct reader *reader, unsigned depth)
 {
     uint8_t first = json_scan_peek(&reader->scan);
@@ -160,7 +160,7 @@ static void write_string(struct writer *writer, const char *text, size_t length)
         json_write_text(&json, slice_of(text, length));
 }
 
-/* Writes a bracket or a comma, and begins the line behind it. */
+/* Writes a bracket or comma, and starts a new line if the output is indented. */
 static void write_break(struct writer *writer, const char *before, int depth)
 {
     encoder_print(&writer->out, writer->indents ? "%s\n%*s" : "%s", before,

@@ -29,7 +29,7 @@ static void on_freed(uv_work_t *work, int status)
     free(work->data);
 }
 
-/* Leaves it to another thread to free thousands of definitions, which takes too long for the
+/* Frees the run on another thread, because thousands of definitions take too long for the
  * loop. */
 static void end_run(struct definitions_leading *leading)
 {
@@ -46,8 +46,8 @@ static void end_run(struct definitions_leading *leading)
     leading->wait_ms = 0;
 }
 
-/* After an answer or work: with the next requests, or, once nothing is under way, with the
- * next attempt. */
+/* Schedules the next step after an answer or a job. After a failure it first waits for the
+ * requests in flight. */
 static void go_on_soon(struct definitions_leading *leading)
 {
     if (leading->asked > 0 && leading->failed)
@@ -141,7 +141,7 @@ static void tell_hold(struct definitions_leading *leading,
     encoder_close(&reason);
 }
 
-/* Logs what a person who has edited the file may not expect. */
+/* Logs the effects that the file's author may not expect. */
 static void tell_plan(const struct plan *plan)
 {
     const char *subject;
@@ -189,13 +189,13 @@ static void on_done(struct definitions_leading *leading)
                  FIELD_U64("changes", leading->changes));
 }
 
-/* A request that is under way. */
+/* A request in flight. */
 struct asked {
     struct definitions_leading *leading;
-    const struct change *change; /* NULL: it reads. */
+    const struct change *change; /* NULL if the request reads a list. */
 };
 
-/* Reads the next part of the lists; the last one brings the plan. */
+/* Adds one page of a list to the run, which makes the plan after the last page. */
 static void take_list(uv_work_t *work)
 {
     struct definitions_leading *leading = work->data;
@@ -213,7 +213,7 @@ static void on_taken(uv_work_t *work, int status)
     leading->failed = leading->error.code != 0;
     if (leading->failed)
         tell_error(leading);
-    else /* It is empty before the last list. */
+    else /* The plan is empty until the last page. */
         tell_plan(definitions_run_plan(leading->run));
     go_on_soon(leading);
 }
@@ -272,7 +272,7 @@ static void ask(struct definitions_leading *leading,
     own_request_send(leading->server, &request, on_answer, asked);
 }
 
-/* Sends what can be sent now. */
+/* Sends all requests that need not wait for others. */
 static void go_on(struct definitions_leading *leading)
 {
     struct definitions_request next;
@@ -289,7 +289,7 @@ static void on_timer(uv_timer_t *timer)
         go_on(leading);
         if (leading->asked > 0 || leading->failed)
             return;
-        /* All is read, or all is changed. */
+        /* The current phase is finished. */
         definitions_run_go(leading->run);
         go_on(leading);
         if (leading->asked > 0 || leading->failed)
@@ -350,7 +350,7 @@ void definitions_leading_reload(void *context)
 
 void definitions_leading_released(struct definitions_leading *leading)
 {
-    /* A run that is under way may have read the lists before. */
+    /* A run in progress may have read the lists before the hold ended. */
     bool may_hold = leading->held || leading->works || leading->run != NULL;
     if (!leading->leads || !may_hold)
         return;

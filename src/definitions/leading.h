@@ -1,9 +1,9 @@
-/* leading.h - the file of `serve --definitions`: applied whenever this node begins to
- * lead, and when the file, or one that it names, changes while it leads.
+/* reconciler.h - applies the file of `serve --definitions`. It does so when this node becomes
+ * leader, and when that file or one that it refers to changes.
  *
- * What the file lacks is left alone. A change that fails for want of room or of a majority
- * is tried again. One that stays refused (run.h) is logged and shown in `told`, and waits
- * until the file changes or a node begins to lead. Thread: the loop. */
+ * Topics and publishers that are not in the file stay. A change that gets 429 or 5xx is
+ * retried. A change that stays refused (run.h) is logged and shown in `status`, and waits
+ * until the file or the leader changes. Thread: the loop. */
 #ifndef POSTOFFICE_DEFINITIONS_LEADING_H
 #define POSTOFFICE_DEFINITIONS_LEADING_H
 
@@ -12,30 +12,29 @@
 #include "run.h"
 
 struct definitions_leading {
-    const char *path; /* NULL: there is none, and nothing happens. */
+    const char *path; /* NULL: no file is given, and nothing happens. */
     struct http_server *server;
-    uv_timer_t timer; /* The next request, or the next attempt. */
-    uv_work_t work;   /* Reads the file, or compares it with what is there. */
-    bool works; /* On another thread; `run` and the last members are its. */
+    uv_timer_t timer; /* Starts the next request or the next attempt. */
+    uv_work_t work;   /* Reads the file, or compares it with the cluster. */
+    /* `work` is running, and owns `run`, `read`, `list` and `error`. */
+    bool works;
     bool leads;
     bool released; /* The hold may have ended since the lists were read. */
-    bool held;     /* The last plan has left changes out. */
-    bool
-        again; /* Something has changed: begin anew once nothing is under way. */
-    bool
-        failed; /* What is under way is waited for, and nothing more is sent. */
-    unsigned asked;   /* Requests that are under way. */
-    uint64_t wait_ms; /* Until the next attempt. */
+    bool held;     /* The last plan left changes out because of a hold. */
+    bool again;    /* Start a new run once no request is in flight. */
+    bool failed;   /* The run sends nothing more, and waits for its requests. */
+    unsigned asked;   /* The number of requests in flight. */
+    uint64_t wait_ms; /* The delay before the next attempt. */
     struct definitions_run *run;
     struct definitions read;
-    struct encoder list; /* An answer that has a part of a list. */
+    struct encoder list; /* The answer with the latest page of a list. */
     struct error error;
     struct backend_definitions told;
-    uint64_t read_ms; /* When the file was read last, by the wall clock. */
-    uint64_t
-        applied_ms; /* The same for the last time that all of it was applied. */
+    uint64_t read_ms; /* When the file was last read, by the wall clock. */
+    /* The `read_ms` of the last run that applied all of it. */
+    uint64_t applied_ms;
     struct named_files named;
-    size_t changes; /* That this run has made. */
+    size_t changes; /* The number of changes that this run has made. */
 };
 
 /* `path` and `server` must live until definitions_leading_close(). */
@@ -44,12 +43,12 @@ void definitions_leading_open(struct definitions_leading *leading,
                               const char *path);
 void definitions_leading_begin(struct definitions_leading *leading);
 void definitions_leading_stop(struct definitions_leading *leading);
-/* The file has changed. */
+/* Call it when the file has changed. */
 void definitions_leading_reload(void *leading);
-/* A publisher was resumed or deleted, or a topic deleted: the hold of a restored cluster
- * may have ended. */
+/* Call it when a publisher was resumed or deleted, or a topic deleted. That may end the hold
+ * of a restored cluster. */
 void definitions_leading_released(struct definitions_leading *leading);
-/* Call it once the server is closed. Its memory must stay until the loop ends. */
+/* Call it after the server is closed. The struct must stay valid until the loop ends. */
 void definitions_leading_close(struct definitions_leading *leading);
 
 #endif

@@ -21,7 +21,7 @@ static void on_looked(uv_work_t *work, int status)
 {
     struct named_files *named = work->data;
     bool current = named->looked == named->files;
-    (void)status; /* It is never cancelled. */
+    (void)status; /* The job is never cancelled. */
     json_decref(named->looked);
     named->looked = NULL;
     if (!current)

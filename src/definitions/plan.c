@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The times of files lag behind the clock by up to a tick of the kernel. */
+/* File times lag behind the clock by up to one kernel tick. */
 enum { CLOCK_STEP_MS = 20 };
 
 struct planning {
@@ -18,7 +18,7 @@ struct planning {
     struct error *error;
     size_t room;
     unsigned step;
-    json_t *grown; /* The names of topics that get a publisher. */
+    json_t *grown; /* The names of topics that get a new publisher. */
 };
 
 static struct change *add(struct planning *planning, enum change_kind kind)
@@ -66,7 +66,7 @@ static long long number_of(const json_t *object, const char *name)
 #define RESUME "`postoffice publisher resume --reason " RESTORED_REASON "'"
 #define UNMARK "`postoffice topic delete " RESTORED_TOPIC "'"
 
-/* Returns the commands that end it; NULL: there is none. */
+/* Returns the commands that end the hold, or NULL if there is no hold. */
 static const char *find_hold(const json_t *topics, const json_t *publishers)
 {
     bool paused = false, marked = false;
@@ -81,7 +81,8 @@ static const char *find_hold(const json_t *topics, const json_t *publishers)
     return marked ? UNMARK : NULL;
 }
 
-/* Returns whether the definition would switch this on during a hold, and counts that. */
+/* Returns whether the definition would switch this field on during a hold, and counts such
+ * cases. */
 static bool is_held(const struct planning *planning, const json_t *wanted,
                     const json_t *shown, const char *field)
 {
@@ -96,8 +97,8 @@ static bool is_held(const struct planning *planning, const json_t *wanted,
 
 /* ---- Changes of options ---- */
 
-/* Whether the option need not be touched: it is as it should be, or the file does not
- * speak of the credential. */
+/* Returns whether the option needs no change: it has the wanted value, or it is a credential
+ * that the file does not mention. */
 static bool is_settled(const struct planning *planning,
                        const struct definition *wanted, const json_t *shown,
                        const char *field)
@@ -106,7 +107,7 @@ static bool is_settled(const struct planning *planning,
     bool credential = definition_is_credential(field);
     if (credential && given == NULL)
         return true;
-    /* Nobody sees whether the key is another one, but the certificate tells. */
+    /* Keys cannot be compared, but a new certificate implies a new key. */
     if (strcmp(field, "client_key") == 0 && json_is_string(given) &&
         !is_settled(planning, wanted, shown, "client_certificate"))
         return false;
@@ -117,7 +118,7 @@ static bool is_settled(const struct planning *planning,
                       json_object_get(shown, field)) != 0;
 }
 
-/* The option as people may see it: a header can be a key of the target. */
+/* Returns the option with header values masked, because they may be credentials. */
 static json_t *masked(const char *field, json_t *value)
 {
     const char *name;
@@ -130,8 +131,8 @@ static json_t *masked(const char *field, json_t *value)
     return names;
 }
 
-/* Returns whether the file has values of headers. The API masks them, so that they cannot
- * be compared. They are always sent, and the node ignores a PATCH that changes nothing. */
+/* Returns whether the file gives header values. The API masks them, so they cannot be compared
+ * and are always sent. The node ignores a PATCH that changes nothing. */
 static bool has_header_values(const struct definition *wanted)
 {
     const char *name;
@@ -145,7 +146,8 @@ static bool has_header_values(const struct definition *wanted)
     return false;
 }
 
-/* A person may have rotated the secret. Only a file that has changed since replaces it. */
+/* Returns whether the file is newer than the stored secret. An older file must not undo a
+ * rotation. */
 static bool is_newer(const struct planning *planning, const json_t *file,
                      const json_t *shown)
 {
@@ -157,8 +159,8 @@ static bool is_newer(const struct planning *planning, const json_t *file,
                0;
 }
 
-/* Adds the credentials that cannot be compared and may be new. Those that are sent to
- * another target must all be given again. */
+/* Adds the credentials that cannot be compared and may be new. If the target changes, the API
+ * requires all of them again. */
 static void add_credentials(const struct planning *planning,
                             const struct definition *wanted,
                             const json_t *shown, json_t *body)
@@ -239,7 +241,7 @@ static void add_options(struct planning *planning,
 
 static char *topic_path(const char *name, const char *after)
 {
-    /* Names are made of letters, digits and -._~, which stand for themselves. */
+    /* Topic names need no percent-encoding. */
     return print("/api/topics/%s%s", name, after);
 }
 
@@ -286,7 +288,7 @@ static int plan_publisher(struct planning *planning,
 {
     const char *topic = text_of(wanted->state, "topic");
     const char *target = text_of(wanted->state, "target");
-    /* What is there keeps its own. */
+    /* An existing publisher keeps the credential that it has. */
     const json_t *own = wanted->missing == NULL
                             ? NULL
                             : json_object_get(shown, wanted->missing_field);
@@ -307,8 +309,8 @@ static int plan_publisher(struct planning *planning,
         return 0;
     json_object_set_new(planning->grown, topic, json_true());
     struct change *change = add(planning, CHANGE_CREATE);
-    const char *from_now =
-        text_of(wanted->body, "from_now"); /* It may be a text, too. */
+    /* The API also accepts "true". */
+    const char *from_now = text_of(wanted->body, "from_now");
     bool old = messages > 0 && strcmp(from_now, "true") != 0 &&
                !json_is_true(json_object_get(wanted->body, "from_now"));
     change->subject =
@@ -346,10 +348,10 @@ static int prune_publisher(struct planning *planning, const json_t *shown)
     return 0;
 }
 
-/* ---- The whole ---- */
+/* ---- Matching definitions with the cluster ---- */
 
-/* A Pub/Sub topic may be given by its name alone: the node adds the project. Returns the keys
- * of what the API shows by the key that it has without the project. */
+/* Returns an index from each Pub/Sub publisher's key without the project to its full keys. A
+ * file may name a Pub/Sub topic alone, and the node then adds the project. */
 static json_t *index_short_names(json_t *publishers)
 {
     json_t *index = json_object();
@@ -375,7 +377,7 @@ static json_t *index_short_names(json_t *publishers)
     return index;
 }
 
-/* The first one that was not taken yet. */
+/* Returns the first match that no other definition has claimed. */
 static json_t *find_by_short_name(const struct definition *wanted,
                                   json_t *publishers, const json_t *short_names)
 {
@@ -390,7 +392,8 @@ static json_t *find_by_short_name(const struct definition *wanted,
     return NULL;
 }
 
-/* Takes what the definition stands for out of the index; NULL: it is new. */
+/* Removes the publisher that matches the definition from the index and returns it. Returns
+ * NULL if the definition is new. */
 static json_t *take_publisher(const struct definition *wanted,
                               json_t *publishers, const json_t *short_names)
 {
@@ -412,7 +415,7 @@ static json_t *take_publisher(const struct definition *wanted,
     return shown;
 }
 
-/* What the API shows, by key. */
+/* Indexes the rows of an API list by key. */
 static json_t *index_of(const json_t *list,
                         char *(*key_of)(const json_t *shown))
 {
@@ -428,12 +431,13 @@ static json_t *index_of(const json_t *list,
     return index;
 }
 
-/* Takes what is wanted out of the indexes, so that the rest is what the file lacks. */
+/* Plans each definition and removes it from the indexes, which then hold only what the file
+ * lacks. */
 static int plan_wanted(struct planning *planning,
                        const struct definitions *wanted, json_t *topics,
                        json_t *publishers)
 {
-    json_t *messages = json_object(); /* By topic. */
+    json_t *messages = json_object(); /* Message counts by topic. */
     const char *key;
     json_t *shown;
     json_object_foreach(topics, key, shown)

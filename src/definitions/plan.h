@@ -1,58 +1,58 @@
-/* plan.h - what must change so that a cluster has what a file defines.
+/* plan.h - computes the changes that make a cluster match a definitions file.
  *
- * Compares definitions with what the API shows, and lists requests in an order in which
- * each can succeed. An existing publisher is neither paused nor resumed: somebody may have
- * paused it for a reason. No I/O. Thread: any. */
+ * It compares the definitions with the API's lists, and orders the requests so that each can
+ * succeed. An existing publisher is neither paused nor resumed, because somebody may have
+ * paused it on purpose. No I/O. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_PLAN_H
 #define POSTOFFICE_DEFINITIONS_PLAN_H
 
 #include "definitions.h"
 
 struct plan_choice {
-    bool prune;             /* Deletes what the file lacks, ... */
-    bool discard_backlog;   /* ... even what still has messages to deliver. */
-    bool no_conditions;     /* The cluster does not know ?if_settled yet. */
-    bool renew_credentials; /* Sends those of existing publishers again. */
-    /* No person has asked: it respects the hold of a restored cluster (storage/restore.h), and
-     * sends the credentials that come from files again. */
+    bool prune;           /* Deletes what the file lacks. */
+    bool discard_backlog; /* Prunes even if undelivered messages are lost. */
+    bool no_conditions;   /* The cluster is too old for ?if_settled. */
+    /* Sends the credentials of existing publishers again. */
+    bool renew_credentials;
+    /* The leader applies the file by itself. The plan then respects the hold of a restored
+     * cluster (storage/restore.h), and sends credentials from files again. */
     bool automatic;
-    uint64_t
-        applied_ms; /* When the file was read that was applied last; 0: not known. */
+    uint64_t applied_ms; /* When the last applied file was read; 0: unknown. */
 };
 
 enum change_kind { CHANGE_CREATE, CHANGE_OPTIONS, CHANGE_DELETE };
 
 struct change {
     enum change_kind kind;
-    /* Changes of one step may be made in any order, or at once; those of the next one need
-     * them. */
+    /* Changes of one step may run in any order or in parallel. The next step depends on them. */
     unsigned step;
     char *
         subject; /* Such as "publisher 3: orders -> https://crm.example/hook". */
-    json_t *from; /* The options that change, as they are ... */
-    json_t *to; /* ... and as they will be; NULL: it is no change of options. */
+    json_t *from; /* The old values of the options that change. */
+    json_t *to; /* Their new values; NULL unless the kind is CHANGE_OPTIONS. */
     const char *method;
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
-    bool
-        gets_old; /* A new publisher, which gets the messages that its topic has. */
-    bool unseen; /* Only sends secrets again, which may be the stored ones. */
+    /* The new publisher also gets its topic's stored messages. */
+    bool gets_old;
+    /* The change only resends secrets, which may equal the stored ones. */
+    bool unseen;
 };
 
 struct plan {
     struct change *changes;
     size_t count;
-    size_t unseen; /* Of them. */
-    size_t
-        held; /* Changes that are left out, since the cluster was restored. */
-    const char *release; /* The commands that end that hold; static. */
-    /* Subjects of publishers that the file lacks and that stay, each with whether a new one
-     * of its topic may be meant to replace it. */
+    size_t unseen; /* The number of changes that only resend secrets. */
+    /* The number of changes that wait because the cluster was restored. */
+    size_t held;
+    const char *release; /* The commands that end that hold; a static string. */
+    /* The publishers that the file lacks and that stay. Each subject maps to whether its topic
+     * gets a new publisher, which may be meant to replace it. */
     json_t *others;
 };
 
-/* `topics` and `publishers`: what the lists of the API have as data. Errors: ERR_INVALID
- * (a credential is missing), ERR_CONFLICT (messages would be lost). */
+/* `topics` and `publishers` are the rows of the API's lists. Errors: ERR_INVALID (a credential
+ * is missing), ERR_CONFLICT (messages would be lost). */
 int plan_make(const struct definitions *wanted, const json_t *topics,
               const json_t *publishers, struct plan_choice choice,
               struct plan *ret, struct error *error);

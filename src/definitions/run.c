@@ -12,17 +12,17 @@ struct definitions_run {
     struct definitions wanted;
     struct plan_choice choice;
     enum phase phase;
-    json_t *lists[2]; /* Of topics and publishers, as far as they are read. */
-    json_t *cursor;   /* Of the next page; NULL: the first one. */
+    json_t *lists[2]; /* The topics and publishers read so far. */
+    json_t *cursor;   /* The cursor of the next page; NULL for the first. */
     struct plan plan;
-    size_t sent;           /* Changes. */
-    size_t done;           /* Of them. */
-    json_t *refusals;      /* Among those that are done. */
-    unsigned refused_step; /* Of the first one. */
-    unsigned plans;        /* That were carried out before this one. */
-    json_t *planned;       /* Their changes, as names. */
+    size_t sent;           /* The number of changes sent. */
+    size_t done;           /* The number of changes answered. */
+    json_t *refusals;      /* The answered changes that were refused. */
+    unsigned refused_step; /* The step of the first refusal. */
+    unsigned plans;        /* The number of earlier plans. */
+    json_t *planned;       /* The changes of earlier plans, as keys. */
     bool reading;
-    struct encoder path; /* Of the last request. */
+    struct encoder path; /* The path of the last list request. */
     char *body;
 };
 
@@ -80,7 +80,7 @@ static void next_page(struct definitions_run *run)
 {
     static const char *const lists[] = {"/api/topics", "/api/publishers"};
     run->path.length = 0;
-    /* A cursor is made of letters and digits. */
+    /* A cursor needs no percent-encoding. */
     encoder_print(&run->path, "%s?limit=1000%s%s", lists[run->phase],
                   run->cursor != NULL ? "&cursor=" : "",
                   run->cursor != NULL ? json_string_value(run->cursor) : "");
@@ -93,7 +93,7 @@ static size_t at_once(size_t done)
     return done / 2 < DEFINITIONS_AT_ONCE ? done / 2 : DEFINITIONS_AT_ONCE;
 }
 
-/* NULL: there is none, or it must wait. */
+/* Returns the next change, or NULL if there is none or it must wait. */
 static const struct change *next_change(const struct definitions_run *run)
 {
     const struct change *change = &run->plan.changes[run->sent];
@@ -102,7 +102,7 @@ static const struct change *next_change(const struct definitions_run *run)
         return NULL;
     if (under_way > 0 && change->step != change[-1].step)
         return NULL;
-    /* What replaces the deleted thing may be missing. */
+    /* After a refusal nothing is deleted, because its replacement may be missing. */
     if (change->kind == CHANGE_DELETE && json_array_size(run->refusals) > 0 &&
         run->refused_step < change->step)
         return NULL;
@@ -169,7 +169,7 @@ bool definitions_run_refused(struct definitions_run *run,
     const json_t *error = json_array_get(json_object_get(problem, "errors"), 0);
     const char *parameter =
         json_string_value(json_object_get(error, "parameter"));
-    /* The next plan then at least goes by counts that were read a moment before. */
+    /* The node is too old for if_settled, so the next plan relies on fresh counts instead. */
     if (parameter != NULL && strcmp(parameter, "if_settled") == 0) {
         run->choice.no_conditions = true;
         run->plans = 0;
@@ -188,7 +188,7 @@ const json_t *definitions_run_refusals(const struct definitions_run *run)
     return run->refusals;
 }
 
-/* Returns a text that equal changes have in common. */
+/* Returns a key that is the same for equal changes. */
 static const char *name_of(const struct change *change, struct encoder *name)
 {
     char *to = json_tree_text(change->to);

@@ -1,56 +1,58 @@
-/* run.h - brings a cluster to what a file defines, by requests to its API.
+/* run.h - makes a cluster match a definitions file, by requests to its API.
  *
- *     READING --(both lists are read)--> PLANNED --definitions_go()--> CHANGING --> DONE
- *        ^                                                                |
- *        +------------------- definitions_run_again() --------------------+
+ *     READING --both lists are read--> PLANNED --definitions_run_start_changes()--> CHANGING
+ *        ^                                                                             |
+ *        +--------------------------- definitions_run_replan() ------------------------+
  *
- * A refused change holds back nothing but deletions. Somebody else may have changed the
- * cluster since the lists were read, so a new plan is made after a refusal.
+ * A refused change holds back only deletions. After a refusal a new plan is made, because
+ * somebody may have changed the cluster since the lists were read.
  *
- * The caller sends each request and hands in its answer: the command line by HTTP, the
- * leader to its own API. A change costs a node two syncs, which all those share that are
- * under way: so there are many. No I/O. Thread: any. */
+ * The caller sends each request and passes in its answer: the command line over HTTP, the
+ * leader to its own API. Many changes are sent at once, because changes in flight share their
+ * two disk syncs. No I/O. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_RUN_H
 #define POSTOFFICE_DEFINITIONS_RUN_H
 
 #include "plan.h"
 
 enum {
-    /* The first changes are made one after the other: what is wrong with all of them shows
-     * before much was sent, and the few of a small file get their ids in its order. */
+    /* This many changes are made one at a time. A common error then shows early, and the
+     * entries of a small file get their ids in the file's order. */
     DEFINITIONS_ALONE = 16,
-    /* Then as many as half of those that were made, up to this: a node need not shake hands
-     * with so many connections in one go. */
+    /* After that, half as many changes as are done may be in flight, up to this limit. The
+     * node is so spared many handshakes at once. */
     DEFINITIONS_AT_ONCE = 128,
-    DEFINITIONS_TOLD = 10, /* Refusals that are printed or logged. */
-    DEFINITIONS_PLANS = 4, /* At most, while each one gets further. */
+    DEFINITIONS_TOLD = 10, /* The most refusals that are printed or logged. */
+    /* The most plans of one run, as long as each makes progress. */
+    DEFINITIONS_PLANS = 4,
 };
 
 struct definitions_request {
-    const struct change *change; /* Of the plan; NULL: it only reads. */
+    /* The plan's change; NULL if the request reads a list. */
+    const struct change *change;
     const char *method;
     const char *path;
-    const char *body; /* JSON; NULL: none. Valid until the next call. */
+    const char *body; /* JSON or NULL; valid until the next call. */
 };
 
 struct definitions_run;
 
-/* Takes the definitions over. */
+/* Takes ownership of the definitions. */
 struct definitions_run *definitions_run_new(struct definitions *wanted,
                                             struct plan_choice choice);
 void definitions_run_free(struct definitions_run *run); /* NULL is fine. */
 
-/* The next request. False: there is none before another answer is taken; if none is under
- * way, this phase is over. */
+/* Gets the next request. Returns false if there is none until another answer arrives. If no
+ * request is in flight then, the phase is over. */
 bool definitions_run_next(struct definitions_run *run,
                           struct definitions_request *ret);
-/* Takes a good answer: that of a list as JSON, of a change NULL. Errors: those of
+/* Takes a successful answer: the JSON of a list, or NULL for a change. Errors: those of
  * plan_make(). */
 int definitions_run_take(struct definitions_run *run, const json_t *answer,
                          struct error *error);
 
-/* Takes the answer to a change that was refused; `problem` may be NULL. Returns false if the
- * answer is not about this change alone, as 401 and 503 are: the run has failed then. */
+/* Takes the answer to a refused change; `problem` may be NULL. Returns false if the error
+ * concerns more than this change, as 401 and 503 do. The run has then failed. */
 bool definitions_run_refused(struct definitions_run *run,
                              const struct change *change, int status,
                              const json_t *problem);
@@ -62,12 +64,11 @@ const json_t *definitions_run_refusals(const struct definitions_run *run);
 /* Returns whether the plan has a change that no earlier plan of this run had. */
 bool definitions_run_has_news(const struct definitions_run *run);
 
-/* What the API has shown; for PLANNED and later, like the plan. */
+/* Return the API's lists. Like the plan, they are complete from PLANNED on. */
 const json_t *definitions_run_topics(const struct definitions_run *run);
 const json_t *definitions_run_publishers(const struct definitions_run *run);
-/* What will change. */
 const struct plan *definitions_run_plan(const struct definitions_run *run);
-/* Begins to change. */
+/* Moves from PLANNED to CHANGING. */
 void definitions_run_go(struct definitions_run *run);
 
 #endif

@@ -17,7 +17,7 @@ static bool has(const char *path, const char *name)
     return access(full, F_OK) == 0;
 }
 
-/* ---- The parts ---- */
+/* ---- Vote, log and store ---- */
 
 static void inspect_vote(const struct data_dir *dir, struct inspection *ret)
 {
@@ -75,7 +75,7 @@ static void inspect_store(const struct data_dir *dir, struct inspection *ret)
     store_close(store);
 }
 
-/* What the store holds and what the log holds must overlap. */
+/* Checks that the log continues the store without a gap. */
 static void compare(struct inspection *ret)
 {
     uint64_t last = ret->log.last_index;
@@ -99,7 +99,7 @@ static void compare(struct inspection *ret)
 
 /* ---- The directory ---- */
 
-/* Opening one creates what is missing, so that there must be one. */
+/* Checks that this is a data directory, because opening one creates what is missing. */
 static int check_path(const char *path, struct error *error)
 {
     if (!has(path, "."))
@@ -128,7 +128,7 @@ int inspect_data_dir(const char *path, struct inspection *ret,
         inspect_log(&dir, ret);
     if (ret->vote_fault.code == 0 && !ret->founding)
         compare(ret);
-    (void)data_dir_give_to_owner(&dir, NULL); /* LMDB's lock may be new. */
+    (void)data_dir_give_to_owner(&dir, NULL); /* LMDB's lock file may be new. */
     data_dir_close(&dir);
     return 0;
 }

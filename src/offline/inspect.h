@@ -1,6 +1,5 @@
-/* inspect.h - whether the data directory of a node that does not run is sound: all
- * that it holds is read and checked, and nothing in it is changed.
- * Thread: main; it waits for the disk. */
+/* inspect.h - verifies the data directory of a stopped node. It reads and checks everything,
+ * and changes nothing. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_INSPECT_H
 #define POSTOFFICE_OFFLINE_INSPECT_H
 
@@ -13,27 +12,27 @@ struct inspection {
     struct {
         uint64_t first_index; /* 0: no entries. */
         uint64_t last_index;
-        bool
-            torn; /* Its last write was not finished, and was not acknowledged. */
+        /* The last write was not finished, and so not acknowledged. */
+        bool torn;
     } log;
     struct verify_report store;
     struct cluster_identity identity;
     uint64_t applied_index;
-    bool founding; /* It waits for its first members, and holds nothing yet. */
-    bool
-        replaced; /* The next start puts another state in its place, or has to get one
-                    * from the other members. */
-    /* What is wrong; code 0: nothing. */
+    /* The node waits for its first members, and holds no data yet. */
+    bool founding;
+    /* The next start replaces this state, or fetches one from the other members. */
+    bool replaced;
+    /* The error of each part; code 0: none. */
     struct error vote_fault;
     struct error log_fault;
     struct error store_fault;
 };
 
-/* Errors, when there is nothing to inspect: ERR_NOT_FOUND (it is no data directory),
- * ERR_LOCKED, ERR_IO. What is wrong with a part is in `ret`. */
+/* Reports damaged parts in `ret`. Fails only if nothing can be inspected: ERR_NOT_FOUND (not a
+ * data directory), ERR_LOCKED, ERR_IO. */
 int inspect_data_dir(const char *path, struct inspection *ret,
                      struct error *error);
-/* Whether a part has a fault. */
+/* Returns whether any part is damaged. */
 bool inspection_failed(const struct inspection *inspection);
 
 #endif

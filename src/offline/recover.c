@@ -66,9 +66,9 @@ static struct log_read *read_entries(const struct old_log *old, uint64_t first,
     return read;
 }
 
-/* ---- Who was there ---- */
+/* ---- The old members ---- */
 
-/* The newest configuration of the log. */
+/* Returns the newest configuration in the log. */
 static const struct buffer *newest_configuration(const struct log_found *found)
 {
     for (size_t i = found->count; i-- > 0;)
@@ -91,7 +91,7 @@ static void note_member(struct recover_plan *plan,
     snprintf(address, MEMBER_ADDRESS_SIZE, "%s", server->address);
 }
 
-/* Without a log nobody is known, nor this node's address. */
+/* Reads the members and this node's address from the log, if it has a configuration. */
 static void note_members(struct recover_plan *plan, const struct old_log *old)
 {
     const struct buffer *bytes = newest_configuration(&old->found.found);
@@ -105,14 +105,14 @@ static void note_members(struct recover_plan *plan, const struct old_log *old)
     for (unsigned i = 0; i < configuration.n; i++)
         note_member(plan, &configuration.servers[i]);
     raft_configuration_close(&configuration);
-    /* An earlier run may have come as far as that. */
+    /* An interrupted earlier run may have removed the others already. */
     plan->needless = plan->others_count == 0 && plan->fault.code == 0 &&
                      !install_is_unfinished(&plan->dir);
 }
 
-/* ---- Looking ---- */
+/* ---- Preparing ---- */
 
-/* What the store holds; 0: nothing, since it waits for a cluster. */
+/* Reads the store's applied index, which is 0 while the node waits for a cluster. */
 static int look_into_store(struct recover_plan *plan, struct error *error)
 {
     struct store *store = NULL;
@@ -128,7 +128,8 @@ static bool has_vote(const struct recover_plan *plan)
     return vote_peek(plan->dir.log, &vote) && vote.stage != VOTE_EMPTY;
 }
 
-/* A node that set its state aside, and waits for others, holds nothing else. */
+/* Finds the node's state. If the node has set it aside to wait for the others, this puts it
+ * back. */
 static int find_state(struct recover_plan *plan, struct error *error)
 {
     int rc = look_into_store(plan, error);
@@ -187,7 +188,7 @@ void recover_close(struct recover_plan *plan)
     data_dir_close(&plan->dir);
 }
 
-/* ---- Going on ---- */
+/* ---- Making the new cluster ---- */
 
 static int apply_read(struct store *store, const struct log_read *read,
                       struct error *error)
@@ -208,7 +209,7 @@ static int apply_read(struct store *store, const struct log_read *read,
                : rc;
 }
 
-/* Up to the end, or to the first entry that cannot be read. */
+/* Applies the log up to its end, or up to the first unreadable entry. */
 static int apply_rest(struct recover_plan *plan, struct store *store,
                       struct error *error)
 {
@@ -235,8 +236,8 @@ static int apply_rest(struct recover_plan *plan, struct store *store,
     return rc == 0 ? store_sync(store, error) : rc;
 }
 
-/* What the lost members acknowledged last may be missing here, so that new messages
- * could get ids which were given before: they get another id space. */
+/* Gives the store a new identity. New messages get a new id space, because the lost members
+ * may have given out ids that this node does not know. */
 static int change_store(struct recover_plan *plan, uint64_t *ret_applied,
                         struct error *error)
 {
@@ -257,8 +258,8 @@ static int change_store(struct recover_plan *plan, uint64_t *ret_applied,
     return rc;
 }
 
-/* Another log id: no member of before can speak to this node, except to learn that it is
- * a member no more. */
+/* Makes a log with a new log id. A former member that connects then only learns that it was
+ * removed. */
 static int change_log(const struct recover_plan *plan, const char *address,
                       uint64_t applied_index, struct error *error)
 {
@@ -289,7 +290,7 @@ static int change_log(const struct recover_plan *plan, const char *address,
     return rc == 0 ? install_finish(&plan->dir, error) : rc;
 }
 
-/* The log needs a segment, and the store a little. */
+/* Checks for the space of one log segment, and a little more for the store. */
 static int check_space(const struct recover_plan *plan, struct error *error)
 {
     const uint64_t needed = BOUND_SEGMENT_BYTES / 4 * UINT64_C(5);
@@ -303,8 +304,8 @@ static int check_space(const struct recover_plan *plan, struct error *error)
                      plan->dir.root, (unsigned)(needed >> 20));
 }
 
-/* Whether the store still has the identity that the old log fits to: the new one comes with
- * a further entry. */
+/* Returns whether the store still matches the old log. The new identity would have added an
+ * entry. */
 static bool is_unchanged(const struct recover_plan *plan)
 {
     struct recover_plan now = *plan;

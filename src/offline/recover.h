@@ -1,13 +1,11 @@
-/* recover.h - has a node go on alone, as a cluster of its own, after the others were
- * lost for good.
+/* recover.h - makes a new cluster from one node, after the other members are lost for good.
  *
- *     log --all entries--> store --> another identity --> a new log behind it
+ *     log --all entries--> store --> new identity --> new log
  *
- * Nobody is left who knows which of the last entries were committed: all that this
- * node has is kept. When what it has is in DIR/set-aside, that is put in place again; and
- * when its log or its vote is damaged, the store is what counts. A crash, or a full disk,
- * may come at any time: the same command is run again then, and until that is done the
- * node refuses to start. Thread: main; it waits for the disk. */
+ * Nobody knows any more which of the last entries were committed, so all entries of this node
+ * are kept. A state in DIR/set-aside is put back. If the log or the vote file is damaged, the
+ * store counts. After a crash or a full disk the same command must be run again, and until
+ * then the node refuses to start. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_RECOVER_H
 #define POSTOFFICE_OFFLINE_RECOVER_H
 
@@ -17,31 +15,32 @@
 
 enum { RECOVER_MEMBERS = 32 };
 
-/* What there is, before anything was changed. */
+/* The state of the node before any change. */
 struct recover_plan {
-    struct data_dir dir; /* Locked. */
+    struct data_dir dir; /* The directory is locked. */
     struct vote vote;
     uint64_t last_index;
     uint64_t last_term;
-    uint64_t applied_index; /* Of the store: the rest comes from the log. */
-    struct error
-        fault; /* Why not all of the log can be used; code 0: it can. */
-    char address
-        [MEMBER_ADDRESS_SIZE]; /* Of this node, as the members knew it. */
+    /* The store's index; later entries come from the log. */
+    uint64_t applied_index;
+    /* Why a part of the log cannot be used; code 0: all of it can. */
+    struct error fault;
+    /* This node's address in the old configuration. */
+    char address[MEMBER_ADDRESS_SIZE];
     struct {
         uint32_t node_id;
         char address[MEMBER_ADDRESS_SIZE];
     } others[RECOVER_MEMBERS];
     unsigned others_count;
-    bool needless; /* The node is alone already, and its log is whole. */
+    bool needless; /* The node is already alone, and its log is intact. */
 };
 
-/* `node_id` is for data whose vote file is lost. Errors: ERR_NOT_FOUND (no node's data),
- * ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
+/* Locks and reads the directory. `node_id` is used if the vote file is lost. Errors:
+ * ERR_NOT_FOUND (no node's data), ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
 int recover_look(const char *data_dir, uint32_t node_id,
                  struct recover_plan *ret, struct error *error);
-/* Goes on alone at this address. Errors: as store_apply(), ERR_IO, ERR_NO_SPACE (nothing
- * has changed). */
+/* Makes the node the only member, at this address. Errors: those of store_apply(), ERR_IO,
+ * ERR_NO_SPACE (nothing has changed). */
 int recover_alone(struct recover_plan *plan, const char *address,
                   struct error *error);
 void recover_close(struct recover_plan *plan);

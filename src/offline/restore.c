@@ -24,7 +24,7 @@ struct source {
     int file;
     bool is_pipe; /* It can be read only once. */
     off_t start;
-    uint64_t bytes; /* At most. */
+    uint64_t bytes; /* An upper bound of its size. */
 };
 
 static int open_source(const char *path, struct source *ret,
@@ -62,7 +62,7 @@ int backup_file_read(int file, struct copy_loader *loader,
     return rc == 0 ? copy_loader_finish(loader, error) : rc;
 }
 
-/* Into a store in `directory`, or nowhere. */
+/* Loads the backup into a store in `directory`, or only verifies it if that is NULL. */
 static int load(const struct restore_options *options,
                 const struct source *source, const char *directory,
                 struct restore_summary *summary, struct error *error)
@@ -87,7 +87,8 @@ static int load(const struct restore_options *options,
 
 static const char command[] = "restore";
 
-/* An earlier restore has broken off there: what it has left is not kept. */
+/* Returns whether the directory holds the remains of an interrupted restore, which may be
+ * overwritten. */
 static bool is_left_over(const char *path)
 {
     struct data_dir dir = {0};
@@ -137,7 +138,7 @@ static int change_store(const struct restore_options *options,
     return rc;
 }
 
-/* A log that begins behind the store, with this node as its only member. */
+/* Makes a log that begins after the store's last entry, with this node as the only member. */
 static int make_log(const struct restore_options *options,
                     const char *directory, uint64_t applied_index,
                     struct error *error)
@@ -176,7 +177,7 @@ static int make_state(const struct restore_options *options,
         rc = make_log(options, paths.log, summary->applied_index, error);
     if (rc == 0)
         rc = install_commit(dir, false, error);
-    /* Without the mark it deletes what was begun. */
+    /* If the install was not committed, this deletes its files. */
     struct error finish = {0};
     int finished = install_finish(dir, &finish);
     if (rc == 0 && finished != 0)
@@ -184,7 +185,7 @@ static int make_state(const struct restore_options *options,
     if (rc == 0)
         rc = members_file_write(
             dir, &(struct members_file){.node_id = options->node_id}, error);
-    /* What an earlier run has left in place is no whole state. */
+    /* After a failure the mark stays if a log exists, because that state is incomplete. */
     if (rc == 0 || access(dir->log, F_OK) != 0)
         finished = install_end_work(dir, &finish);
     return rc == 0 && finished != 0
@@ -192,7 +193,7 @@ static int make_state(const struct restore_options *options,
                : rc;
 }
 
-/* Nobody knows how much a pipe will bring, but no more than this fits on the disk. */
+/* Returns the free disk space, which bounds the size of a backup from a pipe. */
 static uint64_t free_bytes(const struct data_dir *dir)
 {
     const uint64_t most = UINT64_C(1)

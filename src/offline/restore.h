@@ -1,13 +1,11 @@
-/* restore.h - makes the data directory of a new cluster, of one node alone, from a
- * backup.
+/* restore.h - makes the data directory of a new one-node cluster from a backup.
  *
- *     file --> verified whole --> DIR/incoming/store --> another identity
- *                                 DIR/incoming/log   --> in place, by renames
+ *     file --> verified --> DIR/incoming/store --> new identity
+ *                           DIR/incoming/log   --> renamed into place
  *
- * Nothing is written before the whole file was verified; a pipe is verified while it is
- * loaded. After a crash on the way the
- * same command begins again, and until then no node starts there.
- * Thread: main; it waits for the disk. */
+ * Nothing is written before the whole file is verified; a pipe is verified while it is loaded.
+ * After a crash the same command starts over, and until then no node starts in that directory.
+ * Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_RESTORE_H
 #define POSTOFFICE_OFFLINE_RESTORE_H
 
@@ -26,19 +24,19 @@ struct restore_options {
     const char *file; /* "-": standard input. */
     const char *data_dir;
     uint32_t node_id;
-    const char *raft_address; /* As other members will dial this node. */
-    bool hold;                /* restoration.hold */
-    /* May be NULL: called often, with what was read of the file in this round: unless it is
-     * a pipe, it is read twice. */
+    const char *raft_address; /* The address that other members connect to. */
+    bool hold; /* Pauses publishers and recovery (storage/restore.h). */
+    /* May be NULL. It is called after each read. A file is read twice, and the progress starts
+     * at zero both times. */
     backup_progress *progress;
     void *context;
 };
 
 struct restore_summary {
-    uint64_t created_ms; /* The backup. */
+    uint64_t created_ms; /* When the backup was made. */
     uint64_t bytes;
     uint64_t applied_index;
-    uint8_t cluster_id[16]; /* The new one. */
+    uint8_t cluster_id[16]; /* The id of the new cluster. */
     struct restored changes;
 };
 

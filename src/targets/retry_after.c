@@ -16,8 +16,8 @@ static size_t digits_of(struct slice text)
     return count;
 }
 
-/* Reads whole seconds, or those with a fraction that some servers send: "2.0". It is
- * rounded up. Returns 0 if it is no number. */
+/* Reads a number of seconds. Some servers send a fraction, such as "2.0", which is rounded up.
+ * Returns 0 if the value is not a number. */
 static uint64_t seconds_after(struct slice value, uint64_t now_ms)
 {
     uint64_t seconds = 0;
@@ -34,15 +34,14 @@ static uint64_t seconds_after(struct slice value, uint64_t now_ms)
             more |= fraction.data[i] != '0';
     }
     if (whole > 10)
-        return UINT64_MAX; /* Centuries. */
+        return UINT64_MAX; /* That is centuries away. */
     for (size_t i = 0; i < whole; i++)
         seconds = seconds * 10 + (uint64_t)(value.data[i] - '0');
     seconds += more;
     return now_ms + (seconds == 0 ? SOON_MS : seconds * 1000u);
 }
 
-/* Returns whether this stands behind a date: some servers write the zone in another
- * way than GMT. */
+/* Returns whether the text after a date means UTC. Some servers write it otherwise than GMT. */
 static bool is_utc(const char *zone)
 {
     return *zone == '\0' || strcmp(zone, " GMT") == 0 ||
