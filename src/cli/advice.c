@@ -13,12 +13,12 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
     switch (failure) {
     case CLIENT_REFUSED:
         advise("Is a node running there? `postoffice serve' starts one.");
-        advise("Another node is named by --url or POSTOFFICE_URL.");
+        advise("To use another node, set --url or POSTOFFICE_URL.");
         break;
     case CLIENT_UNTRUSTED:
-        advise("This machine does not know the authority that has signed the "
-               "node's certificate.");
-        advise("Name the authority's certificate, or the node's own if it is "
+        advise("The node's certificate is signed by a CA that this machine "
+               "does not trust.");
+        advise("Give the CA's certificate, or the node's own if it is "
                "self-signed: --ca-file FILE, or POSTOFFICE_CA_FILE.");
         break;
     case CLIENT_WRONG_NAME:
@@ -35,8 +35,8 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
         if (failure == CLIENT_UNREADABLE)
             advise("Is a node of Postoffice at --url?");
         if (!client_only_read(client))
-            advise("What was asked for may have been done: look before you "
-                   "ask again.");
+            advise("The request may have been carried out: check before you "
+                   "repeat it.");
         if (failure == CLIENT_CUT &&
             strncmp(client_url(client), "http://", 7) == 0)
             advise("If the node serves with TLS, its URL begins with "
@@ -98,10 +98,10 @@ static void advise_on_refusal(const struct invocation *invocation,
     const json_t *error =
         json_array_get(json_object_get(answer->json, "errors"), 0);
     if (list != NULL)
-        fprintf(stderr, "  `%s' shows what there is.\n", list);
+        fprintf(stderr, "  `%s' shows which ones exist.\n", list);
     else if (answer->status == 400 &&
              strcmp(json_text_of(error, "detail"), "is invalid") == 0)
-        fprintf(stderr, "  `%s --help' tells what each flag takes.\n",
+        fprintf(stderr, "  `%s --help' describes each flag.\n",
                 invocation->path);
     else if (answer->status == 404 && invocation->argument_count == 0)
         advise("The node's version may be older than this program's; "
@@ -115,8 +115,8 @@ void advise_on_answer(const struct invocation *invocation,
     if (!json_is_object(answer->json) &&
         (answer->status == 401 || answer->status == 403 ||
          answer->status == 407)) {
-        advise("That is no answer of Postoffice. Is a proxy in between? "
-               "no_proxy=HOST passes by that of http_proxy.");
+        advise("This answer is not from Postoffice. Is a proxy in between? "
+               "no_proxy=HOST bypasses http_proxy.");
         return;
     }
     switch (answer->status) {
@@ -146,16 +146,16 @@ void advise_on_answer(const struct invocation *invocation,
         break;
     case 429:
     case 503:
-        advise("Nothing was done: try again in a moment; "
-               "`postoffice status' shows how the cluster is.");
+        advise("Nothing was done: try again in a moment; `postoffice status' "
+               "shows the state of the cluster.");
         break;
     case 500:
-        fprintf(stderr, "  The node's log tells more about request %s.\n",
+        fprintf(stderr, "  The node's log has more about request %s.\n",
                 json_text_of(answer->json, "request_id"));
         break;
     case 504:
-        advise("It may have been done nevertheless: look before you ask "
-               "again.");
+        advise("The request may have been carried out anyway: check before you "
+               "repeat it.");
         break;
     case 507:
         advise("Nothing was stored: free disk space, raise the node's "

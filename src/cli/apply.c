@@ -59,7 +59,7 @@ int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
             return failed(&error);
     }
     if (failures > 1)
-        fprintf(stderr, "  %u others, which were under way, failed, too.\n",
+        fprintf(stderr, "  %u other requests in flight also failed.\n",
                 failures - 1);
     return failures == 0 ? STATUS_DONE : STATUS_FAILED;
 }
@@ -138,10 +138,11 @@ static void warn_of_others(const struct plan *plan)
     json_object_foreach(plan->others, subject, replaced)
     {
         if (json_is_true(replaced) && told++ < DEFINITIONS_TOLD)
-            fprintf(stderr,
-                    "The file lacks %s, which goes on delivering. If its "
-                    "target has moved, name the old one in \"moved_from\".\n",
-                    subject);
+            fprintf(
+                stderr,
+                "The file does not mention %s, which keeps delivering. If its "
+                "target has moved, name the old one in \"moved_from\".\n",
+                subject);
     }
 }
 
@@ -181,7 +182,7 @@ static int change_again(struct definitions_run *run, struct client_pool *pool,
               stderr);
         if (asks || !flag_given(invocation, "json"))
             print_plan(definitions_run_plan(run));
-        if (asks && !outcome_agreed("Go on?"))
+        if (asks && !outcome_agreed("Continue?"))
             return STATUS_FAILED;
     }
     definitions_run_go(run);
@@ -203,7 +204,7 @@ static int report_refusals(const struct definitions_run *run,
         client_report(client, invocation, &answer);
     }
     if (count > DEFINITIONS_TOLD)
-        fprintf(stderr, "  %zu others were refused, too.\n",
+        fprintf(stderr, "  %zu other changes were also refused.\n",
                 count - DEFINITIONS_TOLD);
     client_free(client);
     return count == 0 ? STATUS_DONE : STATUS_FAILED;
@@ -234,7 +235,8 @@ static int change(struct definitions_run *run, struct client_pool *pool,
     if (plan->count == 0 || flag_given(invocation, "dry-run"))
         return STATUS_DONE;
     bool seen = plan->count > plan->unseen;
-    if (seen && !flag_given(invocation, "yes") && !outcome_agreed("Go on?")) {
+    if (seen && !flag_given(invocation, "yes") &&
+        !outcome_agreed("Continue?")) {
         fprintf(stderr, "nothing was changed\n");
         return STATUS_FAILED;
     }

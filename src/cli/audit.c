@@ -16,8 +16,7 @@ static int list(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/audit", NULL, NULL);
-    return client_list(invocation, &path, columns,
-                       "nothing was changed, or nothing that was asked for");
+    return client_list(invocation, &path, columns, "no change matches");
 }
 
 static const struct flag flags[] = {
@@ -35,7 +34,8 @@ static const struct flag flags[] = {
      .kind = FLAG_TEXT,
      .value = "SUBJECT",
      .place = PLACE_QUERY,
-     .help = "only changes of this, such as publisher/7 or topic/orders"},
+     .help =
+         "only changes to this subject, such as publisher/7 or topic/orders"},
     {.include = list_flags},
     {.name = NULL},
 };

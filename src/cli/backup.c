@@ -21,7 +21,7 @@ static bool take(void *context, struct slice bytes)
     struct download *download = context;
     int rc = copy_loader_take(download->loader, bytes, &download->error);
     if (rc != 0)
-        error_wrap(&download->error, rc, "the answer is no backup");
+        error_wrap(&download->error, rc, "the answer is not a backup");
     else
         rc = new_file_write(&download->file, bytes, &download->error);
     copy_meter_show(&download->meter, copy_loader_progress(download->loader));
@@ -32,7 +32,7 @@ static int failed(const char *path, const char *words)
 {
     fprintf(stderr, "postoffice: no backup was made: %s\n", words);
     if (strcmp(path, "-") == 0)
-        fputs("  What was written to standard output is not whole.\n", stderr);
+        fputs("  The backup on standard output is incomplete.\n", stderr);
     return STATUS_FAILED;
 }
 
@@ -74,7 +74,8 @@ static int run(struct invocation *invocation)
     else if (answer.status == 200)
         status = complete(invocation, &download);
     else if (answer.status == 0 && copy_loader_head(download.loader) != NULL)
-        status = failed(path, "the node has cut it off; its log says why");
+        status =
+            failed(path, "the node aborted the download; its log says why");
     else
         client_report(client, invocation, &answer);
     new_file_close(&download.file);

@@ -37,11 +37,11 @@ static int check_file(const struct invocation *invocation, const char *path)
     if (rc == 0 || json)
         object_print(told, json);
     if (rc != 0)
-        fprintf(stderr,
-                "postoffice: %s is no whole backup: %s\n"
-                "  Take another copy of it; `postoffice backup' makes a new "
-                "one.\n",
-                path, error.text);
+        fprintf(
+            stderr,
+            "postoffice: %s is not an intact backup: %s\n"
+            "  Take another copy of it; `postoffice backup' makes a new one.\n",
+            path, error.text);
     json_decref(told);
     copy_loader_free(loader);
     return rc == 0 ? STATUS_DONE : STATUS_FAILED;
@@ -109,8 +109,8 @@ static int check_folder(const struct invocation *invocation, const char *path)
     if (inspect_data_dir(path, &found, &error) != 0) {
         fprintf(stderr, "postoffice: %s\n", error.text);
         if (error.code == ERR_LOCKED)
-            fputs("  Only the data of a node that does not run can be "
-                  "checked: stop it first, or check a backup.\n",
+            fputs("  Only the data of a stopped node can be checked: stop it "
+                  "first, or check a backup.\n",
                   stderr);
         return STATUS_FAILED;
     }
@@ -122,9 +122,9 @@ static int check_folder(const struct invocation *invocation, const char *path)
     say_fault("the vote file", &found.vote_fault);
     say_fault("the log", &found.log_fault);
     say_fault("the store", &found.store_fault);
-    fputs("  A member of a cluster: move this directory away and start it with "
-          "an "
-          "empty one;\n  it gets its data from the others. A node alone: "
+    fputs("  In a cluster, move this directory away and start the node with an "
+          "empty one:\n"
+          "  it gets its data from the others. For a single node, use "
           "`postoffice restore'.\n",
           stderr);
     return STATUS_FAILED;
@@ -145,14 +145,14 @@ static const struct flag flags[] = {
     {.name = "data-dir",
      .kind = FLAG_FOLDER,
      .value = "DIR",
-     .help = "the data directory of a node that does not run"},
+     .help = "the data directory of a stopped node"},
     {.name = "json", .kind = FLAG_SWITCH, .help = "print the result as JSON"},
     {.name = NULL},
 };
 
 const struct subcommand command_check = {
     .name = "check",
-    .summary = "verify a backup, or the data of a node that does not run",
+    .summary = "verify a backup, or the data of a stopped node",
     .detail =
         "Every record is read and compared with its checksum, and all of them "
         "with the hash of the state. Nothing is changed.",

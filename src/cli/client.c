@@ -302,8 +302,9 @@ bool answer_refuses(const struct answer *answer, const char *parameter)
 
 void answer_unreadable(struct answer *answer)
 {
-    *answer = (struct answer){.failure = CLIENT_UNREADABLE,
-                              .words = "what came is not the JSON of the API"};
+    *answer =
+        (struct answer){.failure = CLIENT_UNREADABLE,
+                        .words = "the response is not the JSON of the API"};
 }
 
 struct answer client_end(struct client *client, CURLcode code)

@@ -139,8 +139,8 @@ static void show_held(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
     (void)data;
-    puts("the feature level stays where it is: members of the version before "
-         "can come back");
+    puts("the feature level stays where it is: members can return to the "
+         "previous version");
 }
 
 static void show_released(const struct invocation *invocation,
@@ -197,6 +197,6 @@ static const struct subcommand *const children[] = {
 
 const struct subcommand command_cluster = {
     .name = "cluster",
-    .summary = "list the members, and say who leads",
+    .summary = "list and change the members of the cluster",
     .children = children,
 };

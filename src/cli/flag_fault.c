@@ -85,7 +85,7 @@ void flag_fault(const struct invocation *invocation, char *const *words,
     if (flag != NULL)
         usage_error(invocation, "--%s takes no value", flag->name);
     if (candidates.length > 0)
-        usage_error(invocation, "%.*s is short for several: %s", shown, word,
+        usage_error(invocation, "%.*s is ambiguous: %s", shown, word,
                     encoder_text(&candidates));
     encoder_bytes(&name, text);
     const char *similar = most_similar(invocation, encoder_text(&name));

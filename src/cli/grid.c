@@ -213,7 +213,7 @@ void grid_end(const struct grid *grid)
         first = false;
     }
     if (!first)
-        fputs("; --json has all)\n", stderr);
+        fputs("; --json shows everything)\n", stderr);
 }
 
 void grid_print(const struct grid_column *columns, const json_t *rows)

@@ -54,7 +54,7 @@ static const struct flag flags[] = {
 
 const struct subcommand command_health = {
     .name = "health",
-    .summary = "tell by the exit code whether a node is ready",
+    .summary = "report by the exit code whether a node is ready",
     .detail = "Asks /readyz, or with --live /livez. No token is needed.",
     .flags = flags,
     .example = "postoffice health",

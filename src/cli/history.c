@@ -18,8 +18,7 @@ static int list(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/history", NULL, NULL);
-    return client_list(invocation, &path, columns,
-                       "nothing has happened, or nothing that was asked for");
+    return client_list(invocation, &path, columns, "no event matches");
 }
 
 static const struct flag flags[] = {
@@ -39,7 +38,7 @@ static const struct flag flags[] = {
      .kind = FLAG_CHOICE,
      .value = "topic|publisher|circuit|leader",
      .place = PLACE_QUERY,
-     .help = "only what has happened to these"},
+     .help = "only events of this kind"},
     {.name = "from",
      .kind = FLAG_TEXT,
      .value = "TIME",

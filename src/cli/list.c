@@ -14,7 +14,7 @@ const struct flag list_flags[] = {
      .kind = FLAG_NUMBER,
      .value = "N",
      .help = "maximum number of entries (default: 50)"},
-    {.name = "all", .kind = FLAG_SWITCH, .help = "show all there are"},
+    {.name = "all", .kind = FLAG_SWITCH, .help = "show all entries"},
     {.name = "cursor",
      .kind = FLAG_TEXT,
      .value = "CURSOR",
@@ -58,8 +58,8 @@ static bool take_cursor(struct walk *walk, const json_t *answer)
         next = "";
     if (strlen(next) >= sizeof walk->cursor ||
         (next[0] != '\0' && strcmp(next, walk->cursor) == 0)) {
-        fputs("postoffice: the answer does not tell where the next page "
-              "begins\n  Is a node of Postoffice at --url?\n",
+        fputs("postoffice: the answer has no valid cursor for the next page\n"
+              "  Is a node of Postoffice at --url?\n",
               stderr);
         return false;
     }
@@ -128,7 +128,7 @@ static void say_end(const struct walk *walk, const char *none)
     grid_end(&walk->grid);
     if (walk->cursor[0] != '\0')
         fprintf(stderr,
-                "(there are more: --all shows them, --cursor %s goes on)\n",
+                "(there are more: --all shows them, --cursor %s continues)\n",
                 walk->cursor);
     else if (walk->shown == 0)
         fprintf(stderr, "%s\n", none);

@@ -71,7 +71,8 @@ static void add_command(struct encoder *out, const char *path,
         if (flags[i]->group == 0)
             add_flag(out, flags[i]);
     if (command->talks)
-        encoder_print(out, ".PP\nIt has the common options too.\n");
+        encoder_print(out, ".PP\n"
+                           "It also takes the common options.\n");
     if (command->example != NULL) {
         encoder_print(out, ".PP\n.nf\n");
         add_text(out, command->example);
@@ -109,9 +110,9 @@ static void add_page(struct encoder *out, const struct subcommand *root)
         ".SH DESCRIPTION\n"
         "\\fBpostoffice serve\\fR runs a node. The other commands talk to a "
         "running node's API.\n"
-        "On a terminal, tables are as wide as it is, and states have "
-        "colours unless NO_COLOR is set.\n"
-        "An option may be shortened while it is clear which is meant.\n"
+        "On a terminal, tables are as wide as it is, and states have colours "
+        "unless NO_COLOR is set.\n"
+        "An option may be abbreviated as long as it stays unambiguous.\n"
         ".SH COMMON OPTIONS\n"
         "Every command that talks to a node has these.\n";
     static const char end[] =

@@ -15,7 +15,7 @@ static void print_progress(const json_t *member, const json_t *progress)
     double of = number_in(progress, "of");
     double part = of > 0 ? number_in(progress, "bytes") / of : 0;
     int full = (int)(part * BAR);
-    printf("node %.0f gets the state  [", number_in(member, "id"));
+    printf("node %.0f is copying the state  [", number_in(member, "id"));
     for (int i = 0; i < BAR; i++)
         putchar(i < full ? '#' : '.');
     printf("]  %.0f %%  %.0f of about %.0f MB, %.0f MB/s\n", part * 100,

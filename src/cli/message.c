@@ -199,8 +199,8 @@ static void show_decision(struct slice body, const char *done)
 
 static void show_retried(struct slice body)
 {
-    show_decision(body, "is sent again now; `postoffice explain' tells what "
-                        "becomes of it");
+    show_decision(body,
+                  "is sent again now; `postoffice explain' shows the result");
 }
 
 static void show_discarded(struct slice body)
@@ -257,7 +257,7 @@ static const struct subcommand *const children[] = {
 
 const struct subcommand command_message = {
     .name = "message",
-    .summary = "show one message, or decide about it",
+    .summary = "show, retry or discard one message",
     .children = children,
 };
 
@@ -282,7 +282,7 @@ static void show_explanations(struct slice body)
     size_t i;
     json_t *delivery;
     if (json_array_size(deliveries) == 0)
-        puts("No publisher is to deliver it.");
+        puts("No publisher delivers this message.");
     json_array_foreach(deliveries, i, delivery)
     {
         printf("publisher %lld: ", json_count_of(delivery, "publisher"));

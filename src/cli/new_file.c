@@ -38,8 +38,8 @@ int new_file_open(const char *path, struct new_file *ret, struct error *error)
     if (strcmp(path, "-") == 0)
         return 0;
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode))
-        return error_set(error, ERR_INVALID, "%s is there and is no file",
-                         path);
+        return error_set(error, ERR_INVALID,
+                         "%s exists and is not a regular file", path);
     size_t size = strlen(path) + sizeof ".XXXXXX";
     ret->place = memory_new(size);
     snprintf(ret->place, size, "%s.XXXXXX", path);

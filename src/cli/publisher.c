@@ -50,7 +50,7 @@ static int list(struct invocation *invocation)
                     flag_given(invocation, "state") ||
                     flag_given(invocation, "q");
     return client_list(invocation, &path, columns,
-                       filtered ? "no publisher is like that"
+                       filtered ? "no publisher matches"
                                 : "there are no publishers: `postoffice "
                                   "publisher create' makes one");
 }
@@ -154,7 +154,8 @@ static void show_secret(const struct invocation *invocation, const json_t *data)
     (void)invocation;
     cell_add(&secret, CELL_WORD, json_object_get(data, "secret"));
     printf("%s\n", encoder_text(&secret));
-    fputs("(shown this once; the old secret signs too for 24 hours)\n", stderr);
+    fputs("(shown only once; the old secret also signs for 24 hours)\n",
+          stderr);
     encoder_close(&secret);
 }
 

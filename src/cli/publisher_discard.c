@@ -63,7 +63,7 @@ static int follow(const struct invocation *invocation, struct client *client,
     if (answer.status != 200) {
         client_report(client, invocation, &answer);
         fprintf(stderr,
-                "  The discarding has begun and goes on: `postoffice replay "
+                "  The discard has started and continues: `postoffice replay "
                 "watch %lld'\n",
                 id);
         return STATUS_FAILED;
@@ -108,9 +108,7 @@ static int run(struct invocation *invocation)
 
 static const struct flag flags[] = {
     {.include = replay_filters},
-    {.name = "force",
-     .kind = FLAG_SWITCH,
-     .help = "neither count nor ask first"},
+    {.name = "force", .kind = FLAG_SWITCH, .help = "do not count or ask first"},
     {.name = NULL},
 };
 

@@ -34,7 +34,7 @@ static void show_created(const struct invocation *invocation,
 static void show_found(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    outcome_print(data, "publisher %lld is there already: %s to %s",
+    outcome_print(data, "publisher %lld already exists: %s to %s",
                   json_count_of(data, "id"), json_text_of(data, "topic"),
                   json_text_of(data, "target"));
 }
@@ -76,12 +76,12 @@ static const struct flag create_flags[] = {
      .value = "URL",
      .place = PLACE_BODY,
      .required = true,
-     .help = "where they go"},
+     .help = "the URL or Pub/Sub topic that gets the messages"},
     {.name = "type",
      .kind = FLAG_CHOICE,
      .value = "http|pubsub",
      .place = PLACE_BODY,
-     .help = "what the target is (default: http)"},
+     .help = "the kind of target (default: http)"},
     {.name = "paused",
      .kind = FLAG_SWITCH,
      .help = "hold its messages until `postoffice publisher resume'"},
@@ -98,7 +98,7 @@ const struct subcommand command_publisher_create = {
     .summary = "create a publisher",
     .detail =
         "It gets every message that its topic still has, unless --from-now is "
-        "given. If there already is one with these options, nothing changes.",
+        "given. If one with these options already exists, nothing changes.",
     .flags = create_flags,
     .example =
         "postoffice publisher create --topic orders --target "
@@ -135,7 +135,7 @@ static const struct flag change_flags[] = {
      .kind = FLAG_TEXT,
      .value = "URL",
      .place = PLACE_BODY,
-     .help = "where its messages go"},
+     .help = "the URL or Pub/Sub topic that gets the messages"},
     {.include = publisher_flags},
     {.name = NULL},
 };

@@ -44,7 +44,7 @@ static bool resume_if_matching(void *context, const json_t *publisher)
 static void show_resumed(const struct invocation *invocation,
                          const json_t *data)
 {
-    outcome_print(data, "publisher %s goes on: its state is %s",
+    outcome_print(data, "publisher %s is resumed: its state is %s",
                   argument_at(invocation, 0), json_text_of(data, "state"));
 }
 
@@ -64,7 +64,7 @@ static int run(struct invocation *invocation)
                                 resume_if_matching, &resumption) &&
                 !resumption.failed;
     printf(flag_given(invocation, "json") ? "{\"resumed\":%llu}\n"
-                                          : "%llu publishers go on\n",
+                                          : "%llu publishers are resumed\n",
            resumption.resumed);
     client_free(resumption.client);
     return good ? STATUS_DONE : STATUS_FAILED;
@@ -74,7 +74,8 @@ static const struct flag flags[] = {
     {.name = "reason",
      .kind = FLAG_TEXT,
      .value = "TEXT",
-     .help = "instead of ID: all that are paused for exactly this reason"},
+     .help = "instead of ID: all publishers that are paused for exactly this "
+             "reason"},
     {.name = NULL},
 };
 

@@ -19,7 +19,7 @@ static void report_failure(const struct invocation *invocation,
             encoder_text(&words));
     fprintf(stderr,
             "  `postoffice publisher show %s' has the target; its own log may "
-            "tell more.\n",
+            "say more.\n",
             argument_at(invocation, 0));
     encoder_close(&words);
 }

@@ -8,21 +8,21 @@
 
 static void warn(const struct recover_plan *plan)
 {
-    printf(
-        "Node %u goes on as a cluster of its own, with everything that it has: "
-        "up to entry %llu of the log.\n",
-        plan->vote.node_id, (unsigned long long)plan->last_index);
+    printf("Node %u continues as a cluster of its own, with its data up to "
+           "entry %llu of the log.\n",
+           plan->vote.node_id, (unsigned long long)plan->last_index);
     if (plan->fault.code != 0)
         printf("The rest of its log cannot be read: %s\n", plan->fault.text);
-    printf(
-        "\nWhat may be lost: messages and changes that the other members "
-        "acknowledged after that.\n"
-        "What may be sent again: deliveries whose result only the others know, "
-        "marked postoffice-maybe-duplicate.\n\n"
-        "Never start the other nodes again with the data that they have. Move "
-        "their data directories\naway first; then they are taken in as new "
-        "members%s\n",
-        plan->others_count > 0 ? ":" : ".");
+    printf("\n"
+           "What may be lost: messages and changes that the other members "
+           "acknowledged after that.\n"
+           "What may be sent again: deliveries whose result only the others "
+           "know, marked postoffice-maybe-duplicate.\n"
+           "\n"
+           "Never start the other nodes again with the data that they have. "
+           "Move their data directories\n"
+           "away first; then they join as new members%s\n",
+           plan->others_count > 0 ? ":" : ".");
     for (unsigned i = 0; i < plan->others_count; i++)
         printf("  node %u at %s\n", plan->others[i].node_id,
                plan->others[i].address);
@@ -61,7 +61,7 @@ static int recover(struct invocation *invocation)
     if (rc != 0) {
         fprintf(stderr, "postoffice: %s\n", error.text);
         if (error.code == ERR_LOCKED)
-            fputs("  The node runs: stop it first.\n", stderr);
+            fputs("  The node is running: stop it first.\n", stderr);
         return STATUS_FAILED;
     }
     puts("\nDone. Start this node as before.");
@@ -77,7 +77,7 @@ static const struct flag recover_flags[] = {
     {.name = "node-id",
      .kind = FLAG_NUMBER,
      .value = "N",
-     .help = "id of the node, where its vote file is lost (default: 1)"},
+     .help = "the node's id, if its vote file is lost (default: 1)"},
     {.name = "raft-advertise",
      .kind = FLAG_TEXT,
      .value = "HOST:PORT",
@@ -85,7 +85,7 @@ static const struct flag recover_flags[] = {
     {.name = "force-new-cluster",
      .kind = FLAG_SWITCH,
      .required = true,
-     .help = "the others are lost for good"},
+     .help = "confirm that the other members are lost for good"},
     {.name = NULL},
 };
 

@@ -43,7 +43,7 @@ struct answer replay_watch(struct client *client, const char *path,
                    clock_ms() - heard_ms >= PATIENCE_MS) {
             break;
         } else if (!away) {
-            fprintf(stderr, "%s(%s does not answer; asking on)\n",
+            fprintf(stderr, "%s(%s does not answer; retrying)\n",
                     steps ? "\r\033[K" : "", client_url(client));
         }
         away = answer.status != 200;

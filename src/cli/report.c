@@ -104,7 +104,7 @@ static void report_problem(const json_t *problem,
     if (words == NULL)
         words = json_string_value(json_object_get(problem, "title"));
     if (words == NULL)
-        words = "no words that this program reads";
+        words = "the response has no error message";
     if (json_array_size(errors) == 0 ||
         !is_about(words, json_array_get(errors, 0))) {
         add_translated(&told, words, invocation);

@@ -53,7 +53,8 @@ static void advise(const struct restore_options *options,
              "--recovery-enabled true");
     if (summary->changes.marked)
         puts("--definitions adds no active publisher and no recovery until you "
-             "say:\npostoffice topic delete " RESTORED_TOPIC);
+             "run:\n"
+             "postoffice topic delete " RESTORED_TOPIC);
 }
 
 static const char *address_of(const struct invocation *invocation)
@@ -70,7 +71,7 @@ static const char *address_of(const struct invocation *invocation)
     if (endpoint_is_wildcard(&endpoint))
         usage_error(invocation,
                     "--raft-advertise is '%s', expected an address that other "
-                    "members can dial",
+                    "members can connect to",
                     text);
     return text;
 }

@@ -40,7 +40,7 @@ const struct flag search_filters[] = {
      .kind = FLAG_NUMBER,
      .value = "STATUS",
      .place = PLACE_QUERY,
-     .help = "the same by the HTTP status, such as 503"},
+     .help = "messages whose last error has this HTTP status, such as 503"},
     {.name = "key",
      .letter = 'k',
      .kind = FLAG_TEXT,
@@ -73,22 +73,22 @@ const struct flag search_filters[] = {
      .kind = FLAG_TEXT,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "received then or later, such as 2026-01-31T12:00:00Z"},
+     .help = "received at or after this time, such as 2026-01-31T12:00:00Z"},
     {.name = "received-to",
      .kind = FLAG_TEXT,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "received before or then"},
+     .help = "received at or before this time"},
     {.name = "processed-from",
      .kind = FLAG_TEXT,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "settled then or later"},
+     .help = "settled at or after this time"},
     {.name = "processed-to",
      .kind = FLAG_TEXT,
      .value = "TIME",
      .place = PLACE_QUERY,
-     .help = "settled before or then"},
+     .help = "settled at or before this time"},
     {.name = NULL},
 };
 
@@ -119,8 +119,7 @@ static int run(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/messages", NULL, NULL);
-    return client_list(invocation, &path, found_columns,
-                       "no message is like that");
+    return client_list(invocation, &path, found_columns, "no message matches");
 }
 
 static const struct flag search_flags[] = {

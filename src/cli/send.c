@@ -58,7 +58,7 @@ enum delivery send_surely(const struct invocation *invocation,
             return GIVEN_UP;
         }
         if (!said)
-            fprintf(stderr, "(%s takes nothing now; trying on)\n",
+            fprintf(stderr, "(%s accepts no messages now; retrying)\n",
                     client_url(client));
         said = true;
         wait_before_retry(&answer, &wait_ms);
@@ -113,7 +113,7 @@ void send_check_payload(const struct invocation *invocation,
 {
     if (!send_is_json(slice_text(payload)))
         usage_error(invocation,
-                    "PAYLOAD is not JSON; a text is written '\"so\"'");
+                    "PAYLOAD is not JSON; quote a string like '\"this\"'");
 }
 
 static int send_one(const struct invocation *invocation, struct client *client,
@@ -206,7 +206,7 @@ static int run(struct invocation *invocation)
     bool stream = payload == NULL || strcmp(payload, "-") == 0;
     struct encoder begun = begin_message(invocation);
     if (file && payload != NULL)
-        usage_error(invocation, "PAYLOAD stands beside --file: give one");
+        usage_error(invocation, "give either PAYLOAD or --file, not both");
     if (!file && flag_given(invocation, "whole-lists"))
         usage_error(invocation, "--whole-lists is for --file");
     if (!file && begun.length == 0 && (payload == NULL || !stream))

@@ -72,9 +72,9 @@ static void report_fault(const char *path, struct file_values *values)
             "sent.\n",
             path, values->line, column, scan->failure);
     if (values->number > 0)
-        fputs("  With a JSON text a line, `postoffice send -t TOPIC < FILE' "
-              "sends "
-              "the lines\n  that are right.\n",
+        fputs("  With one JSON text per line, `postoffice send -t TOPIC < "
+              "FILE' sends the\n"
+              "  valid lines.\n",
               stderr);
 }
 
@@ -93,8 +93,8 @@ static bool check(const struct stream *stream, const char *path,
     while (next(&values, &value))
         if (stream->begun.length == 0 && !has_topic(value))
             usage_error(stream->invocation,
-                        "--topic is missing: what begins at line %" PRIu64
-                        " of %s is no whole message with a topic",
+                        "--topic is missing: the value at line %" PRIu64
+                        " of %s is not a whole message with a topic",
                         values.line, path);
     if (values.all.scan.failure != NULL) {
         report_fault(path, &values);
@@ -161,8 +161,8 @@ int send_file(const struct invocation *invocation, struct client *client,
     if (text_file_read(path, FILE_BYTES_MAX, &text, &error) != 0) {
         fprintf(stderr, "postoffice: %s: %s\n", path, error.text);
         if (error.code == ERR_TOO_LARGE)
-            fputs("  `postoffice send -t TOPIC < FILE' takes any size, with a "
-                  "JSON text a line.\n",
+            fputs("  `postoffice send -t TOPIC < FILE' takes any size, with "
+                  "one JSON text per line.\n",
                   stderr);
     } else if (check(&stream, path, encoder_slice(&text), &count)) {
         struct file_values values = values_of(invocation, encoder_slice(&text));

@@ -43,8 +43,7 @@ static bool refuse_lines(struct stream *stream, uint64_t first,
     stream->mark.digest = last->digest;
     if (first != last->line)
         snprintf(words, sizeof words,
-                 "what begins here and ends at line %" PRIu64 " %s", last->line,
-                 why);
+                 "the text from here to line %" PRIu64 " %s", last->line, why);
     else
         snprintf(words, sizeof words, "%s", why);
     progress_refused(stream, first, NULL, words);

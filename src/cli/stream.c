@@ -36,8 +36,8 @@ static bool go_on(struct stream *stream, const struct stream_source *source)
         XXH3_64bits_digest(stream->digest) == stream->mark.digest)
         return true;
     fprintf(stderr,
-            "postoffice: %s tells of another input: give the same one and the "
-            "same flags, or remove it to begin anew\n",
+            "postoffice: %s belongs to another input: give the same input and "
+            "flags, or remove it to start over\n",
             stream->resume);
     return false;
 }
@@ -70,7 +70,7 @@ static int finish(struct stream *stream, bool whole)
         fprintf(stderr, "%s\n", whole ? "" : ", stopped before the end");
     }
     if (!whole && stream->resume != NULL)
-        fputs("  The same command goes on from there.\n", stderr);
+        fputs("  Run the same command to continue from there.\n", stderr);
     if (!whole)
         return STATUS_CUT_SHORT;
     return stream->mark.refused > 0 ? STATUS_FAILED : STATUS_DONE;

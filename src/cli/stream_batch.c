@@ -189,8 +189,9 @@ static enum delivery settle(struct stream *stream, unsigned count,
         if (outcomes == ALL_KNOWN)
             break;
         if (outcomes == NOT_OUTCOMES) {
-            fputs("postoffice: the answer does not tell what became of each "
-                  "message\n  Is a node of Postoffice at --url?\n",
+            fputs("postoffice: the answer does not have a result for each "
+                  "message\n"
+                  "  Is a node of Postoffice at --url?\n",
                   stderr);
             return GIVEN_UP;
         }

@@ -137,7 +137,7 @@ static int answer_group(const struct subcommand *group, const char *path,
     const char *meant = find_meant(group, word);
     if (meant != NULL)
         fprintf(stderr, "  Did you mean `%s %s'?\n", path, meant);
-    fputs("  There are:", stderr);
+    fputs("  The commands are:", stderr);
     for (const struct subcommand *const *child = group->children;
          *child != NULL; child++)
         fprintf(stderr, " %s", (*child)->name);

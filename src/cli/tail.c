@@ -328,7 +328,7 @@ static int run(struct invocation *invocation)
             break;
         }
         if (!good && !tail.away)
-            fprintf(stderr, "(%s does not answer; asking on)\n",
+            fprintf(stderr, "(%s does not answer; retrying)\n",
                     client_url(tail.client));
         tail.away = !good;
         if (tail.left == 0)

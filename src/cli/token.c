@@ -34,7 +34,8 @@ static struct token asked_for(const struct invocation *invocation,
 
 static void show_made(const struct invocation *invocation, const json_t *data)
 {
-    printf("token %s of role %s is made. It is shown this once:\n%s\n",
+    printf("token %s of role %s is created. It is shown only once:\n"
+           "%s\n",
            flag_text(invocation, "name"), flag_text(invocation, "role"),
            json_text_of(data, "token"));
 }
@@ -77,7 +78,7 @@ static const struct flag create_flags[] = {
      .kind = FLAG_CHOICE,
      .value = "publish|read|operate|admin",
      .required = true,
-     .help = "what it may be used for"},
+     .help = "what the token may do"},
     {.name = "topics",
      .kind = FLAG_TEXT,
      .value = "A,B",
@@ -140,7 +141,7 @@ static const char *revoked_name(const struct invocation *invocation)
     if (argument == NULL && flag == NULL)
         usage_error(invocation, "NAME is missing");
     if (argument != NULL && flag != NULL)
-        usage_error(invocation, "NAME stands beside --name");
+        usage_error(invocation, "give either NAME or --name, not both");
     return argument != NULL ? argument : flag;
 }
 

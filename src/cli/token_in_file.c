@@ -44,8 +44,9 @@ int token_in_file_create(const struct invocation *invocation,
     if (token_file_add(flag_text(invocation, "file"), token, &error) != 0)
         return failed(&error);
     if (!flag_given(invocation, "json")) {
-        printf("token %s of role %s is made; a running node takes it within "
-               "seconds. It is shown this once:\n%s\n",
+        printf("token %s of role %s is created; a running node accepts it "
+               "within seconds. It is shown only once:\n"
+               "%s\n",
                flag_text(invocation, "name"), role_text(token->role), text);
         return STATUS_DONE;
     }
@@ -81,7 +82,7 @@ int token_in_file_revoke(const struct invocation *invocation, const char *name)
     if (token_file_remove(flag_text(invocation, "file"), slice_text(name),
                           &error) != 0)
         return failed(&error);
-    printf("token %s is taken out of the file; a running node forgets it "
+    printf("token %s is removed from the file; a running node refuses it "
            "within seconds\n",
            name);
     return STATUS_DONE;

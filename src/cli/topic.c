@@ -81,8 +81,7 @@ static void show_created(const struct invocation *invocation,
 
 static void show_found(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "topic %s is there already",
-                  argument_at(invocation, 0));
+    outcome_print(data, "topic %s already exists", argument_at(invocation, 0));
 }
 
 static void show_changed(const struct invocation *invocation,
@@ -152,7 +151,7 @@ static int create(struct invocation *invocation)
 static const struct subcommand command_create = {
     .name = "create",
     .summary = "create a topic",
-    .detail = "If there already is one with these options, nothing changes.",
+    .detail = "If one with these options already exists, nothing changes.",
     .arguments = "NAME",
     .argument_member = "name",
     .flags = topic_flags,

@@ -109,8 +109,8 @@ static int find_credential(const json_t *reference, const char *field,
 }
 
 static const char credential_words[] =
-    "a credential is not kept here: give {\"env\": \"NAME\"} or {\"file\": "
-    "\"PATH\"}";
+    "a credential must not be in the file: give {\"env\": \"NAME\"} or "
+    "{\"file\": \"PATH\"}";
 
 static bool is_blank(const json_t *value)
 {

@@ -132,8 +132,8 @@ static void tell_hold(struct definitions_leading *leading,
 {
     struct encoder reason = {0};
     encoder_print(&reason,
-                  "this cluster was restored, so that %zu changes that would "
-                  "start deliveries or recovery wait for %s",
+                  "this cluster was restored, so %zu changes that would start "
+                  "deliveries or recovery wait for %s",
                   plan->held, plan->release);
     LOG_WARN("definitions", "a part of the file is held back",
              FIELD_TEXT("reason", encoder_text(&reason)));
@@ -157,13 +157,13 @@ static void tell_plan(const struct plan *plan)
         if (told[json_is_true(replaced)]++ >= DEFINITIONS_TOLD)
             continue;
         if (json_is_true(replaced))
-            LOG_WARN(
-                "definitions",
-                "the file lacks a publisher, which goes on beside a new one; "
-                "moved_from moves a publisher instead",
-                FIELD_TEXT("subject", subject));
+            LOG_WARN("definitions",
+                     "a publisher that is not in the file keeps delivering "
+                     "beside a new one; use moved_from to move a publisher",
+                     FIELD_TEXT("subject", subject));
         else
-            LOG_INFO("definitions", "the file lacks a publisher, which goes on",
+            LOG_INFO("definitions",
+                     "a publisher that is not in the file keeps delivering",
                      FIELD_TEXT("subject", subject));
     }
 }

@@ -145,7 +145,7 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer,
     json_t *data = json_object_get(answer, "data");
     json_t *cursor = json_object_get(answer, "next_cursor");
     if (!json_is_array(data))
-        return error_set(error, ERR_INVALID, "the answer is no list");
+        return error_set(error, ERR_INVALID, "the answer is not a list");
     json_array_extend(run->lists[run->phase], data);
     json_decref(run->cursor);
     run->cursor = json_is_string(cursor) ? json_incref(cursor) : NULL;

@@ -93,7 +93,7 @@ static void compare(struct inspection *ret)
         error_set(&ret->log_fault, ERR_CORRUPT,
                   "the log begins after entry %" PRIu64
                   ", but the store holds only up to %" PRIu64
-                  ": entries are missing between",
+                  ": the entries in between are missing",
                   before, ret->applied_index);
 }
 
@@ -106,7 +106,7 @@ static int check_path(const char *path, struct error *error)
         return error_set(error, ERR_NOT_FOUND, "%s: %s", path, strerror(errno));
     if (!has(path, "lock") || !has(path, "store"))
         return error_set(error, ERR_NOT_FOUND,
-                         "%s is no data directory of a node", path);
+                         "%s is not a node's data directory", path);
     return 0;
 }
 

@@ -137,7 +137,7 @@ static int find_state(struct recover_plan *plan, struct error *error)
         return rc;
     rc = install_take_back(&plan->dir, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, rc, "%s holds no state of a cluster's member",
+        return error_set(error, rc, "%s holds no data of a cluster member",
                          plan->dir.root);
     return rc == 0 ? look_into_store(plan, error) : rc;
 }
@@ -280,7 +280,8 @@ static int change_log(const struct recover_plan *plan, const char *address,
     seed.base.configuration =
         cluster_single_configuration(vote_raft_id(&seed.vote), address);
     if (seed.base.configuration == NULL)
-        return error_set(error, ERR_NO_MEMORY, "the log's first members");
+        return error_set(error, ERR_NO_MEMORY,
+                         "the log's initial configuration");
     int rc = install_begin(&plan->dir, &paths, error);
     if (rc == 0)
         rc = cluster_dir_create(paths.log, &seed, error);

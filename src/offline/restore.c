@@ -109,11 +109,10 @@ static int check_unused(const char *path, struct error *error)
         char name[PATH_MAX + 32];
         snprintf(name, sizeof name, "%s/%s", path, signs[i]);
         if (access(name, F_OK) == 0)
-            return error_set(
-                error, ERR_EXISTS,
-                "%s holds the data of a node already: name another "
-                "directory, or move this one away",
-                path);
+            return error_set(error, ERR_EXISTS,
+                             "%s already holds a node's data: name another "
+                             "directory, or move this one away",
+                             path);
     }
     return 0;
 }
@@ -155,7 +154,8 @@ static int make_log(const struct restore_options *options,
     seed.base.configuration = cluster_single_configuration(
         vote_raft_id(&seed.vote), options->raft_address);
     if (seed.base.configuration == NULL)
-        return error_set(error, ERR_NO_MEMORY, "the log's first members");
+        return error_set(error, ERR_NO_MEMORY,
+                         "the log's initial configuration");
     int rc = cluster_dir_create(directory, &seed, error);
     buffer_unref(seed.base.configuration);
     return rc;

@@ -251,7 +251,7 @@ def test_the_command_lists_and_filters(node):
     ]:
         listed = json.loads(run_program("audit", *flags, "--json", url).stdout)["data"]
         assert len(listed) == count, flags
-    assert listed == [] and "nothing was changed" in run_program("audit", *flags, url).stderr
+    assert listed == [] and "no change matches" in run_program("audit", *flags, url).stderr
     wrong = run_program("audit", "--action=burn", url)
     assert wrong.returncode == 1 and "action" in wrong.stderr
     helped = run_program("audit", "--help").stdout

@@ -163,7 +163,7 @@ def test_refusals(node, tmp_path):
     done = run_program("backup", file, "--url=http://127.0.0.1:1")
     assert done.returncode == 1 and "no answer" in done.stderr
     done = backup(node, tmp_path)
-    assert done.returncode == 1 and "is no file" in done.stderr
+    assert done.returncode == 1 and "not a regular file" in done.stderr
     done = backup(node, tmp_path / "none" / "file")
     assert done.returncode == 1 and "No such file" in done.stderr
     assert not os.listdir(tmp_path)

@@ -95,7 +95,7 @@ def test_what_cannot_be_checked(node, tmp_path):
     done, _ = check(f"--data-dir={node.directory}")
     assert done.returncode == 1 and "in use" in done.stderr
     done, _ = check(f"--data-dir={tmp_path}")
-    assert done.returncode == 1 and "no data directory" in done.stderr
+    assert done.returncode == 1 and "not a node's data directory" in done.stderr
     assert not list(tmp_path.iterdir())
     done, _ = check(f"--data-dir={tmp_path / 'none'}")
     assert done.returncode == 1 and "No such file" in done.stderr

@@ -146,7 +146,7 @@ def test_explain(dead):
     assert good(run("explain", 1)) == f"publisher {publisher}: {answer['text']}\n"
     node.topic("lonely")
     lonely = node.publish({}, topic="lonely")["id"]
-    assert good(run("explain", lonely)) == "No publisher is to deliver it.\n"
+    assert good(run("explain", lonely)) == "No publisher delivers this message.\n"
 
 
 # ---- tail ----

@@ -187,7 +187,7 @@ def test_broken_text_over_several_lines_is_refused_whole(run, shared, name):
     shared.topic(name)
     done = run("-t", name, stdin="[\n  1,\n  2\n  3\n]\n4\n{\n  5\n")
     assert done.returncode == 1, done
-    assert "line 1: what begins here and ends at line 5 is not JSON" in done.stderr
+    assert "line 1: the text from here to line 5 is not JSON" in done.stderr
     assert "line 7: " in done.stderr
     assert [shared.message(i)["payload"] for i in done.stdout.split()] == [4, 5]
 
@@ -313,7 +313,7 @@ def test_what_breaks_is_sent_again_and_stored_once(node, new_proxy):
     ids = good(done).split()
     assert len(ids) == len(set(ids)) == published(node, "orders") == 4500
     assert proxy.requests == 5 + len(verdicts)
-    assert "trying on" in done.stderr
+    assert "retrying" in done.stderr
 
 
 def test_one_message_is_sent_again_too(node, new_proxy):

@@ -407,7 +407,7 @@ def test_a_change_is_told_in_one_line(node):
             "publisher 1 is changed: max_in_flight 3, filter -",
         ),
         (["publisher", "pause", "1"], "publisher 1 is paused; 0 messages wait for it"),
-        (["publisher", "resume", "1"], "publisher 1 goes on: its state is active"),
+        (["publisher", "resume", "1"], "publisher 1 is resumed: its state is active"),
     ]
     for arguments, line in told:
         assert run_on_terminal(*arguments, url, columns=200) == (0, f"{line}\n")
@@ -515,9 +515,9 @@ def test_only_a_change_may_have_been_done_without_an_answer():
         read = run_program("status", url)
         change = run_program("publisher", "pause", "1", url)
         server.shutdown()
-    assert "may have been done" not in read.stderr
+    assert "may have been carried out" not in read.stderr
     assert "begins with https://" in read.stderr
-    assert "may have been done" in change.stderr
+    assert "may have been carried out" in change.stderr
 
 
 def test_deletion_of_a_backlog_is_asked_for(node):

@@ -296,7 +296,7 @@ def test_the_tab_key_in_a_real_shell(scripts, named, tmp_path, shell):
     ]
     text = typed_in(shell, typed, tmp_path)
     assert re.search(r"^name +completed.topic-1$", text, re.M), text
-    assert "no message is like that" in text
+    assert "no message matches" in text
     assert re.search(r"^topic +completed.topic-1$", text, re.M), text
     assert '"public_id"' in text
 

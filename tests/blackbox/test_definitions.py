@@ -136,7 +136,7 @@ def apply_with_a_pause(node, tmp_path, definitions, meanwhile, *flags):
     path = tmp_path / "definitions.json"
     path.write_text(json.dumps(definitions))
     terminal = Terminal("apply", path, *flags, f"--url={node.url}", answer=False)
-    terminal.wait_for(lambda text: "Go on?" in text, "the question")
+    terminal.wait_for(lambda text: "Continue?" in text, "the question")
     meanwhile()
     terminal.type("y")
     return terminal
@@ -152,7 +152,7 @@ def test_a_topic_appears_after_the_plan(shared, name, tmp_path, host):
         shared, tmp_path, wanted, lambda: shared.topic(name, origin_host=host)
     )
     if host != "shop.example":  # Nobody has agreed to change it.
-        terminal.wait_for(lambda text: text.count("Go on?") == 2, "a second question")
+        terminal.wait_for(lambda text: text.count("Continue?") == 2, "a second question")
         terminal.type("y")
     assert terminal.end() == 0, terminal.text()
     topic = shared.get(f"/api/topics/{name}").json()["data"]
@@ -463,7 +463,7 @@ def test_a_target_moves(new_node, tmp_path, receiver):
 
     define(f"{receiver.url}/v2")
     wait_until(lambda: node.get("/api/publishers/2").status == 200, "a second one is made")
-    wait_until(lambda: "goes on beside a new one" in node.log(), "the log says so")
+    wait_until(lambda: "keeps delivering beside a new one" in node.log(), "the log says so")
     assert f"publisher 1: orders -> {receiver.url}" in node.log()
     assert "also gets the 3 messages" in node.log()
 

@@ -191,7 +191,7 @@ def test_restore_keeps_a_state_that_came_meanwhile(backup, new_node, tmp_path):
                 with contextlib.suppress(BrokenPipeError):
                     pipe.write(backup.read_bytes())
             assert restore.wait(60) == 1
-            assert b"holds the data of a node already" in restore.stderr.read()
+            assert b"already holds a node's data" in restore.stderr.read()
         finally:
             restore.kill()
     assert payloads(node.start()) == {"acknowledged"}

@@ -75,7 +75,7 @@ def test_the_original_may_live_on(node, new_node, receiver, file):
     receiver.behaviour = lambda request: Reply(200)
     before = len(receiver.requests)
     done = run_program("publisher", "resume", "--reason=restored", f"--url={copy.url}")
-    assert done.returncode == 0 and "1 publishers go on" in done.stdout
+    assert done.returncode == 0 and "1 publishers are resumed" in done.stdout
     copy.wait_backlog(first["id"])
     names = {request.headers["webhook-id"] for request in receiver.requests[before:]}
     assert names == {old[1]["public_id"], new["public_id"]}
@@ -175,10 +175,10 @@ def test_refusals(node, tmp_path, file):
         done = run_program("restore", *arguments)
         assert done.returncode == status and words in done.stderr, done
 
-    refused("holds the data of a node", file, f"--data-dir={node.directory}")
+    refused("already holds a node's data", file, f"--data-dir={node.directory}")
     refused("name the new directory", file, status=2)
     refused("1 to 65535", file, f"--data-dir={new}", "--node-id=70000", status=2)
-    refused("can dial", file, f"--data-dir={new}", "--raft-advertise=0.0.0.0:1", status=2)
+    refused("can connect to", file, f"--data-dir={new}", "--raft-advertise=0.0.0.0:1", status=2)
     refused("No such file", tmp_path / "none", f"--data-dir={new}")
     file.write_bytes(file.read_bytes()[:-5])
     refused("cut off", file, f"--data-dir={new}")

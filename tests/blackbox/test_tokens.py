@@ -364,7 +364,7 @@ def test_the_command_makes_lists_and_revokes(file):
         (["create", "--name=a", "--role=admin", "--topics=x"], "cannot limit an admin"),
         (["create", "--name=a", "--role=read", "--topics=x,"], "comma list"),
         (["revoke"], "NAME is missing"),
-        (["revoke", "a", "--name=b"], "NAME stands beside --name"),
+        (["revoke", "a", "--name=b"], "either NAME or --name"),
         (["burn"], "unknown command 'burn'"),
         ([], "create"),
     ],
