@@ -102,7 +102,7 @@ static void notify_applied(struct node *node, struct applying *applying)
             if (applied.type == COMMAND_PUBLISHER_PAUSE ||
                 applied.type == COMMAND_PUBLISHER_DELETE ||
                 applied.type == COMMAND_TOPIC_DELETE)
-                definitions_leading_released(&node->definitions);
+                reconciler_hold_may_have_ended(&node->definitions);
         }
     }
     catalog_set_applied_index(node->catalog, item->index);
@@ -158,7 +158,7 @@ static void lead_when_applied(struct node *node)
         level_raise_check(&node->level_raise);
     maintenance_lead(node->maintenance);
     recovery_lead(node->recovery);
-    definitions_leading_begin(&node->definitions);
+    reconciler_begin(&node->definitions);
 }
 
 static void emit_message_events(struct node *node);
@@ -185,7 +185,7 @@ static void take_level(struct node *node)
     if (node->cluster != NULL)
         cluster_allow_changes(node->cluster, level >= FEATURE_LEVEL_MEMBERS);
     if (level != node->entries->level && node->leading)
-        definitions_leading_reload(&node->definitions);
+        reconciler_reload(&node->definitions);
     node->entries->level = level;
 }
 
@@ -249,7 +249,7 @@ static void on_deposed(void *context)
     leadership_deposed(node->leadership);
     maintenance_stop(node->maintenance);
     recovery_stop(node->recovery);
-    definitions_leading_stop(&node->definitions);
+    reconciler_stop(&node->definitions);
     proposer_deposed(node->proposer, clock_ms());
 }
 

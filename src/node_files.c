@@ -254,7 +254,7 @@ static void reload_proxy(void *context)
 static void reload_definitions(void *context)
 {
     struct node *node = context;
-    definitions_leading_reload(&node->definitions);
+    reconciler_reload(&node->definitions);
 }
 
 enum { WATCHES = 7 };

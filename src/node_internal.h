@@ -14,7 +14,7 @@
 #include "src/api/backups.h"
 #include "src/api/indexer.h"
 #include "src/api/service.h"
-#include "src/definitions/leading.h"
+#include "src/definitions/reconciler.h"
 #include "src/events/event_source.h"
 #include "src/home/address_file.h"
 #include "src/home/install.h"
@@ -52,7 +52,7 @@ struct node {
     struct clock_watch clock_watch;
     struct disk_watch disk_watch;
     struct level_raise level_raise;
-    struct definitions_leading definitions;
+    struct reconciler definitions;
     struct cluster_secrets secrets;
     struct session_keys session_keys;
     struct reads *reads;

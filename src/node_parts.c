@@ -194,8 +194,8 @@ int node_open_http(struct node *node, struct error *error)
     event_source_attach(node->events, on_event, node->http);
     uv_timer_start(&node->second, on_second, SECOND_MS, SECOND_MS);
     gateway_attach(node->gateway, node->cluster, node->http);
-    definitions_leading_open(&node->definitions, &node->loop, node->http,
-                             settings->definitions);
+    reconciler_open(&node->definitions, &node->loop, node->http,
+                    settings->definitions);
     for (uint32_t i = 0; i < settings->listen.count; i++)
         LOG_INFO("http", "listening",
                  FIELD_TEXT("address", settings->listen.texts[i]),
@@ -409,7 +409,7 @@ void node_make_service(struct node *node)
         .loop = &node->loop,
         .snapshot_sender = node->snapshot_sender,
         .rebuild = node->rebuild,
-        .definitions = &node->definitions.told,
+        .definitions = &node->definitions.status,
         .backups = node->backups,
         .scrubber = node->scrubber,
         .catalog = node->catalog,

@@ -143,7 +143,7 @@ static void on_http_closed(void *context)
     uv_close((uv_handle_t *)&node->second, NULL);
     node_entries_close(node);
     node_unwatch_files(node);
-    definitions_leading_close(&node->definitions);
+    reconciler_close(&node->definitions);
     store_watch_close(&node->watch);
     self_target_guard_close(&node->self_target_guard);
     clock_watch_close(&node->clock_watch);

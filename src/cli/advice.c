@@ -8,7 +8,8 @@ static void advise(const char *text)
     fprintf(stderr, "  %s\n", text);
 }
 
-void advise_on_silence(const struct client *client, enum client_failure failure)
+void advise_on_no_answer(const struct client *client,
+                         enum client_failure failure)
 {
     switch (failure) {
     case CLIENT_REFUSED:
@@ -34,10 +35,10 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
     default:
         if (failure == CLIENT_UNREADABLE)
             advise("Is a node of Postoffice at --url?");
-        if (!client_only_read(client))
+        if (!client_was_get(client))
             advise("The request may have been carried out: check before you "
                    "repeat it.");
-        if (failure == CLIENT_CUT &&
+        if (failure == CLIENT_NO_BYTES &&
             strncmp(client_url(client), "http://", 7) == 0)
             advise("If the node serves with TLS, its URL begins with "
                    "https://.");
@@ -47,7 +48,7 @@ void advise_on_silence(const struct client *client, enum client_failure failure)
 
 /* ---- Advice after an error response ---- */
 
-static bool begins_with(const char *text, const char *start)
+static bool has_prefix(const char *text, const char *start)
 {
     return text != NULL && strncmp(text, start, strlen(start)) == 0;
 }
@@ -74,17 +75,17 @@ static const char *find_list(const struct invocation *invocation,
     member += member[0] == '/';
     bool missing = strstr(text, "does not exist") != NULL;
     for (unsigned i = 0; i < sizeof lists / sizeof *lists; i++)
-        if ((missing && begins_with(member, lists[i].subject)) ||
-            (answer->status == 404 && begins_with(detail, lists[i].subject)))
+        if ((missing && has_prefix(member, lists[i].subject)) ||
+            (answer->status == 404 && has_prefix(detail, lists[i].subject)))
             return lists[i].command;
     return answer->status == 404 ||
                    strcmp(member, argument != NULL ? argument : "id") == 0
-               ? invocation->command->lists
+               ? invocation->command->list_command
                : NULL;
 }
 
 /* After a conflict in "postoffice topic create", points to "postoffice topic list". */
-static void advise_on_taken(const struct invocation *invocation)
+static void advise_on_exists(const struct invocation *invocation)
 {
     const char *last = strrchr(invocation->path, ' ');
     fprintf(stderr, "  `%.*s list' shows it.\n", (int)(last - invocation->path),
@@ -135,7 +136,7 @@ void advise_on_answer(const struct invocation *invocation,
         break;
     case 409:
         if (strcmp(code, "exists") == 0)
-            advise_on_taken(invocation);
+            advise_on_exists(invocation);
         break;
     case 413:
         advise("The node's --max-body-bytes and --max-message-bytes are the "

@@ -35,7 +35,7 @@ static void report(const struct pool_answer *taken,
 /* The run handles refused changes itself. After any other failure this sends nothing more and
  * waits for the requests in flight. Only the first failure is reported in full, because the
  * others usually have the same cause. */
-int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
+int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation)
 {
     struct definitions_request next;
@@ -68,14 +68,14 @@ int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
 
 static void print_text(struct encoder *out, const char *text)
 {
-    visible_add(out, slice_text(text));
+    terminal_escape(out, slice_text(text));
 }
 
 static void print_value(struct encoder *out, const json_t *value)
 {
     char *text = json_tree_text(value);
     if (text != NULL)
-        visible_json(out, slice_text(text));
+        terminal_escape_json(out, slice_text(text));
     free(text);
 }
 
@@ -109,17 +109,18 @@ static void print_plan(const struct plan *plan)
     size_t counts[CHANGE_DELETE + 1] = {0};
     for (size_t i = 0; i < plan->count; i++) {
         const struct change *change = &plan->changes[i];
-        if (change->unseen)
+        if (change->resends_only)
             continue;
         counts[change->kind]++;
-        encoder_print(&out, "%s%s ", terminal_paint(kinds[change->kind].colour),
+        encoder_print(&out, "%s%s ",
+                      terminal_colour_on(kinds[change->kind].colour),
                       kinds[change->kind].sign);
         print_text(&out, change->subject);
         encoder_print(&out, "%s\n",
-                      terminal_unpaint(kinds[change->kind].colour));
+                      terminal_colour_off(kinds[change->kind].colour));
         print_options(&out, change);
     }
-    if (plan->count == plan->unseen)
+    if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");
     else
         encoder_print(&out, "%zu to create, %zu to change, %zu to delete\n",
@@ -130,14 +131,14 @@ static void print_plan(const struct plan *plan)
     encoder_close(&out);
 }
 
-static void warn_of_others(const struct plan *plan)
+static void warn_of_unlisted(const struct plan *plan)
 {
     const char *subject;
     json_t *replaced;
-    unsigned told = 0;
-    json_object_foreach(plan->others, subject, replaced)
+    unsigned reported = 0;
+    json_object_foreach(plan->unlisted, subject, replaced)
     {
-        if (json_is_true(replaced) && told++ < DEFINITIONS_TOLD)
+        if (json_is_true(replaced) && reported++ < DEFINITIONS_REPORTED_MAX)
             fprintf(
                 stderr,
                 "The file does not mention %s, which keeps delivering. If its "
@@ -151,7 +152,7 @@ static void print_json(const struct plan *plan)
     json_t *list = json_array();
     for (size_t i = 0; i < plan->count; i++) {
         const struct change *change = &plan->changes[i];
-        if (change->unseen)
+        if (change->resends_only)
             continue;
         json_t *entry = json_pack("{s:s, s:s}", "do", kinds[change->kind].word,
                                   "subject", change->subject);
@@ -170,23 +171,24 @@ static void print_json(const struct plan *plan)
 }
 
 /* Reads the lists again, and carries out the new plan. */
-static int change_again(struct definitions_run *run, struct client_pool *pool,
-                        const struct invocation *invocation)
+static int replan_and_apply(struct definitions_run *run,
+                            struct client_pool *pool,
+                            const struct invocation *invocation)
 {
-    int status = apply_carry_out(run, pool, invocation);
+    int status = apply_run_phase(run, pool, invocation);
     if (status != STATUS_DONE)
         return status;
-    if (definitions_run_has_news(run)) {
-        bool asks = !flag_given(invocation, "yes") && outcome_can_ask();
+    if (definitions_run_has_new_changes(run)) {
+        bool asks = !flag_given(invocation, "yes") && outcome_is_interactive();
         fputs("The cluster has changed meanwhile: there is a new plan.\n",
               stderr);
         if (asks || !flag_given(invocation, "json"))
             print_plan(definitions_run_plan(run));
-        if (asks && !outcome_agreed("Continue?"))
+        if (asks && !outcome_confirm("Continue?"))
             return STATUS_FAILED;
     }
-    definitions_run_go(run);
-    return apply_carry_out(run, pool, invocation);
+    definitions_run_start_changes(run);
+    return apply_run_phase(run, pool, invocation);
 }
 
 static int report_refusals(const struct definitions_run *run,
@@ -195,7 +197,7 @@ static int report_refusals(const struct definitions_run *run,
     const json_t *refusals = definitions_run_refusals(run);
     size_t count = json_array_size(refusals);
     struct client *client = client_new(invocation);
-    for (size_t i = 0; i < count && i < DEFINITIONS_TOLD; i++) {
+    for (size_t i = 0; i < count && i < DEFINITIONS_REPORTED_MAX; i++) {
         const json_t *refusal = json_array_get(refusals, i);
         const struct answer answer = {
             .status = (long)json_count_of(refusal, "status"),
@@ -203,20 +205,20 @@ static int report_refusals(const struct definitions_run *run,
         fprintf(stderr, "postoffice: %s:\n", json_text_of(refusal, "subject"));
         client_report(client, invocation, &answer);
     }
-    if (count > DEFINITIONS_TOLD)
+    if (count > DEFINITIONS_REPORTED_MAX)
         fprintf(stderr, "  %zu other changes were also refused.\n",
-                count - DEFINITIONS_TOLD);
+                count - DEFINITIONS_REPORTED_MAX);
     client_free(client);
     return count == 0 ? STATUS_DONE : STATUS_FAILED;
 }
 
-static int carry_out_all(struct definitions_run *run, struct client_pool *pool,
+static int apply_changes(struct definitions_run *run, struct client_pool *pool,
                          const struct invocation *invocation)
 {
-    definitions_run_go(run);
-    int status = apply_carry_out(run, pool, invocation);
-    while (status == STATUS_DONE && definitions_run_again(run))
-        status = change_again(run, pool, invocation);
+    definitions_run_start_changes(run);
+    int status = apply_run_phase(run, pool, invocation);
+    while (status == STATUS_DONE && definitions_run_replan(run))
+        status = replan_and_apply(run, pool, invocation);
     return status == STATUS_DONE ? report_refusals(run, invocation) : status;
 }
 
@@ -228,20 +230,20 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         print_json(plan);
     else
         print_plan(plan);
-    warn_of_others(plan);
-    if (plan->unseen > 0)
+    warn_of_unlisted(plan);
+    if (plan->resends_only > 0)
         fprintf(stderr, "The values of headers cannot be read and compared: "
                         "applying the file sets them again.\n");
     if (plan->count == 0 || flag_given(invocation, "dry-run"))
         return STATUS_DONE;
-    bool seen = plan->count > plan->unseen;
-    if (seen && !flag_given(invocation, "yes") &&
-        !outcome_agreed("Continue?")) {
+    bool visible = plan->count > plan->resends_only;
+    if (visible && !flag_given(invocation, "yes") &&
+        !outcome_confirm("Continue?")) {
         fprintf(stderr, "nothing was changed\n");
         return STATUS_FAILED;
     }
-    int status = carry_out_all(run, pool, invocation);
-    if (status == STATUS_DONE && seen && !flag_given(invocation, "json"))
+    int status = apply_changes(run, pool, invocation);
+    if (status == STATUS_DONE && visible && !flag_given(invocation, "json"))
         printf("done\n");
     return status;
 }
@@ -250,7 +252,7 @@ static int apply(struct invocation *invocation)
 {
     struct error error = {0};
     struct definitions wanted;
-    struct plan_choice choice = {
+    struct plan_options choice = {
         .prune = flag_given(invocation, "prune"),
         .discard_backlog = flag_given(invocation, "discard-backlog"),
         .renew_credentials = flag_given(invocation, "renew-credentials"),
@@ -268,7 +270,7 @@ static int apply(struct invocation *invocation)
     }
     struct definitions_run *run = definitions_run_new(&wanted, choice);
     struct client_pool *pool = client_pool_new(invocation);
-    int status = apply_carry_out(run, pool, invocation);
+    int status = apply_run_phase(run, pool, invocation);
     if (status == STATUS_DONE)
         status = change(run, pool, invocation);
     client_pool_free(pool);
@@ -311,6 +313,6 @@ const struct subcommand command_apply = {
     .arguments = "FILE",
     .flags = flags,
     .example = "postoffice apply definitions.json --dry-run",
-    .talks = true,
+    .uses_api = true,
     .run = apply,
 };

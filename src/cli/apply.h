@@ -6,7 +6,7 @@
 #include "src/definitions/run.h"
 
 /* Sends all requests of the run's current phase. Returns the exit status. */
-int apply_carry_out(struct definitions_run *run, struct client_pool *pool,
+int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation);
 
 #endif

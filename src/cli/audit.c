@@ -4,12 +4,12 @@
 #include "path.h"
 
 static const struct grid_column columns[] = {
-    {"AT", "at", CELL_TIME, 0},
-    {"WHO", "who", CELL_NAME, 0},
-    {"ACTION", "action", CELL_WORD, 0},
-    {"SUBJECT", "subject", CELL_NAME, 0},
-    {"REQUEST", "request_id", CELL_TEXT, 1},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"AT", "at", VALUE_TIME, 0},
+    {"WHO", "who", VALUE_NAME, 0},
+    {"ACTION", "action", VALUE_WORD, 0},
+    {"SUBJECT", "subject", VALUE_NAME, 0},
+    {"REQUEST", "request_id", VALUE_TEXT, 1},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -48,7 +48,7 @@ const struct subcommand command_audit = {
               "actions:" AUDIT_ACTIONS(AUDIT_WORD) ".",
     .flags = flags,
     .example = "postoffice audit --subject publisher/3",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };
 #undef AUDIT_WORD

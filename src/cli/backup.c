@@ -1,17 +1,17 @@
 /* `postoffice backup` downloads the state of a running node to a file, and verifies it while
  * it arrives. */
+#include "atomic_file.h"
+#include "backup_output.h"
 #include "client.h"
-#include "copy_words.h"
-#include "new_file.h"
 
 #include "storage/copy.h"
 
 #include <stdio.h>
 
 struct download {
-    struct new_file file;
+    struct atomic_file file;
     struct copy_loader *loader;
-    struct copy_meter meter;
+    struct progress_meter meter;
     /* An error in the file or the download; code 0: none. */
     struct error error;
 };
@@ -23,14 +23,15 @@ static bool take(void *context, struct slice bytes)
     if (rc != 0)
         error_wrap(&download->error, rc, "the answer is not a backup");
     else
-        rc = new_file_write(&download->file, bytes, &download->error);
-    copy_meter_show(&download->meter, copy_loader_progress(download->loader));
+        rc = atomic_file_write(&download->file, bytes, &download->error);
+    progress_meter_show(&download->meter,
+                        copy_loader_progress(download->loader));
     return rc == 0;
 }
 
-static int failed(const char *path, const char *words)
+static int failed(const char *path, const char *reason)
 {
-    fprintf(stderr, "postoffice: no backup was made: %s\n", words);
+    fprintf(stderr, "postoffice: no backup was made: %s\n", reason);
     if (strcmp(path, "-") == 0)
         fputs("  The backup on standard output is incomplete.\n", stderr);
     return STATUS_FAILED;
@@ -43,15 +44,15 @@ static int complete(const struct invocation *invocation,
     const char *path = argument_at(invocation, 0);
     int rc = copy_loader_finish(download->loader, error);
     if (rc == 0)
-        rc = new_file_commit(&download->file, error);
+        rc = atomic_file_commit(&download->file, error);
     if (rc != 0)
         return failed(path, error->text);
     if (strcmp(path, "-") == 0)
         return STATUS_DONE;
-    json_t *told = copy_json(download->loader);
-    json_object_set_new(told, "file", json_string(path));
-    object_print(told, flag_given(invocation, "json"));
-    json_decref(told);
+    json_t *summary = backup_json(download->loader);
+    json_object_set_new(summary, "file", json_string(path));
+    object_print(summary, flag_given(invocation, "json"));
+    json_decref(summary);
     return STATUS_DONE;
 }
 
@@ -64,10 +65,10 @@ static int run(struct invocation *invocation)
     struct answer answer = {0};
     int rc = copy_loader_new(NULL, 0, &download.loader, error);
     if (rc == 0)
-        rc = new_file_open(path, &download.file, error);
+        rc = atomic_file_open(path, &download.file, error);
     if (rc == 0)
         answer = client_stream(client, "/api/backup", take, &download);
-    copy_meter_clear(&download.meter);
+    progress_meter_clear(&download.meter);
     int status = STATUS_FAILED;
     if (error->code != 0)
         status = failed(path, error->text);
@@ -78,7 +79,7 @@ static int run(struct invocation *invocation)
             failed(path, "the node aborted the download; its log says why");
     else
         client_report(client, invocation, &answer);
-    new_file_close(&download.file);
+    atomic_file_close(&download.file);
     copy_loader_free(download.loader);
     client_free(client);
     return status;
@@ -93,6 +94,6 @@ const struct subcommand command_backup = {
     .arguments = "FILE",
     .example = "postoffice backup postoffice.backup\n"
                "postoffice backup - | zstd > postoffice.backup.zst",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

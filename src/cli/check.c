@@ -1,5 +1,5 @@
 /* `postoffice check` verifies a backup, or the data directory of a stopped node. */
-#include "copy_words.h"
+#include "backup_output.h"
 #include "invocation.h"
 
 #include "src/offline/inspect.h"
@@ -21,28 +21,29 @@ static int check_file(const struct invocation *invocation, const char *path)
     bool json = flag_given(invocation, "json");
     int file = strcmp(path, "-") == 0 ? STDIN_FILENO
                                       : open(path, O_RDONLY | O_CLOEXEC);
-    struct copy_meter meter = {0};
+    struct progress_meter meter = {0};
     if (file < 0) {
         fprintf(stderr, "postoffice: open %s: %s\n", path, strerror(errno));
         return STATUS_FAILED;
     }
     int rc = copy_loader_new(NULL, 0, &loader, &error);
     if (rc == 0)
-        rc = backup_file_read(file, loader, copy_meter_show, &meter, &error);
-    copy_meter_clear(&meter);
-    json_t *told = rc == 0 ? copy_json(loader) : json_object();
-    json_object_set_new(told, "sound", json_boolean(rc == 0));
+        rc =
+            backup_file_read(file, loader, progress_meter_show, &meter, &error);
+    progress_meter_clear(&meter);
+    json_t *result = rc == 0 ? backup_json(loader) : json_object();
+    json_object_set_new(result, "sound", json_boolean(rc == 0));
     if (rc != 0)
-        json_object_set_new(told, "fault", json_string(error.text));
+        json_object_set_new(result, "fault", json_string(error.text));
     if (rc == 0 || json)
-        object_print(told, json);
+        object_print(result, json);
     if (rc != 0)
         fprintf(
             stderr,
             "postoffice: %s is not an intact backup: %s\n"
             "  Take another copy of it; `postoffice backup' makes a new one.\n",
             path, error.text);
-    json_decref(told);
+    json_decref(result);
     copy_loader_free(loader);
     return rc == 0 ? STATUS_DONE : STATUS_FAILED;
 }
@@ -85,18 +86,19 @@ static const char *stage_text(const struct inspection *found)
 static json_t *inspection_json(const struct inspection *found)
 {
     const struct vote *vote = &found->vote;
-    json_t *told = json_pack("{s:b, s:{s:I, s:I, s:s, s:o}}", "sound",
-                             !inspection_failed(found), "vote", "node",
-                             (json_int_t)vote->node_id, "term",
-                             (json_int_t)vote->term, "stage", stage_text(found),
-                             "fault", fault_json(&found->vote_fault));
-    json_object_set_new(told, "log", log_json(found));
-    json_object_set_new(told, "store", store_json(found));
-    json_object_set_new(told, "to_be_replaced", json_boolean(found->replaced));
-    return told;
+    json_t *result = json_pack(
+        "{s:b, s:{s:I, s:I, s:s, s:o}}", "sound", !inspection_failed(found),
+        "vote", "node", (json_int_t)vote->node_id, "term",
+        (json_int_t)vote->term, "stage", stage_text(found), "fault",
+        fault_json(&found->vote_fault));
+    json_object_set_new(result, "log", log_json(found));
+    json_object_set_new(result, "store", store_json(found));
+    json_object_set_new(result, "to_be_replaced",
+                        json_boolean(found->replaced));
+    return result;
 }
 
-static void say_fault(const char *part, const struct error *fault)
+static void print_fault(const char *part, const struct error *fault)
 {
     if (fault->code != 0)
         fprintf(stderr, "postoffice: %s: %s\n", part, fault->text);
@@ -114,14 +116,14 @@ static int check_folder(const struct invocation *invocation, const char *path)
                   stderr);
         return STATUS_FAILED;
     }
-    json_t *told = inspection_json(&found);
-    object_print(told, flag_given(invocation, "json"));
-    json_decref(told);
+    json_t *result = inspection_json(&found);
+    object_print(result, flag_given(invocation, "json"));
+    json_decref(result);
     if (!inspection_failed(&found))
         return STATUS_DONE;
-    say_fault("the vote file", &found.vote_fault);
-    say_fault("the log", &found.log_fault);
-    say_fault("the store", &found.store_fault);
+    print_fault("the vote file", &found.vote_fault);
+    print_fault("the log", &found.log_fault);
+    print_fault("the store", &found.store_fault);
     fputs("  In a cluster, move this directory away and start the node with an "
           "empty one:\n"
           "  it gets its data from the others. For a single node, use "

@@ -3,7 +3,7 @@
 #include "base/endpoint.h"
 #include "base/memory.h"
 #include "base/setting_text.h"
-#include "client_inside.h"
+#include "client_internal.h"
 #include "path.h"
 
 #include <errno.h>
@@ -28,11 +28,11 @@ struct client {
     char *authorization; /* The whole header line, or NULL. */
     struct encoder body;
     json_t *json;
-    char words[CURL_ERROR_SIZE];
+    char error_text[CURL_ERROR_SIZE];
     /* Receives a streamed answer; NULL: it goes into `body`. */
     client_part *part;
     void *part_context;
-    bool only_read; /* The last request was a GET. */
+    bool was_get; /* The last request was a GET. */
     bool any_body;
     struct curl_slist *headers; /* The headers of the request in flight. */
 };
@@ -105,7 +105,7 @@ static void take_token(struct client *client,
 }
 
 /* Returns the PEM file that replaces the system's CA certificates, or NULL. */
-static const char *find_authority(const struct invocation *invocation)
+static const char *find_ca_file(const struct invocation *invocation)
 {
     const char *file = flag_or_variable(invocation, "ca-file");
     int number = file != NULL && access(file, R_OK) != 0 ? errno : 0;
@@ -117,7 +117,7 @@ static const char *find_authority(const struct invocation *invocation)
 
 struct client *client_new(const struct invocation *invocation)
 {
-    const char *authority = find_authority(invocation);
+    const char *ca_file = find_ca_file(invocation);
     struct client *client = memory_new_zeroed(1, sizeof *client);
     take_url(client, invocation);
     take_token(client, invocation);
@@ -129,11 +129,11 @@ struct client *client_new(const struct invocation *invocation)
     if (endpoint_of_url(slice_text(client->url), &node) &&
         endpoint_is_loopback(&node))
         curl_easy_setopt(easy, CURLOPT_PROXY, "");
-    if (authority != NULL)
-        curl_easy_setopt(easy, CURLOPT_CAINFO, authority);
+    if (ca_file != NULL)
+        curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_answer);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, client);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, client->words);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, client->error_text);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)ANSWER_SECONDS);
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
@@ -157,9 +157,9 @@ void client_free(struct client *client)
     free(client);
 }
 
-void client_set_patience(struct client *client, long patience_ms)
+void client_set_timeout(struct client *client, long timeout_ms)
 {
-    curl_easy_setopt(client->easy, CURLOPT_TIMEOUT_MS, patience_ms);
+    curl_easy_setopt(client->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
 }
 
 const char *client_url(const struct client *client)
@@ -167,9 +167,9 @@ const char *client_url(const struct client *client)
     return client->shown;
 }
 
-bool client_only_read(const struct client *client)
+bool client_was_get(const struct client *client)
 {
-    return client->only_read;
+    return client->was_get;
 }
 
 const char *client_base(const struct client *client)
@@ -214,16 +214,16 @@ CURL *client_begin(struct client *client, const struct client_request *request)
     CURL *easy = client->easy;
     struct encoder url = {0};
     client->body.length = 0;
-    client->words[0] = '\0';
+    client->error_text[0] = '\0';
     json_decref(client->json);
     client->json = NULL;
-    client->only_read = strcmp(request->method, "GET") == 0;
+    client->was_get = strcmp(request->method, "GET") == 0;
     client->any_body = request->any_body;
     client->headers = make_headers(client, request);
     encoder_print(&url, "%s%s", client->url, request->path);
     curl_easy_setopt(easy, CURLOPT_URL, encoder_text(&url));
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, client->headers);
-    if (client->only_read) {
+    if (client->was_get) {
         curl_easy_setopt(easy, CURLOPT_HTTPGET, 1L);
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, NULL);
     } else {
@@ -280,13 +280,13 @@ static enum client_failure failure_of(CURL *easy, CURLcode code)
         return CLIENT_NO_TLS;
     case CURLE_GOT_NOTHING:
     case CURLE_RECV_ERROR:
-        return CLIENT_CUT;
+        return CLIENT_NO_BYTES;
     default:
         return CLIENT_BROKEN;
     }
 }
 
-bool answer_may_pass(const struct answer *answer)
+bool answer_is_transient(const struct answer *answer)
 {
     return answer->failure != CLIENT_ANSWERED || answer->status == 429 ||
            (answer->status >= 502 && answer->status <= 504);
@@ -302,21 +302,21 @@ bool answer_refuses(const struct answer *answer, const char *parameter)
 
 void answer_unreadable(struct answer *answer)
 {
-    *answer =
-        (struct answer){.failure = CLIENT_UNREADABLE,
-                        .words = "the response is not the JSON of the API"};
+    *answer = (struct answer){.failure = CLIENT_UNREADABLE,
+                              .error_text =
+                                  "the response is not the JSON of the API"};
 }
 
 struct answer client_end(struct client *client, CURLcode code)
 {
-    struct answer answer = {.words = client->words};
+    struct answer answer = {.error_text = client->error_text};
     curl_easy_setopt(client->easy, CURLOPT_HTTPHEADER, NULL);
     curl_slist_free_all(client->headers);
     client->headers = NULL;
     answer.failure = failure_of(client->easy, code);
     if (code != CURLE_OK) {
-        if (client->words[0] == '\0')
-            snprintf(client->words, sizeof client->words, "%s",
+        if (client->error_text[0] == '\0')
+            snprintf(client->error_text, sizeof client->error_text, "%s",
                      curl_easy_strerror(code));
         return answer;
     }

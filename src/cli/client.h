@@ -16,17 +16,17 @@ struct client;
 struct client *client_new(const struct invocation *invocation);
 void client_free(struct client *client); /* NULL is fine. */
 /* Sets the timeout of requests. The default is a minute. */
-void client_set_patience(struct client *client, long patience_ms);
+void client_set_timeout(struct client *client, long timeout_ms);
 /* Returns the URL without its credentials, for messages. */
 const char *client_url(const struct client *client);
 /* Returns whether the last request was a GET. */
-bool client_only_read(const struct client *client);
+bool client_was_get(const struct client *client);
 
 /* The reason why there was no answer. */
 enum client_failure {
     CLIENT_ANSWERED,
-    CLIENT_BROKEN, /* The request may have been carried out. */
-    CLIENT_CUT,    /* Like CLIENT_BROKEN, and no byte came back. */
+    CLIENT_BROKEN,   /* The request may have been carried out. */
+    CLIENT_NO_BYTES, /* Like CLIENT_BROKEN, and no byte came back. */
     /* The status is 2xx, but the body is not from our API. */
     CLIENT_UNREADABLE,
     /* With the following failures, nothing was sent. */
@@ -44,7 +44,7 @@ struct answer {
     long status;             /* 0 without an answer. */
     struct slice body;       /* The bytes as received. */
     const json_t *json;      /* The parsed body; NULL: it is not JSON. */
-    const char *words;       /* The text for `failure`. */
+    const char *error_text;  /* The text for `failure`. */
     uint64_t retry_after_ms; /* From Retry-After; 0: none. */
 };
 
@@ -77,7 +77,7 @@ struct answer client_stream(struct client *client, const char *path,
                             client_part *part, void *context);
 
 /* Returns whether the same request may succeed later. */
-bool answer_may_pass(const struct answer *answer);
+bool answer_is_transient(const struct answer *answer);
 /* Returns whether the node has refused this query parameter, as an older version does. */
 bool answer_refuses(const struct answer *answer, const char *parameter);
 /* Turns a 2xx that lacks what the caller needs into a failure. */

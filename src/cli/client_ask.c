@@ -8,15 +8,15 @@
 void answer_print(const struct answer *answer)
 {
     struct slice body = answer->body;
-    struct encoder visible = {0};
+    struct encoder escaped = {0};
     if (terminal_is_output()) {
-        visible_json(&visible, body);
-        body = encoder_slice(&visible);
+        terminal_escape_json(&escaped, body);
+        body = encoder_slice(&escaped);
     }
     fwrite(body.data, 1, body.length, stdout);
     if (body.length > 0 && body.data[body.length - 1] != '\n')
         putchar('\n');
-    encoder_close(&visible);
+    encoder_close(&escaped);
 }
 
 int client_ask(const struct invocation *invocation, const char *method,

@@ -2,7 +2,7 @@
 
 #include "base/list.h"
 #include "base/memory.h"
-#include "client_inside.h"
+#include "client_internal.h"
 
 #include <stdlib.h>
 
@@ -16,8 +16,8 @@ struct member {
 struct client_pool {
     const struct invocation *invocation;
     CURLM *multi;
-    SLIST_HEAD(, member) resting;
-    unsigned under_way;
+    SLIST_HEAD(, member) idle;
+    unsigned in_flight;
 };
 
 static struct member *member_new(struct client_pool *pool)
@@ -31,10 +31,10 @@ struct client_pool *client_pool_new(const struct invocation *invocation)
 {
     struct client_pool *pool = memory_new_zeroed(1, sizeof *pool);
     pool->invocation = invocation;
-    SLIST_INIT(&pool->resting);
+    SLIST_INIT(&pool->idle);
     /* Creating a client checks the flags, so errors show before the first request. */
     struct member *first = member_new(pool);
-    SLIST_INSERT_HEAD(&pool->resting, first, link);
+    SLIST_INSERT_HEAD(&pool->idle, first, link);
     pool->multi = curl_multi_init();
     return pool;
 }
@@ -47,8 +47,8 @@ void client_pool_free(struct client_pool *pool)
     while (client_pool_take(pool, &late))
         ;
     curl_multi_cleanup(pool->multi);
-    while ((member = SLIST_FIRST(&pool->resting)) != NULL) {
-        SLIST_REMOVE_HEAD(&pool->resting, link);
+    while ((member = SLIST_FIRST(&pool->idle)) != NULL) {
+        SLIST_REMOVE_HEAD(&pool->idle, link);
         client_free(member->client);
         free(member->body);
         free(member);
@@ -59,9 +59,9 @@ void client_pool_free(struct client_pool *pool)
 void client_pool_send(struct client_pool *pool,
                       const struct client_request *request, const void *context)
 {
-    struct member *member = SLIST_FIRST(&pool->resting);
+    struct member *member = SLIST_FIRST(&pool->idle);
     if (member != NULL)
-        SLIST_REMOVE_HEAD(&pool->resting, link);
+        SLIST_REMOVE_HEAD(&pool->idle, link);
     else
         member = member_new(pool);
     struct client_request kept = *request;
@@ -74,7 +74,7 @@ void client_pool_send(struct client_pool *pool,
     CURL *easy = client_begin(member->client, &kept);
     curl_easy_setopt(easy, CURLOPT_PRIVATE, member);
     curl_multi_add_handle(pool->multi, easy);
-    pool->under_way++;
+    pool->in_flight++;
 }
 
 static void finish(struct client_pool *pool, const struct CURLMsg *message,
@@ -84,8 +84,8 @@ static void finish(struct client_pool *pool, const struct CURLMsg *message,
     CURLcode code = message->data.result;
     curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &member);
     curl_multi_remove_handle(pool->multi, message->easy_handle);
-    pool->under_way--;
-    SLIST_INSERT_HEAD(&pool->resting, member, link);
+    pool->in_flight--;
+    SLIST_INSERT_HEAD(&pool->idle, member, link);
     *ret = (struct pool_answer){.client = member->client,
                                 .answer = client_end(member->client, code),
                                 .context = member->context};
@@ -94,7 +94,7 @@ static void finish(struct client_pool *pool, const struct CURLMsg *message,
 bool client_pool_take(struct client_pool *pool, struct pool_answer *ret)
 {
     int count;
-    while (pool->under_way > 0) {
+    while (pool->in_flight > 0) {
         const struct CURLMsg *message =
             curl_multi_info_read(pool->multi, &count);
         if (message != NULL && message->msg == CURLMSG_DONE) {
@@ -102,7 +102,7 @@ bool client_pool_take(struct client_pool *pool, struct pool_answer *ret)
             return true;
         }
         curl_multi_perform(pool->multi, &count);
-        if (count == (int)pool->under_way)
+        if (count == (int)pool->in_flight)
             curl_multi_poll(pool->multi, NULL, 0, 1000, NULL);
     }
     return false;

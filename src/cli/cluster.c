@@ -1,6 +1,6 @@
 /* `postoffice cluster` lists and changes the members. */
 #include "client.h"
-#include "member_words.h"
+#include "member_notes.h"
 #include "outcome.h"
 #include "path.h"
 
@@ -18,14 +18,14 @@ static struct encoder path_of(const char *before, const char *name)
 /* ---- members ---- */
 
 static const struct grid_column columns[] = {
-    {"NODE", "id", CELL_WORD, 0},
-    {"ROLE", "role", CELL_WORD, 2},
-    {"STATE", "state", CELL_STATE, 0},
-    {"LAG", "lag", CELL_NUMBER, 1},
-    {"RAFT", "raft", CELL_NAME, 4},
-    {"URL", "url", CELL_NAME, 3},
-    {"STATE HASH", "state_hash", CELL_TEXT, 5},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"NODE", "id", VALUE_WORD, 0},
+    {"ROLE", "role", VALUE_WORD, 2},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"LAG", "lag", VALUE_NUMBER, 1},
+    {"RAFT", "raft", VALUE_NAME, 4},
+    {"URL", "url", VALUE_NAME, 3},
+    {"STATE HASH", "state_hash", VALUE_TEXT, 5},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static void show_members(const struct invocation *invocation,
@@ -33,7 +33,7 @@ static void show_members(const struct invocation *invocation,
 {
     (void)invocation;
     grid_print(columns, json_object_get(data, "members"));
-    member_words_print(json_object_get(data, "members"));
+    member_notes_print(json_object_get(data, "members"));
 }
 
 static int members(struct invocation *invocation)
@@ -46,7 +46,7 @@ static const struct subcommand command_members = {
     .name = "members",
     .summary = "list the members with their addresses",
     .example = "postoffice cluster members",
-    .talks = true,
+    .uses_api = true,
     .run = members,
 };
 
@@ -78,7 +78,7 @@ static const struct subcommand command_add = {
     .arguments = "ADDRESS",
     .argument_member = "raft",
     .example = "postoffice cluster add node4.example.com:4001",
-    .talks = true,
+    .uses_api = true,
     .run = add,
 };
 
@@ -96,8 +96,8 @@ static const struct subcommand command_remove = {
               "its log and stops taking part.",
     .arguments = "ID",
     .example = "postoffice cluster remove 3",
-    .talks = true,
-    .lists = "postoffice cluster members",
+    .uses_api = true,
+    .list_command = "postoffice cluster members",
     .run = take_out,
 };
 
@@ -128,8 +128,8 @@ static const struct subcommand command_transfer = {
     .arguments = "ID",
     .argument_member = "to",
     .example = "postoffice cluster transfer 2",
-    .talks = true,
-    .lists = "postoffice cluster members",
+    .uses_api = true,
+    .list_command = "postoffice cluster members",
     .run = transfer,
 };
 
@@ -173,7 +173,7 @@ static const struct subcommand command_hold_level = {
         "before the first member is upgraded to decide for yourself when: "
         "release-level lets it rise. It works with a cluster of any version.",
     .example = "postoffice cluster hold-level",
-    .talks = true,
+    .uses_api = true,
     .run = hold_level,
 };
 
@@ -187,7 +187,7 @@ static const struct subcommand command_release_level = {
     .name = "release-level",
     .summary = "let the feature level rise again",
     .example = "postoffice cluster release-level",
-    .talks = true,
+    .uses_api = true,
     .run = release_level,
 };
 

@@ -44,7 +44,7 @@ static bool is(const char *text, const char *other)
 static int print_values(struct invocation *invocation, const struct flag *flag)
 {
     struct slice choices =
-        slice_text(flag->words != NULL ? flag->words : flag->value);
+        slice_text(flag->choices != NULL ? flag->choices : flag->value);
     if (is(flag->name, "topic"))
         return command_completion_topics.run(invocation);
     if (is(flag->name, "publisher"))
@@ -72,9 +72,9 @@ static int print_arguments(struct invocation *invocation,
         printf("%s\t%s\n", (*child)->name, (*child)->summary);
     if (is(command->arguments, "FILE") || is(command->arguments, "[FILE]"))
         puts(":files");
-    if (is(command->lists, "postoffice topic list"))
+    if (is(command->list_command, "postoffice topic list"))
         return command_completion_topics.run(invocation);
-    if (is(command->lists, "postoffice publisher list"))
+    if (is(command->list_command, "postoffice publisher list"))
         return command_completion_publishers.run(invocation);
     return STATUS_DONE;
 }
@@ -145,6 +145,6 @@ const struct subcommand command_completion_candidates = {
         "is the one to complete. Each line of output is a candidate, perhaps "
         "with a tab and a description, or :files or :folders.",
     .example = "postoffice completion candidates <<< pub",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-enum { PATIENCE_MS = 1500 };
+enum { TIMEOUT_MS = 1500 };
 
 /* Prints a line for each entry of the first page: a name, and optionally a tab and a
  * description. */
@@ -17,7 +17,7 @@ static int print_names(const struct invocation *invocation, const char *path,
                        void (*add)(struct encoder *line, const json_t *entry))
 {
     struct client *client = client_new(invocation);
-    client_set_patience(client, PATIENCE_MS);
+    client_set_timeout(client, TIMEOUT_MS);
     struct answer answer = client_call(
         client, &(struct client_request){.method = "GET", .path = path});
     size_t i;
@@ -38,7 +38,7 @@ static int print_names(const struct invocation *invocation, const char *path,
 
 static void add_topic(struct encoder *line, const json_t *topic)
 {
-    visible_add(line, slice_text(json_text_of(topic, "name")));
+    terminal_escape(line, slice_text(json_text_of(topic, "name")));
 }
 
 static int run_topics(struct invocation *invocation)
@@ -50,16 +50,16 @@ const struct subcommand command_completion_topics = {
     .name = "topics",
     .summary = "print the names of topics, as completions offer them",
     .example = "postoffice completion topics",
-    .talks = true,
+    .uses_api = true,
     .run = run_topics,
 };
 
 static void add_publisher(struct encoder *line, const json_t *publisher)
 {
     encoder_print(line, "%lld\t", json_count_of(publisher, "id"));
-    visible_add(line, slice_text(json_text_of(publisher, "topic")));
+    terminal_escape(line, slice_text(json_text_of(publisher, "topic")));
     encoder_print(line, " to ");
-    visible_add(line, slice_text(json_text_of(publisher, "target")));
+    terminal_escape(line, slice_text(json_text_of(publisher, "target")));
 }
 
 static int run_publishers(struct invocation *invocation)
@@ -71,6 +71,6 @@ const struct subcommand command_completion_publishers = {
     .name = "publishers",
     .summary = "print the ids of publishers, as completions offer them",
     .example = "postoffice completion publishers",
-    .talks = true,
+    .uses_api = true,
     .run = run_publishers,
 };

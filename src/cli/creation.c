@@ -7,7 +7,7 @@ enum { CONFLICT = 409 };
 
 /* Returns whether the existing object has the requested options. `from_now` is ignored,
  * because the API does not show it. */
-static bool is_wanted(const json_t *found, json_t *body)
+static bool matches_request(const json_t *found, json_t *body)
 {
     const char *name;
     json_t *value;
@@ -28,9 +28,9 @@ static json_t *find(struct client *client, const struct creation *creation)
     struct answer answer = client_call(client, &request);
     json_t *data = json_object_get(answer.json, "data");
     if (json_is_object(data))
-        return is_wanted(data, creation->body) ? json_incref(data) : NULL;
+        return matches_request(data, creation->body) ? json_incref(data) : NULL;
     for (size_t i = 0; i < json_array_size(data); i++)
-        if (is_wanted(json_array_get(data, i), creation->body))
+        if (matches_request(json_array_get(data, i), creation->body))
             return json_incref(json_array_get(data, i));
     return NULL;
 }
@@ -45,10 +45,10 @@ static void print_json(json_t *found)
 }
 
 /* Handles an error response and returns the exit status. */
-static int take_refusal(struct client *client,
-                        const struct invocation *invocation,
-                        const struct creation *creation,
-                        const struct answer *refusal)
+static int handle_refusal(struct client *client,
+                          const struct invocation *invocation,
+                          const struct creation *creation,
+                          const struct answer *refusal)
 {
     struct answer kept = *refusal;
     json_t *json = json_incref((json_t *)(uintptr_t)refusal->json);
@@ -77,7 +77,7 @@ int creation_run(const struct invocation *invocation,
     struct answer answer = client_call(client, &request);
     bool good = answer.status >= 200 && answer.status <= 299;
     if (!good)
-        status = take_refusal(client, invocation, creation, &answer);
+        status = handle_refusal(client, invocation, creation, &answer);
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else

@@ -2,13 +2,13 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
-#include "client_inside.h"
+#include "client_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum {
-    AGAIN_MS = 1000, /* The pause before reconnecting. */
+    RECONNECT_MS = 1000, /* The pause before reconnecting. */
     /* The node sends a line every 15 seconds, so a longer silence means that it is gone. */
     SILENT_SECONDS = 40,
     LINE_BYTES_MAX = 4096, /* Longer lines are truncated. */
@@ -23,7 +23,7 @@ struct event_wait {
     struct encoder line;
     char last_id[64]; /* Empty before the first event. */
     bool happened;
-    uint64_t again_ms; /* When to reconnect. */
+    uint64_t reconnect_ms; /* When to reconnect. */
 };
 
 /* ---- The stream ---- */
@@ -88,14 +88,14 @@ static void end(struct event_wait *wait)
 static void run(struct event_wait *wait)
 {
     int running = 0;
-    if (wait->easy == NULL && clock_ms() >= wait->again_ms)
+    if (wait->easy == NULL && clock_ms() >= wait->reconnect_ms)
         begin(wait);
     curl_multi_perform(wait->multi, &running);
     if (wait->easy == NULL || running > 0)
         return;
     /* A stream that never delivered an event was refused, which is no reason to wake up. */
     wait->happened = wait->happened || wait->last_id[0] != '\0';
-    wait->again_ms = clock_ms() + AGAIN_MS;
+    wait->reconnect_ms = clock_ms() + RECONNECT_MS;
     end(wait);
 }
 
@@ -108,8 +108,8 @@ void event_wait(struct event_wait *wait, uint64_t most_ms)
         if (wait->happened || now_ms >= end_ms)
             break;
         uint64_t until_ms = end_ms;
-        if (wait->easy == NULL && wait->again_ms < until_ms)
-            until_ms = wait->again_ms;
+        if (wait->easy == NULL && wait->reconnect_ms < until_ms)
+            until_ms = wait->reconnect_ms;
         if (until_ms > now_ms)
             curl_multi_poll(wait->multi, NULL, 0, (int)(until_ms - now_ms),
                             NULL);

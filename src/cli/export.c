@@ -100,9 +100,9 @@ static int run(struct invocation *invocation)
 {
     struct definitions none = {0};
     struct definitions_run *lists =
-        definitions_run_new(&none, (struct plan_choice){0});
+        definitions_run_new(&none, (struct plan_options){0});
     struct client_pool *pool = client_pool_new(invocation);
-    int status = apply_carry_out(lists, pool, invocation);
+    int status = apply_run_phase(lists, pool, invocation);
     if (status == STATUS_DONE)
         print(definitions_run_topics(lists), definitions_run_publishers(lists));
     client_pool_free(pool);
@@ -117,6 +117,6 @@ const struct subcommand command_export = {
         "Only what differs from the defaults is in it. Credentials are not: it "
         "names environment variables from which `postoffice apply' takes them.",
     .example = "postoffice export > definitions.json",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

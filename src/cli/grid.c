@@ -27,17 +27,17 @@ static unsigned column_count(const struct grid *grid)
 
 static bool may_be_cut(const struct grid *grid, unsigned i)
 {
-    enum cell_kind kind = grid->columns[i].kind;
-    return kind == CELL_TEXT || kind == CELL_NAME || kind == CELL_LIMIT ||
-           kind == CELL_DELIVERIES;
+    enum value_kind kind = grid->columns[i].kind;
+    return kind == VALUE_TEXT || kind == VALUE_NAME || kind == VALUE_LIMIT ||
+           kind == VALUE_DELIVERIES;
 }
 
 /* Returns the minimum width of a column. */
-static size_t least_width(const struct grid *grid, unsigned i)
+static size_t min_width(const struct grid *grid, unsigned i)
 {
     size_t width = grid->widths[i];
-    size_t least = grid->columns[i].kind == CELL_NAME ? NAME_MIN : TEXT_MIN;
-    return may_be_cut(grid, i) && width > least ? least : width;
+    size_t min = grid->columns[i].kind == VALUE_NAME ? NAME_MIN : TEXT_MIN;
+    return may_be_cut(grid, i) && width > min ? min : width;
 }
 
 static size_t total_width(const struct grid *grid, unsigned count,
@@ -78,12 +78,12 @@ static size_t one_column(const struct grid *grid, unsigned i)
 
 /* Returns the widest column that can still be narrowed, or `count` if there is none. */
 static unsigned widest_text(const struct grid *grid, unsigned count,
-                            size_t least_of(const struct grid *, unsigned))
+                            size_t min_of(const struct grid *, unsigned))
 {
     unsigned found = count;
     for (unsigned i = 0; i < count; i++)
         if (!grid->hidden[i] && may_be_cut(grid, i) &&
-            grid->widths[i] > least_of(grid, i) &&
+            grid->widths[i] > min_of(grid, i) &&
             (found == count || grid->widths[i] > grid->widths[found]))
             found = i;
     return found;
@@ -92,14 +92,14 @@ static unsigned widest_text(const struct grid *grid, unsigned count,
 static void fit(struct grid *grid, unsigned count)
 {
     size_t room = terminal_columns();
-    unsigned victim;
-    while (total_width(grid, count, least_width) > room &&
-           (victim = least_important(grid, count)) < count)
-        grid->hidden[victim] = true;
+    unsigned column;
+    while (total_width(grid, count, min_width) > room &&
+           (column = least_important(grid, count)) < count)
+        grid->hidden[column] = true;
     while (total_width(grid, count, full_width) > room &&
-           ((victim = widest_text(grid, count, least_width)) < count ||
-            (victim = widest_text(grid, count, one_column)) < count))
-        grid->widths[victim]--;
+           ((column = widest_text(grid, count, min_width)) < count ||
+            (column = widest_text(grid, count, one_column)) < count))
+        grid->widths[column]--;
 }
 
 /* Chooses what is kept of texts that are too wide: the beginning, or for names the part that
@@ -109,7 +109,7 @@ static void choose_cuts(struct grid *grid, unsigned count,
 {
     for (unsigned i = 0; i < count; i++)
         grid->names[i] =
-            grid->columns[i].kind == CELL_NAME
+            grid->columns[i].kind == VALUE_NAME
                 ? shorten_choose(cells + i, row_count, count, grid->widths[i])
                 : (struct shortening){.head = grid->widths[i] - 1};
 }
@@ -127,13 +127,13 @@ static void print_cell(const struct grid *grid, unsigned i, struct slice text,
     size_t width = grid->widths[i];
     struct encoder shown = {0};
     shorten_add(&shown, text, &grid->names[i], width);
-    size_t columns = visible_columns(encoder_slice(&shown));
-    bool right = grid->columns[i].kind == CELL_NUMBER ||
-                 grid->columns[i].kind == CELL_SIZE;
+    size_t columns = terminal_text_width(encoder_slice(&shown));
+    bool right = grid->columns[i].kind == VALUE_NUMBER ||
+                 grid->columns[i].kind == VALUE_SIZE;
     if (right)
         print_padding(width - columns);
-    printf("%s%s%s", terminal_paint(colour), encoder_text(&shown),
-           terminal_unpaint(colour));
+    printf("%s%s%s", terminal_colour_on(colour), encoder_text(&shown),
+           terminal_colour_off(colour));
     encoder_close(&shown);
     if (!last && !right)
         print_padding(width - columns);
@@ -165,7 +165,7 @@ static void print_row(const struct grid *grid, unsigned count,
         if (grid->hidden[i])
             continue;
         enum terminal_colour colour = COLOUR_NONE;
-        if (grid->columns[i].kind == CELL_STATE)
+        if (grid->columns[i].kind == VALUE_STATE)
             colour = terminal_state_colour(encoder_text(&cells[i]));
         print_cell(grid, i, encoder_slice(&cells[i]), colour,
                    is_last(grid, count, i));
@@ -179,22 +179,23 @@ void grid_rows(struct grid *grid, const json_t *rows)
     size_t row_count = json_array_size(rows);
     struct encoder *cells =
         memory_new_zeroed(row_count * count + 1, sizeof *cells);
-    for (unsigned i = 0; i < count && !grid->begun; i++)
-        grid->widths[i] = visible_columns(slice_text(grid->columns[i].title));
+    for (unsigned i = 0; i < count && !grid->has_titles; i++)
+        grid->widths[i] =
+            terminal_text_width(slice_text(grid->columns[i].title));
     for (size_t k = 0; k < row_count * count; k++) {
         unsigned i = (unsigned)(k % count);
-        cell_add(&cells[k], grid->columns[i].kind,
-                 json_below(json_array_get(rows, k / count),
-                            grid->columns[i].member));
-        size_t width = visible_columns(encoder_slice(&cells[k]));
+        value_format(&cells[k], grid->columns[i].kind,
+                     json_below(json_array_get(rows, k / count),
+                                grid->columns[i].member));
+        size_t width = terminal_text_width(encoder_slice(&cells[k]));
         if (width > grid->widths[i])
             grid->widths[i] = width;
     }
     fit(grid, count);
     choose_cuts(grid, count, cells, row_count);
-    if (!grid->begun)
+    if (!grid->has_titles)
         print_titles(grid, count);
-    grid->begun = true;
+    grid->has_titles = true;
     for (size_t k = 0; k < row_count; k++)
         print_row(grid, count, cells + k * count);
     for (size_t k = 0; k < row_count * count; k++)

@@ -6,22 +6,22 @@
 #ifndef POSTOFFICE_CLI_GRID_H
 #define POSTOFFICE_CLI_GRID_H
 
-#include "cell.h"
 #include "shorten.h"
+#include "value_format.h"
 
 enum { GRID_COLUMNS_MAX = 16 };
 
 struct grid_column {
     const char *title;
     const char *member; /* A path such as "last_error.text". */
-    enum cell_kind kind;
+    enum value_kind kind;
     unsigned rank; /* Higher ranks are hidden first; 0: never hidden. */
 };
 
 /* Initialize `columns` and leave the rest zero. */
 struct grid {
     const struct grid_column *columns; /* Ends with a NULL title. */
-    bool begun;
+    bool has_titles;
     bool hidden[GRID_COLUMNS_MAX];
     size_t widths[GRID_COLUMNS_MAX];
     /* How each column's text is shortened. */
@@ -39,6 +39,6 @@ void grid_print(const struct grid_column *columns, const json_t *rows);
 
 /* Prints "name value" for each member of an object, with dots in the names of nested ones.
  * Wraps long values. Leaves out the members in `skip`, which ends with NULL or is NULL. */
-void sheet_print(const json_t *object, const char *const *skip);
+void details_print(const json_t *object, const char *const *skip);
 
 #endif

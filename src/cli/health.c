@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { PATIENCE_MS = 5000 };
+enum { TIMEOUT_MS = 5000 };
 
 static void print_first_failure(struct slice checks)
 {
@@ -14,7 +14,7 @@ static void print_first_failure(struct slice checks)
     while (checks.length > 0 && reason.length == 0) {
         struct slice line = slice_take_until(&checks, '\n');
         if (slice_take_prefix(&line, "[-]"))
-            visible_add(&reason, line);
+            terminal_escape(&reason, line);
     }
     if (reason.length > 0)
         fprintf(stderr, "postoffice: %s\n", encoder_text(&reason));
@@ -30,7 +30,7 @@ static int run(struct invocation *invocation)
                                                         : "/readyz?verbose",
                                            .any_body = true};
     struct client *client = client_new(invocation);
-    client_set_patience(client, PATIENCE_MS);
+    client_set_timeout(client, TIMEOUT_MS);
     struct answer answer = client_call(client, &request);
     bool good = answer.status == 200;
     if (!good && answer.status != 503)
@@ -58,6 +58,6 @@ const struct subcommand command_health = {
     .detail = "Asks /readyz, or with --live /livez. No token is needed.",
     .flags = flags,
     .example = "postoffice health",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

@@ -9,13 +9,13 @@ enum {
     HELP_COLUMNS = 29, /* The column where a flag's description begins. */
     GAP = 2,
     WIDTH_MIN = 60, /* A narrower terminal wraps the lines itself. */
-    WIDTH_STANDARD = 80,
+    WIDTH_DEFAULT = 80,
     WIDTH_MAX = 100, /* Longer lines are hard to read. */
 };
 
 static size_t width(void)
 {
-    size_t columns = terminal_is_output() ? terminal_columns() : WIDTH_STANDARD;
+    size_t columns = terminal_is_output() ? terminal_columns() : WIDTH_DEFAULT;
     if (columns < WIDTH_MIN)
         return WIDTH_MIN;
     return columns > WIDTH_MAX ? WIDTH_MAX : columns;
@@ -26,7 +26,7 @@ static void print_paragraph(FILE *to, const char *text, size_t indent)
 {
     struct slice rest = slice_text(text);
     while (rest.length > 0) {
-        struct slice line = visible_line(&rest, width() - indent);
+        struct slice line = terminal_take_line(&rest, width() - indent);
         fprintf(to, "%.*s\n", (int)line.length, (const char *)line.data);
         if (rest.length > 0)
             fprintf(to, "%*s", (int)indent, "");

@@ -3,15 +3,15 @@
 #include "path.h"
 
 static const struct grid_column columns[] = {
-    {"AT", "at", CELL_TIME, 0},
-    {"WHAT", "type", CELL_WORD, 0},
-    {"", "action", CELL_WORD, 0},
-    {"TOPIC", "topic", CELL_NAME, 1},
-    {"PUBLISHER", "publisher", CELL_WORD, 2},
-    {"NODE", "node", CELL_WORD, 5},
-    {"WHO", "who", CELL_NAME, 4},
-    {"DETAIL", "detail", CELL_TEXT, 3},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"AT", "at", VALUE_TIME, 0},
+    {"WHAT", "type", VALUE_WORD, 0},
+    {"", "action", VALUE_WORD, 0},
+    {"TOPIC", "topic", VALUE_NAME, 1},
+    {"PUBLISHER", "publisher", VALUE_WORD, 2},
+    {"NODE", "node", VALUE_WORD, 5},
+    {"WHO", "who", VALUE_NAME, 4},
+    {"DETAIL", "detail", VALUE_TEXT, 3},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -60,6 +60,6 @@ const struct subcommand command_history = {
               "deleted, circuits that opened or closed, and leaders.",
     .flags = flags,
     .example = "postoffice history --topic orders --type circuit",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };

@@ -21,7 +21,7 @@ bool is_number(const char *text)
            strspn(text, "0123456789") == length;
 }
 
-static const struct flag *described(const struct invocation *invocation,
+static const struct flag *find_flag(const struct invocation *invocation,
                                     const char *name)
 {
     const struct flag *flags[FLAGS_MAX];
@@ -37,7 +37,7 @@ static const struct flag *described(const struct invocation *invocation,
 static const struct invocation_value *
 last_value(const struct invocation *invocation, const char *name)
 {
-    (void)described(invocation, name);
+    (void)find_flag(invocation, name);
     for (unsigned i = invocation->value_count; i-- > 0;)
         if (strcmp(invocation->values[i].flag->name, name) == 0)
             return &invocation->values[i];
@@ -59,7 +59,7 @@ const char *flag_or_variable(const struct invocation *invocation,
                              const char *name)
 {
     char variable[64];
-    enum flag_kind kind = described(invocation, name)->kind;
+    enum flag_kind kind = find_flag(invocation, name)->kind;
     bool path = kind == FLAG_FILE || kind == FLAG_FOLDER;
     const char *text = flag_text(invocation, name);
     snprintf(variable, sizeof variable, "POSTOFFICE_%s", name);

@@ -3,7 +3,7 @@
 #include "invocation.h"
 
 #include "base/quantity.h"
-#include "flag_fault.h"
+#include "flag_error.h"
 
 #include <argp.h>
 #include <stdio.h>
@@ -74,7 +74,7 @@ static bool is_json(const char *text)
 }
 
 /* Turns "a|b|c" into "a, b or c". The result is valid until the next call. */
-static const char *choice_words(const char *choices)
+static const char *describe_choices(const char *choices)
 {
     static char words[256];
     size_t length = 0;
@@ -98,7 +98,7 @@ static bool take_number(const struct flag *flag, const char *text,
            *ret_number <= NUMBER_MAX;
 }
 
-static const char *expected_number(const struct flag *flag, const char *text)
+static const char *number_expectation(const struct flag *flag, const char *text)
 {
     static char words[192];
     const char *unit = quantity_words(quantity_unit_of(flag->value));
@@ -119,12 +119,12 @@ static const char *expected(const struct flag *flag, const char *text)
         return NULL;
     switch (flag->kind) {
     case FLAG_CHOICE:
-        words = flag->words != NULL ? flag->words : flag->value;
-        return is_one_of(text, words) ? NULL : choice_words(words);
+        words = flag->choices != NULL ? flag->choices : flag->value;
+        return is_one_of(text, words) ? NULL : describe_choices(words);
     case FLAG_BOOLEAN:
         return is_one_of(text, "true|false") ? NULL : "true or false";
     case FLAG_NUMBER:
-        return expected_number(flag, text);
+        return number_expectation(flag, text);
     case FLAG_JSON:
         return is_json(text) ? NULL : "JSON";
     case FLAG_PAIR:
@@ -216,7 +216,7 @@ static error_t parse_flag(int key, char *text, struct argp_state *state)
     if (key == 'h' || key == '?' || key == KEY_USAGE)
         answer_help(parse->invocation, key);
     if (key == ARGP_KEY_ERROR) /* Only a wrong flag gets here. */
-        flag_fault(parse->invocation, state->argv, state->next);
+        flag_error(parse->invocation, state->argv, state->next);
     if (key == ARGP_KEY_ARG) {
         take_argument(parse->invocation, text);
         return 0;

@@ -9,7 +9,7 @@ enum {
 };
 
 /* Removes the returned lines from the buffer. */
-static void forget_taken(struct lines *lines)
+static void compact(struct lines *lines)
 {
     struct encoder *buffer = &lines->buffer;
     if (lines->taken == 0)
@@ -26,7 +26,7 @@ static enum line_kind fill(struct lines *lines, bool wait)
     struct pollfd source = {.fd = lines->fd, .events = POLLIN};
     if (!wait && poll(&source, 1, 0) == 0)
         return LINE_NONE_YET;
-    forget_taken(lines);
+    compact(lines);
     uint8_t *to = encoder_extend(&lines->buffer, CHUNK_BYTES);
     ssize_t length = read(lines->fd, to, CHUNK_BYTES);
     lines->buffer.length -= CHUNK_BYTES - (size_t)(length > 0 ? length : 0);
@@ -55,7 +55,7 @@ static bool take(struct lines *lines, struct slice *ret_line)
 
 /* Truncates a long line to the limit, so that the result does not depend on the size of the
  * reads. */
-static enum line_kind judge(struct slice *line)
+static enum line_kind truncate_line(struct slice *line)
 {
     if (line->length <= LINE_BYTES_MAX)
         return LINE_TAKEN;
@@ -73,14 +73,14 @@ enum line_kind lines_next(struct lines *lines, bool wait,
             lines->number += !skipped;
             if (skipped)
                 continue;
-            return judge(ret_line);
+            return truncate_line(ret_line);
         }
         if (lines->ended)
             return LINE_END;
         size_t left = lines->buffer.length - lines->taken;
         if (skipped || left > LINE_BYTES_MAX) {
             *ret_line = slice_of(lines->buffer.data + lines->taken, left);
-            enum line_kind kind = judge(ret_line);
+            enum line_kind kind = truncate_line(ret_line);
             lines->taken = lines->buffer.length;
             lines->skipping = true;
             lines->number += !skipped;

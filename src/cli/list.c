@@ -122,7 +122,7 @@ static bool take_page(struct walk *walk, const char *base)
     return good;
 }
 
-static void say_end(const struct walk *walk, const char *none)
+static void print_footer(const struct walk *walk, const char *none)
 {
     (void)output_flush();
     grid_end(&walk->grid);
@@ -156,7 +156,7 @@ int client_list(const struct invocation *invocation, struct encoder *path,
     while (good && walk.cursor[0] != '\0' && walk.left > 0)
         good = take_page(&walk, encoder_text(path));
     if (good && !walk.prints_json)
-        say_end(&walk, none);
+        print_footer(&walk, none);
     client_free(walk.client);
     encoder_close(path);
     return good ? STATUS_DONE : STATUS_FAILED;

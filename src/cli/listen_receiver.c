@@ -115,7 +115,7 @@ static void add_header_value(struct encoder *out, const char *label,
     if (value.length == 0)
         return;
     encoder_bytes(out, slice_text(label));
-    visible_add(out, value);
+    terminal_escape(out, value);
 }
 
 /* "12:00:07 POST /hook, topic orders, message 17, attempt 1" */
@@ -127,9 +127,9 @@ static void add_summary(struct encoder *out, const struct head *head,
     localtime_r(&now, &parts);
     encoder_print(out, "%02d:%02d:%02d ", parts.tm_hour, parts.tm_min,
                   parts.tm_sec);
-    visible_add(out, head->method);
+    terminal_escape(out, head->method);
     encoder_u8(out, ' ');
-    visible_add(out, head->target);
+    terminal_escape(out, head->target);
     add_header_value(out, ", topic ", head, "postoffice-topic");
     if (header(head, "postoffice-test").length > 0)
         encoder_print(out, ", test message");
@@ -173,11 +173,11 @@ static void add_headers(struct encoder *out, const struct head *head, bool all)
         if (!all && is_among(field->name, omitted))
             continue;
         encoder_print(out, "  ");
-        visible_add(out, field->name);
+        terminal_escape(out, field->name);
         encoder_print(out, ": ");
-        visible_add(out, all || is_among(field->name, unmasked)
-                             ? field->value
-                             : slice_text("***"));
+        terminal_escape(out, all || is_among(field->name, unmasked)
+                                 ? field->value
+                                 : slice_text("***"));
         encoder_u8(out, '\n');
     }
 }
@@ -185,8 +185,8 @@ static void add_headers(struct encoder *out, const struct head *head, bool all)
 static void add_verdict(struct encoder *out, enum terminal_colour colour,
                         const char *text)
 {
-    encoder_print(out, "  %s%s%s\n", terminal_paint(colour), text,
-                  terminal_unpaint(colour));
+    encoder_print(out, "  %s%s%s\n", terminal_colour_on(colour), text,
+                  terminal_colour_off(colour));
 }
 
 /* Indents the body further than the verdicts, so that it cannot pass for one. */
@@ -194,7 +194,7 @@ static void add_body(struct encoder *out, struct slice body)
 {
     while (body.length > 0) {
         encoder_print(out, "    ");
-        visible_add(out, slice_take_until(&body, '\n'));
+        terminal_escape(out, slice_take_until(&body, '\n'));
         encoder_u8(out, '\n');
     }
 }
@@ -209,8 +209,8 @@ unsigned listen_receiver_take(struct listen_receiver *receiver,
     unsigned status = error != NULL ? 401 : next_status(receiver);
     enum terminal_colour colour = status < 300 ? COLOUR_GOOD : COLOUR_BAD;
     add_summary(out, head, now_seconds);
-    encoder_print(out, " -> %s%u%s\n", terminal_paint(colour), status,
-                  terminal_unpaint(colour));
+    encoder_print(out, " -> %s%u%s\n", terminal_colour_on(colour), status,
+                  terminal_colour_off(colour));
     add_headers(out, head, receiver->shows_all_headers);
     if (error != NULL)
         add_verdict(out, COLOUR_BAD, error);

@@ -70,7 +70,7 @@ static void add_command(struct encoder *out, const char *path,
     for (unsigned i = 0; i < count; i++)
         if (flags[i]->group == 0)
             add_flag(out, flags[i]);
-    if (command->talks)
+    if (command->uses_api)
         encoder_print(out, ".PP\n"
                            "It also takes the common options.\n");
     if (command->example != NULL) {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const char lists_messages[] = "postoffice search";
+static const char list_messages_command[] = "postoffice search";
 
 static struct encoder path_of(const struct invocation *invocation,
                               const char *after)
@@ -32,35 +32,35 @@ static struct slice member_of(struct slice object, const char *wanted)
 }
 
 static const struct grid_column delivery_columns[] = {
-    {"PUBLISHER", "publisher", CELL_WORD, 0},
-    {"STATE", "state", CELL_STATE, 0},
-    {"ATTEMPTS", "attempts", CELL_NUMBER, 3},
-    {"PROCESSED (UTC)", "processed_at", CELL_TIME, 2},
-    {"NEXT (UTC)", "next_attempt_at", CELL_TIME, 4},
-    {"LAST ERROR", "last_error.text", CELL_TEXT, 1},
-    {"TARGET", "target", CELL_NAME, 5},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"PUBLISHER", "publisher", VALUE_WORD, 0},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"ATTEMPTS", "attempts", VALUE_NUMBER, 3},
+    {"PROCESSED (UTC)", "processed_at", VALUE_TIME, 2},
+    {"NEXT (UTC)", "next_attempt_at", VALUE_TIME, 4},
+    {"LAST ERROR", "last_error.text", VALUE_TEXT, 1},
+    {"TARGET", "target", VALUE_NAME, 5},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static const struct grid_column attempt_columns[] = {
-    {"ATTEMPT", "number", CELL_NUMBER, 0},
-    {"STARTED (UTC)", "started_at", CELL_TIME, 2},
-    {"MS", "duration_ms", CELL_NUMBER, 1},
-    {"STATUS", "status", CELL_NUMBER, 0},
-    {"CLASS", "class", CELL_WORD, 0},
-    {"RESPONSE", "response", CELL_TEXT, 3},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"ATTEMPT", "number", VALUE_NUMBER, 0},
+    {"STARTED (UTC)", "started_at", VALUE_TIME, 2},
+    {"MS", "duration_ms", VALUE_NUMBER, 1},
+    {"STATUS", "status", VALUE_NUMBER, 0},
+    {"CLASS", "class", VALUE_WORD, 0},
+    {"RESPONSE", "response", VALUE_TEXT, 3},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 /* Prints the text as one line, or wrapped on a terminal. */
 static void print_text(const json_t *text)
 {
-    struct encoder visible = {0}, lines = {0};
-    cell_add(&visible, CELL_TEXT, text);
-    visible_wrap(&lines, encoder_slice(&visible), 0, 0);
+    struct encoder escaped = {0}, lines = {0};
+    value_format(&escaped, VALUE_TEXT, text);
+    terminal_wrap(&lines, encoder_slice(&escaped), 0, 0);
     fputs(encoder_text(&lines), stdout);
     encoder_close(&lines);
-    encoder_close(&visible);
+    encoder_close(&escaped);
 }
 
 static void show_headers(const json_t *attempt)
@@ -76,7 +76,7 @@ static void show_headers(const json_t *attempt)
     json_object_foreach(headers, name, value)
     {
         encoder_print(&out, "\n  %s: ", name);
-        visible_add(&out, slice_text(json_text_of(headers, name)));
+        terminal_escape(&out, slice_text(json_text_of(headers, name)));
     }
     puts(encoder_text(&out));
     encoder_close(&out);
@@ -109,15 +109,15 @@ static void show_deliveries(const json_t *deliveries, bool with_headers)
 
 static void print_message(struct slice body, bool with_headers)
 {
-    static const char *const apart[] = {"payload", "deliveries", NULL};
+    static const char *const skipped[] = {"payload", "deliveries", NULL};
     struct slice payload = member_of(member_of(body, "data"), "payload");
     json_t *answer = json_tree_read(body, false, NULL);
     const json_t *data = json_object_get(answer, "data");
-    struct encoder visible = {0};
-    sheet_print(data, apart);
-    visible_json(&visible, payload);
-    printf("\n%s\n", encoder_text(&visible));
-    encoder_close(&visible);
+    struct encoder escaped = {0};
+    details_print(data, skipped);
+    terminal_escape_json(&escaped, payload);
+    printf("\n%s\n", encoder_text(&escaped));
+    encoder_close(&escaped);
     show_deliveries(json_object_get(data, "deliveries"), with_headers);
     json_decref(answer);
 }
@@ -179,8 +179,8 @@ static const struct subcommand command_show = {
     .arguments = "ID",
     .flags = show_flags,
     .example = "postoffice message show 42",
-    .talks = true,
-    .lists = lists_messages,
+    .uses_api = true,
+    .list_command = list_messages_command,
     .run = show,
 };
 
@@ -234,8 +234,8 @@ static const struct subcommand command_retry = {
     .arguments = "ID",
     .flags = decision_flags,
     .example = "postoffice message retry 42 --publisher 3",
-    .talks = true,
-    .lists = lists_messages,
+    .uses_api = true,
+    .list_command = list_messages_command,
     .run = retry,
 };
 
@@ -246,8 +246,8 @@ static const struct subcommand command_discard = {
     .arguments = "ID",
     .flags = decision_flags,
     .example = "postoffice message discard 42 --publisher 3",
-    .talks = true,
-    .lists = lists_messages,
+    .uses_api = true,
+    .list_command = list_messages_command,
     .run = discard,
 };
 
@@ -266,11 +266,11 @@ const struct subcommand command_message = {
 static void show_explanation(const struct invocation *invocation,
                              const json_t *data)
 {
-    static const char *const apart[] = {"text", NULL};
+    static const char *const skipped[] = {"text", NULL};
     (void)invocation;
     print_text(json_object_get(data, "text"));
     putchar('\n');
-    sheet_print(data, apart);
+    details_print(data, skipped);
 }
 
 /* Prints one line per publisher. */
@@ -318,7 +318,7 @@ const struct subcommand command_explain = {
     .arguments = "MESSAGE",
     .flags = explain_flags,
     .example = "postoffice explain 42 --publisher 3",
-    .talks = true,
-    .lists = lists_messages,
+    .uses_api = true,
+    .list_command = list_messages_command,
     .run = explain,
 };

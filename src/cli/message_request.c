@@ -14,14 +14,14 @@ static void show_request(const struct invocation *invocation,
     json_t *value;
     (void)invocation;
     encoder_print(&out, "%s ", json_text_of(data, "method"));
-    visible_add(&out, slice_text(json_text_of(data, "url")));
+    terminal_escape(&out, slice_text(json_text_of(data, "url")));
     json_object_foreach(json_object_get(data, "headers"), name, value)
     {
         encoder_print(&out, "\n%s: ", name);
-        visible_add(&out, slice_text(json_string_value(value)));
+        terminal_escape(&out, slice_text(json_string_value(value)));
     }
     encoder_print(&out, "\n\n");
-    visible_json(&out, slice_text(json_text_of(data, "body")));
+    terminal_escape_json(&out, slice_text(json_text_of(data, "body")));
     puts(encoder_text(&out));
     encoder_close(&out);
 }
@@ -52,7 +52,7 @@ const struct subcommand command_message_request = {
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice message request 42 --publisher 3",
-    .talks = true,
-    .lists = "postoffice search",
+    .uses_api = true,
+    .list_command = "postoffice search",
     .run = run,
 };

@@ -2,16 +2,16 @@
 
 #include "base/json_scan.h"
 
-enum completeness { WHOLE, CUT_SHORT, MALFORMED };
+enum completeness { COMPLETE, INCOMPLETE, MALFORMED };
 
 /* Returns whether the text is complete JSON, the beginning of JSON, or neither. */
-static enum completeness look_at(struct slice text)
+static enum completeness classify(struct slice text)
 {
     struct json_scan scan = json_scan_of(text);
     struct json_value value;
     if (json_scan_value(&scan, &value) && json_scan_end(&scan))
-        return WHOLE;
-    return scan.at == scan.end ? CUT_SHORT : MALFORMED;
+        return COMPLETE;
+    return scan.at == scan.end ? INCOMPLETE : MALFORMED;
 }
 
 /* Counts the open brackets outside of strings. Returns false if the line closes too many, or
@@ -33,34 +33,35 @@ static bool follow_brackets(struct slice line, uint64_t *depth)
     return !quoted;
 }
 
-static enum multiline_verdict judge(struct multiline *multiline, bool sound,
-                                    struct slice *ret_text)
+static enum multiline_result check_text(struct multiline *multiline,
+                                        bool balanced, struct slice *ret_text)
 {
     struct slice text = encoder_slice(&multiline->text);
     /* Parsing the whole text again for each line would take quadratic time. */
-    if (sound && multiline->depth > 0 && multiline->lines > 2)
+    if (balanced && multiline->depth > 0 && multiline->lines > 2)
         return MULTILINE_OPEN;
-    enum completeness found = look_at(text);
-    if (sound && multiline->depth > 0 && found == CUT_SHORT)
+    enum completeness found = classify(text);
+    if (balanced && multiline->depth > 0 && found == INCOMPLETE)
         return MULTILINE_OPEN;
     bool second = multiline->lines == 2;
     multiline->lines = 0;
     multiline->depth = 0;
     *ret_text = text;
-    if (found == WHOLE)
+    if (found == COMPLETE)
         return MULTILINE_WHOLE;
     return second ? MULTILINE_BAD_BEFORE : MULTILINE_BAD;
 }
 
-enum multiline_verdict multiline_add(struct multiline *multiline,
-                                     struct slice line, struct slice *ret_text)
+enum multiline_result multiline_add(struct multiline *multiline,
+                                    struct slice line, struct slice *ret_text)
 {
     if (multiline->lines++ == 0)
         multiline->text.length = 0;
     else
         encoder_u8(&multiline->text, ' ');
     encoder_bytes(&multiline->text, line);
-    return judge(multiline, follow_brackets(line, &multiline->depth), ret_text);
+    return check_text(multiline, follow_brackets(line, &multiline->depth),
+                      ret_text);
 }
 
 void multiline_drop(struct multiline *multiline)

@@ -20,7 +20,7 @@ struct multiline {
     uint64_t depth; /* The number of open brackets. */
 };
 
-enum multiline_verdict {
+enum multiline_result {
     MULTILINE_WHOLE, /* *ret_text is a JSON text, valid until the next call. */
     MULTILINE_OPEN,  /* The text needs more lines. */
     MULTILINE_BAD,   /* The buffered lines, including this one, are not JSON. */
@@ -28,8 +28,8 @@ enum multiline_verdict {
     MULTILINE_BAD_BEFORE,
 };
 
-enum multiline_verdict multiline_add(struct multiline *multiline,
-                                     struct slice line, struct slice *ret_text);
+enum multiline_result multiline_add(struct multiline *multiline,
+                                    struct slice line, struct slice *ret_text);
 /* Discards the buffered lines. */
 void multiline_drop(struct multiline *multiline);
 void multiline_close(struct multiline *multiline);

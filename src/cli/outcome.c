@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void add_visible(struct encoder *line, const char *format,
+static void add_escaped(struct encoder *line, const char *format,
                         va_list arguments)
 {
     char *text;
     if (vasprintf(&text, format, arguments) < 0)
         abort();
-    visible_add(line, slice_text(text));
+    terminal_escape(line, slice_text(text));
     free(text);
 }
 
@@ -23,11 +23,11 @@ void outcome_print(const json_t *data, const char *format, ...)
     struct encoder line = {0};
     va_list arguments;
     if (!terminal_is_output()) {
-        sheet_print(data, NULL);
+        details_print(data, NULL);
         return;
     }
     va_start(arguments, format);
-    add_visible(&line, format, arguments);
+    add_escaped(&line, format, arguments);
     va_end(arguments);
     puts(encoder_text(&line));
     encoder_close(&line);
@@ -43,26 +43,26 @@ void outcome_changes(const struct invocation *invocation, const json_t *data,
     json_object_foreach(asked, name, value)
     {
         encoder_print(out, "%s%s ", between, name);
-        cell_add(out, CELL_TEXT, json_object_get(data, name));
+        value_format(out, VALUE_TEXT, json_object_get(data, name));
         between = ", ";
     }
     json_decref(asked);
 }
 
-bool outcome_can_ask(void)
+bool outcome_is_interactive(void)
 {
     return isatty(STDIN_FILENO) != 0 && terminal_is_output();
 }
 
-bool outcome_agreed(const char *format, ...)
+bool outcome_confirm(const char *format, ...)
 {
     char answer[16] = "";
     struct encoder line = {0};
     va_list arguments;
-    if (!outcome_can_ask())
+    if (!outcome_is_interactive())
         return true;
     va_start(arguments, format);
-    add_visible(&line, format, arguments);
+    add_escaped(&line, format, arguments);
     va_end(arguments);
     (void)output_flush();
     fprintf(stderr, "%s [y/N] ", encoder_text(&line));

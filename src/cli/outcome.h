@@ -18,9 +18,9 @@ void outcome_changes(const struct invocation *invocation, const json_t *data,
                      struct encoder *out);
 
 /* Returns whether standard input and output are a terminal. */
-bool outcome_can_ask(void);
+bool outcome_is_interactive(void);
 /* Asks a yes-or-no question. Returns true without asking if there is no terminal. */
-bool outcome_agreed(const char *format, ...)
+bool outcome_confirm(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
 
 #endif

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-const char lists_publishers[] = "postoffice publisher list";
+const char list_publishers_command[] = "postoffice publisher list";
 
 struct encoder publisher_path(const struct invocation *invocation,
                               const char *after)
@@ -20,26 +20,26 @@ struct encoder publisher_path(const struct invocation *invocation,
 void publisher_show(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    sheet_print(data, NULL);
+    details_print(data, NULL);
 }
 
 /* ---- list, show ---- */
 
 /* Scripts read columns by position, so add new ones just before the last. */
 static const struct grid_column columns[] = {
-    {"ID", "id", CELL_WORD, 0},
-    {"TOPIC", "topic", CELL_NAME, 1},
-    {"TARGET", "target", CELL_NAME, 0},
-    {"STATE", "state", CELL_STATE, 0},
-    {"BACKLOG", "backlog", CELL_NUMBER, 0},
-    {"OLDEST", "oldest_undelivered_at", CELL_AGE, 3},
-    {"DEAD", "dead", CELL_NUMBER, 4},
-    {"RATE/S", "rate_per_second", CELL_NUMBER, 6},
-    {"RETRYING", "retrying", CELL_NUMBER, 7},
-    {"IN/S", "published_per_second", CELL_NUMBER, 8},
-    {"LATENCY MS", "latency_ms", CELL_NUMBER, 9},
-    {"LAST ERROR", "last_error.text", CELL_TEXT, 5},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"ID", "id", VALUE_WORD, 0},
+    {"TOPIC", "topic", VALUE_NAME, 1},
+    {"TARGET", "target", VALUE_NAME, 0},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"BACKLOG", "backlog", VALUE_NUMBER, 0},
+    {"OLDEST", "oldest_undelivered_at", VALUE_AGE, 3},
+    {"DEAD", "dead", VALUE_NUMBER, 4},
+    {"RATE/S", "rate_per_second", VALUE_NUMBER, 6},
+    {"RETRYING", "retrying", VALUE_NUMBER, 7},
+    {"IN/S", "published_per_second", VALUE_NUMBER, 8},
+    {"LATENCY MS", "latency_ms", VALUE_NUMBER, 9},
+    {"LAST ERROR", "last_error.text", VALUE_TEXT, 5},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -93,7 +93,7 @@ static const struct subcommand command_list = {
     .flags = filter_flags,
     .example = "postoffice publisher list --topic orders --state circuit_open\n"
                "postoffice publisher list --sort oldest_undelivered_at",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };
 
@@ -108,8 +108,8 @@ static const struct subcommand command_show = {
     .summary = "show one publisher: its options, state and last error",
     .arguments = "ID",
     .example = "postoffice publisher show 3",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = show,
 };
 
@@ -143,8 +143,8 @@ static const struct subcommand command_pause = {
     .arguments = "ID",
     .flags = pause_flags,
     .example = "postoffice publisher pause 3 --reason 'release of the shop'",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = pause_it,
 };
 
@@ -152,7 +152,7 @@ static void show_secret(const struct invocation *invocation, const json_t *data)
 {
     struct encoder secret = {0};
     (void)invocation;
-    cell_add(&secret, CELL_WORD, json_object_get(data, "secret"));
+    value_format(&secret, VALUE_WORD, json_object_get(data, "secret"));
     printf("%s\n", encoder_text(&secret));
     fputs("(shown only once; the old secret also signs for 24 hours)\n",
           stderr);
@@ -170,8 +170,8 @@ static const struct subcommand command_rotate = {
     .summary = "give a publisher a new secret and print it",
     .arguments = "ID",
     .example = "postoffice publisher rotate-secret 3",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = rotate,
 };
 

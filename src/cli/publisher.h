@@ -6,7 +6,7 @@
 
 /* The flags that `create` and `change` share. */
 extern const struct flag publisher_flags[];
-extern const char lists_publishers[];
+extern const char list_publishers_command[];
 
 /* Returns /api/publishers/ID followed by `after`, which may be NULL. */
 struct encoder publisher_path(const struct invocation *invocation,

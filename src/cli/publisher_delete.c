@@ -46,7 +46,7 @@ static enum verdict ask(const struct invocation *invocation,
     }
     if (!count_messages(publisher, &counts))
         return NOTHING_TO_LOSE;
-    bool agreed = outcome_agreed(
+    bool agreed = outcome_confirm(
         "Publisher %s (%s to %s) has messages that were not "
         "delivered: %s. Delete it with them?",
         argument_at(invocation, 0), json_text_of(publisher, "topic"),
@@ -62,7 +62,7 @@ static void show_deleted(const struct invocation *invocation,
     printf("publisher %s is deleted\n", argument_at(invocation, 0));
 }
 
-/* Returns the exit status, or STATUS_GO_ON if the caller should delete it unconditionally. */
+/* Returns the exit status, or STATUS_CONTINUE if the caller should delete it unconditionally. */
 static int delete_carefully(const struct invocation *invocation,
                             struct client *client, const char *path)
 {
@@ -70,14 +70,14 @@ static int delete_carefully(const struct invocation *invocation,
     if (verdict == KEEP)
         fputs("nothing was deleted\n", stderr);
     if (verdict != NOTHING_TO_LOSE)
-        return verdict == KEEP ? STATUS_FAILED : STATUS_GO_ON;
+        return verdict == KEEP ? STATUS_FAILED : STATUS_CONTINUE;
     struct encoder settled = publisher_path(invocation, "?if_settled=true");
     struct answer answer = client_call(
         client, &(struct client_request){.method = "DELETE",
                                          .path = encoder_text(&settled)});
     encoder_close(&settled);
     if (answer_refuses(&answer, "if_settled"))
-        return STATUS_GO_ON;
+        return STATUS_CONTINUE;
     if (answer.status != 204)
         client_report(client, invocation, &answer);
     else if (!flag_given(invocation, "json"))
@@ -88,13 +88,13 @@ static int delete_carefully(const struct invocation *invocation,
 static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, NULL);
-    int status = STATUS_GO_ON;
-    if (!flag_given(invocation, "force") && outcome_can_ask()) {
+    int status = STATUS_CONTINUE;
+    if (!flag_given(invocation, "force") && outcome_is_interactive()) {
         struct client *client = client_new(invocation);
         status = delete_carefully(invocation, client, encoder_text(&path));
         client_free(client);
     }
-    if (status == STATUS_GO_ON)
+    if (status == STATUS_CONTINUE)
         return client_ask(invocation, "DELETE", &path, NULL, show_deleted);
     encoder_close(&path);
     return status;
@@ -115,7 +115,7 @@ const struct subcommand command_publisher_delete = {
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice publisher delete 3",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = run,
 };

@@ -38,15 +38,15 @@ int discard_ask(const struct invocation *invocation, struct client *client,
         return STATUS_FAILED;
     }
     if (count == 0 && least[0] == '\0' && flag_given(invocation, "json"))
-        return STATUS_GO_ON; /* A script expects a JSON answer. */
+        return STATUS_CONTINUE; /* A script expects a JSON answer. */
     if (count == 0 && least[0] == '\0') {
         fputs("there are no such messages to discard\n", stderr);
         return STATUS_DONE;
     }
     fprintf(stderr, "%s%lld undelivered messages of publisher %s match\n",
             least, count, argument_at(invocation, 0));
-    if (outcome_agreed("Discard them? They are never sent."))
-        return STATUS_GO_ON;
+    if (outcome_confirm("Discard them? They are never sent."))
+        return STATUS_CONTINUE;
     fputs("nothing was discarded\n", stderr);
     return STATUS_FAILED;
 }
@@ -96,10 +96,10 @@ static int run(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, "/replay");
     struct client *client = client_new(invocation);
-    int status = STATUS_GO_ON;
+    int status = STATUS_CONTINUE;
     if (!flag_given(invocation, "force"))
         status = discard_ask(invocation, client, encoder_text(&path));
-    if (status == STATUS_GO_ON)
+    if (status == STATUS_CONTINUE)
         status = discard(invocation, client, encoder_text(&path));
     client_free(client);
     encoder_close(&path);
@@ -122,7 +122,7 @@ const struct subcommand command_publisher_discard = {
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice publisher discard 3 --state dead --class timeout",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = run,
 };

@@ -10,7 +10,7 @@
 
 /* Warns of older messages, because many users expect a subscription to begin with the next
  * one. */
-static void tell_older(const json_t *data)
+static void warn_of_older(const json_t *data)
 {
     long long older = json_count_of(data, "backlog");
     if (older > 0)
@@ -28,7 +28,7 @@ static void show_created(const struct invocation *invocation,
                   flag_given(invocation, "paused") ? ", paused" : "",
                   json_text_of(data, "topic"), json_text_of(data, "target"));
     (void)output_flush();
-    tell_older(data);
+    warn_of_older(data);
 }
 
 static void show_found(const struct invocation *invocation, const json_t *data)
@@ -105,7 +105,7 @@ const struct subcommand command_publisher_create = {
         "https://crm.example.com/hook\n"
         "postoffice publisher create -t orders --target "
         "https://crm.example.com/hook --ordering key --seconds-timeout 10s",
-    .talks = true,
+    .uses_api = true,
     .run = create,
 };
 
@@ -148,7 +148,7 @@ const struct subcommand command_publisher_change = {
     .arguments = "ID",
     .flags = change_flags,
     .example = "postoffice publisher change 3 --max-in-flight 64 --filter=",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = change,
 };

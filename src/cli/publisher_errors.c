@@ -6,14 +6,14 @@
 #include <stdio.h>
 
 static const struct grid_column columns[] = {
-    {"CLASS", "class", CELL_WORD, 0},
-    {"STATUS", "status", CELL_NUMBER, 0},
-    {"ATTEMPTS", "attempts", CELL_NUMBER, 0},
-    {"DEAD", "dead", CELL_NUMBER, 0},
-    {"FIRST", "first_at", CELL_AGE, 2},
-    {"LAST", "last_at", CELL_AGE, 0},
-    {"LAST ANSWER", "text", CELL_TEXT, 1},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"CLASS", "class", VALUE_WORD, 0},
+    {"STATUS", "status", VALUE_NUMBER, 0},
+    {"ATTEMPTS", "attempts", VALUE_NUMBER, 0},
+    {"DEAD", "dead", VALUE_NUMBER, 0},
+    {"FIRST", "first_at", VALUE_AGE, 2},
+    {"LAST", "last_at", VALUE_AGE, 0},
+    {"LAST ANSWER", "text", VALUE_TEXT, 1},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static void show_errors(const struct invocation *invocation, const json_t *data)
@@ -36,7 +36,7 @@ const struct subcommand command_publisher_errors = {
     .summary = "list why attempts failed in the last 24 hours",
     .arguments = "ID",
     .example = "postoffice publisher errors 3",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = errors,
 };

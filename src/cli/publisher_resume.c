@@ -86,7 +86,7 @@ const struct subcommand command_publisher_resume = {
     .flags = flags,
     .example = "postoffice publisher resume 3\n"
                "postoffice publisher resume --reason 'release of the shop'",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = run,
 };

@@ -11,17 +11,17 @@ static void report_failure(const struct invocation *invocation,
                            const json_t *test)
 {
     long long status = json_count_of(test, "status");
-    struct encoder words = {0};
-    visible_add(&words, slice_text(json_text_of(test, "class")));
+    struct encoder reason = {0};
+    terminal_escape(&reason, slice_text(json_text_of(test, "class")));
     if (status != 0)
-        encoder_print(&words, ", the target answered %lld", status);
+        encoder_print(&reason, ", the target answered %lld", status);
     fprintf(stderr, "postoffice: the test message did not arrive: %s\n",
-            encoder_text(&words));
+            encoder_text(&reason));
     fprintf(stderr,
             "  `postoffice publisher show %s' has the target; its own log may "
             "say more.\n",
             argument_at(invocation, 0));
-    encoder_close(&words);
+    encoder_close(&reason);
 }
 
 /* Builds the request's body. The payload goes into it byte for byte. */
@@ -59,7 +59,7 @@ static int run(struct invocation *invocation)
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else
-        sheet_print(test, NULL);
+        details_print(test, NULL);
     (void)output_flush();
     if (answer.status == 200 && !arrived)
         report_failure(invocation, test);
@@ -81,7 +81,7 @@ const struct subcommand command_publisher_test = {
     .example =
         "postoffice publisher test 3\n"
         "postoffice publisher test 3 '{\"order\": 17}' --attribute kind=new",
-    .talks = true,
-    .lists = lists_publishers,
+    .uses_api = true,
+    .list_command = list_publishers_command,
     .run = run,
 };

@@ -29,8 +29,8 @@ static void warn(const struct recover_plan *plan)
     (void)output_flush();
 }
 
-static int go_on_alone(struct recover_plan *plan, const char *address,
-                       struct error *error)
+static int force_new_cluster(struct recover_plan *plan, const char *address,
+                             struct error *error)
 {
     if (plan->needless) {
         puts("This node has no other members: there is nothing to recover.");
@@ -41,8 +41,8 @@ static int go_on_alone(struct recover_plan *plan, const char *address,
                          "the log does not say where members reach this node: "
                          "name the address with --raft-advertise");
     warn(plan);
-    return recover_alone(plan, address != NULL ? address : plan->address,
-                         error);
+    return recover_force_new_cluster(
+        plan, address != NULL ? address : plan->address, error);
 }
 
 static int recover(struct invocation *invocation)
@@ -53,9 +53,9 @@ static int recover(struct invocation *invocation)
     const char *address = flag_or_variable(invocation, "raft-advertise");
     if (path == NULL)
         usage_error(invocation, "name the node's directory: --data-dir DIR");
-    int rc = recover_look(path, flag_node_id(invocation), &plan, &error);
+    int rc = recover_prepare(path, flag_node_id(invocation), &plan, &error);
     if (rc == 0) {
-        rc = go_on_alone(&plan, address, &error);
+        rc = force_new_cluster(&plan, address, &error);
         recover_close(&plan);
     }
     if (rc != 0) {

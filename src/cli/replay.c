@@ -18,7 +18,7 @@ static struct encoder path_of(const char *identity)
 static void show_replay(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    sheet_print(data, NULL);
+    details_print(data, NULL);
 }
 
 /* ---- start ---- */
@@ -52,11 +52,12 @@ static int start(struct invocation *invocation)
     const char *action = flag_text(invocation, "action");
     bool discards = action != NULL && strcmp(action, "discard") == 0;
     path_add(&path, "/api/publishers/", argument_at(invocation, 0), "/replay");
-    if (discards && !flag_given(invocation, "dry-run") && outcome_can_ask()) {
+    if (discards && !flag_given(invocation, "dry-run") &&
+        outcome_is_interactive()) {
         struct client *client = client_new(invocation);
         int status = discard_ask(invocation, client, encoder_text(&path));
         client_free(client);
-        if (status != STATUS_GO_ON) {
+        if (status != STATUS_CONTINUE) {
             encoder_close(&path);
             return status;
         }
@@ -89,25 +90,25 @@ static const struct subcommand command_start = {
     .example =
         "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
         "postoffice replay start 3 --state dead",
-    .talks = true,
-    .lists = "postoffice publisher list",
+    .uses_api = true,
+    .list_command = "postoffice publisher list",
     .run = start,
 };
 
 /* ---- list, show, watch, cancel ---- */
 
 static const struct grid_column columns[] = {
-    {"ID", "id", CELL_WORD, 0},
-    {"STARTED (UTC)", "started_at", CELL_TIME, 2},
-    {"PUBLISHER", "publisher", CELL_WORD, 0},
-    {"TOPIC", "topic", CELL_NAME, 1},
-    {"ACTION", "action", CELL_WORD, 4},
-    {"STATE", "state", CELL_STATE, 0},
-    {"MATCHED", "matched", CELL_NUMBER, 0},
-    {"DONE", "done", CELL_NUMBER, 0},
-    {"DEAD", "dead", CELL_NUMBER, 3},
-    {"BY", "asked_by", CELL_NAME, 5},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"ID", "id", VALUE_WORD, 0},
+    {"STARTED (UTC)", "started_at", VALUE_TIME, 2},
+    {"PUBLISHER", "publisher", VALUE_WORD, 0},
+    {"TOPIC", "topic", VALUE_NAME, 1},
+    {"ACTION", "action", VALUE_WORD, 4},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"MATCHED", "matched", VALUE_NUMBER, 0},
+    {"DONE", "done", VALUE_NUMBER, 0},
+    {"DEAD", "dead", VALUE_NUMBER, 3},
+    {"BY", "asked_by", VALUE_NAME, 5},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -140,7 +141,7 @@ static const struct subcommand command_list = {
     .summary = "list replays, newest first",
     .flags = filter_flags,
     .example = "postoffice replay list --state running",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };
 
@@ -155,8 +156,8 @@ static const struct subcommand command_show = {
     .summary = "show the progress of a replay",
     .arguments = "ID",
     .example = "postoffice replay show 5",
-    .talks = true,
-    .lists = "postoffice replay list",
+    .uses_api = true,
+    .list_command = "postoffice replay list",
     .run = show,
 };
 
@@ -170,7 +171,7 @@ static int watch(struct invocation *invocation)
     else if (flag_given(invocation, "json"))
         answer_print(&answer);
     else
-        sheet_print(json_object_get(answer.json, "data"), NULL);
+        details_print(json_object_get(answer.json, "data"), NULL);
     int status = answer.status == 200 ? STATUS_DONE : STATUS_FAILED;
     client_free(client);
     encoder_close(&path);
@@ -182,8 +183,8 @@ static const struct subcommand command_watch = {
     .summary = "follow a replay until it has ended",
     .arguments = "ID",
     .example = "postoffice replay watch 5",
-    .talks = true,
-    .lists = "postoffice replay list",
+    .uses_api = true,
+    .list_command = "postoffice replay list",
     .run = watch,
 };
 
@@ -206,8 +207,8 @@ static const struct subcommand command_cancel = {
         "cancel a replay; messages that it has already matched are still sent",
     .arguments = "ID",
     .example = "postoffice replay cancel 5",
-    .talks = true,
-    .lists = "postoffice replay list",
+    .uses_api = true,
+    .list_command = "postoffice replay list",
     .run = cancel,
 };
 

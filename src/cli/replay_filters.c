@@ -17,7 +17,7 @@ const struct flag replay_filters[] = {
      .letter = 's',
      .kind = FLAG_CHOICE,
      .value = "STATE",
-     .words = "pending|retrying|delivered|dead|ambiguous|discarded|filtered",
+     .choices = "pending|retrying|delivered|dead|ambiguous|discarded|filtered",
      .place = PLACE_BODY,
      .repeated = true,
      .help = "only messages in this state (pending, retrying, delivered, dead, "
@@ -25,7 +25,7 @@ const struct flag replay_filters[] = {
     {.name = "class",
      .kind = FLAG_CHOICE,
      .value = "CLASS",
-     .words = FAILURE_CLASSES,
+     .choices = FAILURE_CLASSES,
      .place = PLACE_BODY,
      .help =
          "only messages whose last error is of this class, such as timeout, "

@@ -6,18 +6,18 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { WATCH_US = 500 * 1000, PATIENCE_MS = 60 * 1000 };
+enum { WATCH_US = 500 * 1000, TIMEOUT_MS = 60 * 1000 };
 
-static void show_step(const json_t *data)
+static void show_progress(const json_t *data)
 {
     const json_t *publisher = json_object_get(data, "publisher_state");
     struct encoder line = {0};
-    cell_add(&line, CELL_NUMBER, json_object_get(data, "done"));
+    value_format(&line, VALUE_NUMBER, json_object_get(data, "done"));
     encoder_print(&line, " done of ");
-    cell_add(&line, CELL_NUMBER, json_object_get(data, "matched"));
+    value_format(&line, VALUE_NUMBER, json_object_get(data, "matched"));
     if (strcmp(json_text_of(publisher, "state"), "active") != 0) {
         encoder_print(&line, ", the publisher is ");
-        cell_add(&line, CELL_WORD, json_object_get(publisher, "state"));
+        value_format(&line, VALUE_WORD, json_object_get(publisher, "state"));
     }
     fprintf(stderr, "\r%s\033[K", encoder_text(&line));
     encoder_close(&line);
@@ -27,29 +27,29 @@ struct answer replay_watch(struct client *client, const char *path,
                            bool started)
 {
     struct client_request request = {.method = "GET", .path = path};
-    bool steps = isatty(STDERR_FILENO) != 0;
-    uint64_t heard_ms = clock_ms();
-    bool away = false;
+    bool shows_progress = isatty(STDERR_FILENO) != 0;
+    uint64_t answered_ms = clock_ms();
+    bool unreachable = false;
     struct answer answer;
     while (true) {
         answer = client_call(client, &request);
         const json_t *data = json_object_get(answer.json, "data");
         if (strcmp(json_text_of(data, "state"), "running") == 0) {
-            heard_ms = clock_ms();
+            answered_ms = clock_ms();
             started = true;
-            if (steps)
-                show_step(data);
-        } else if (!started || !answer_may_pass(&answer) ||
-                   clock_ms() - heard_ms >= PATIENCE_MS) {
+            if (shows_progress)
+                show_progress(data);
+        } else if (!started || !answer_is_transient(&answer) ||
+                   clock_ms() - answered_ms >= TIMEOUT_MS) {
             break;
-        } else if (!away) {
+        } else if (!unreachable) {
             fprintf(stderr, "%s(%s does not answer; retrying)\n",
-                    steps ? "\r\033[K" : "", client_url(client));
+                    shows_progress ? "\r\033[K" : "", client_url(client));
         }
-        away = answer.status != 200;
+        unreachable = answer.status != 200;
         usleep(WATCH_US);
     }
-    if (steps)
+    if (shows_progress)
         fputs("\r\033[K", stderr);
     return answer;
 }

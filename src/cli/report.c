@@ -6,26 +6,26 @@
 #include <stdio.h>
 
 /* Prints an escaped line to standard error. */
-static void say(const char *before, const char *text, const char *after)
+static void print_line(const char *before, const char *text, const char *after)
 {
     struct encoder line = {0};
-    visible_add(&line, slice_text(text));
+    terminal_escape(&line, slice_text(text));
     fprintf(stderr, "%s%.*s%s\n", before, (int)line.length, encoder_text(&line),
             after);
     encoder_close(&line);
 }
 
-static void report_silence(const struct client *client,
-                           const struct answer *answer)
+static void report_no_answer(const struct client *client,
+                             const struct answer *answer)
 {
     fprintf(stderr, "postoffice: no answer from %s: ", client_url(client));
-    say("", answer->words, "");
-    advise_on_silence(client, answer->failure);
+    print_line("", answer->error_text, "");
+    advise_on_no_answer(client, answer->failure);
 }
 
 /* ---- Translating fields into flags ---- */
 
-static bool is_of_name(char c)
+static bool is_name_character(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
 }
@@ -37,9 +37,9 @@ static void add_translated(struct encoder *out, const char *text,
                            const struct invocation *invocation)
 {
     while (*text != '\0') {
-        bool query = *text == '?' && is_of_name(text[1]);
+        bool query = *text == '?' && is_name_character(text[1]);
         size_t length = query;
-        while (is_of_name(text[length]))
+        while (is_name_character(text[length]))
             length++;
         struct slice name = slice_of(text + query, length - query);
         bool plain = !query && memchr(name.data, '_', name.length) == NULL;
@@ -56,40 +56,40 @@ static void add_translated(struct encoder *out, const char *text,
 }
 
 /* Returns the body member, parameter or header that an error is about. */
-static const char *place_of(const json_t *error)
+static const char *field_of(const json_t *error)
 {
-    static const char *const places[] = {"pointer", "parameter", "header"};
-    const char *place = NULL;
-    for (size_t i = 0; place == NULL && i < 3; i++)
-        place = json_string_value(json_object_get(error, places[i]));
-    return place != NULL && place[0] == '/' ? place + 1 : place;
+    static const char *const keys[] = {"pointer", "parameter", "header"};
+    const char *field = NULL;
+    for (size_t i = 0; field == NULL && i < 3; i++)
+        field = json_string_value(json_object_get(error, keys[i]));
+    return field != NULL && field[0] == '/' ? field + 1 : field;
 }
 
 /* Appends "--seconds-timeout is invalid: ...", or "errors/0: ..." if the member has no flag. */
 static void add_error(struct encoder *out, const json_t *error,
                       const struct invocation *invocation)
 {
-    const char *place = place_of(error);
+    const char *field = field_of(error);
     const char *detail = json_string_value(json_object_get(error, "detail"));
-    if (place != NULL) {
-        size_t length = strcspn(place, "/");
-        if (flag_of_member(invocation, slice_of(place, length), out))
-            encoder_print(out, place[length] == '\0' ? " " : ": %s ",
-                          place + length);
+    if (field != NULL) {
+        size_t length = strcspn(field, "/");
+        if (flag_of_member(invocation, slice_of(field, length), out))
+            encoder_print(out, field[length] == '\0' ? " " : ": %s ",
+                          field + length);
         else
-            encoder_print(out, "%s: ", place);
+            encoder_print(out, "%s: ", field);
     }
     add_translated(out, detail != NULL ? detail : "is refused", invocation);
 }
 
 /* Returns whether the problem's detail only repeats its first error. */
-static bool is_about(const char *words, const json_t *error)
+static bool repeats_error(const char *detail_text, const json_t *error)
 {
-    const char *place = place_of(error);
-    size_t length = place == NULL ? 0 : strcspn(place, "/");
-    return length > 0 && strncmp(words, place, length) == 0 &&
-           (words[length] == ':' || words[length] == '/' ||
-            words[length] == '.');
+    const char *field = field_of(error);
+    size_t length = field == NULL ? 0 : strcspn(field, "/");
+    return length > 0 && strncmp(detail_text, field, length) == 0 &&
+           (detail_text[length] == ':' || detail_text[length] == '/' ||
+            detail_text[length] == '.');
 }
 
 /* Prints the problem on the current line, and each further error on its own line. */
@@ -97,32 +97,34 @@ static void report_problem(const json_t *problem,
                            const struct invocation *invocation)
 {
     const json_t *errors = json_object_get(problem, "errors");
-    const char *words = json_string_value(json_object_get(problem, "detail"));
-    struct encoder told = {0};
+    const char *detail_text =
+        json_string_value(json_object_get(problem, "detail"));
+    struct encoder printed = {0};
     size_t i;
     json_t *error;
-    if (words == NULL)
-        words = json_string_value(json_object_get(problem, "title"));
-    if (words == NULL)
-        words = "the response has no error message";
+    if (detail_text == NULL)
+        detail_text = json_string_value(json_object_get(problem, "title"));
+    if (detail_text == NULL)
+        detail_text = "the response has no error message";
     if (json_array_size(errors) == 0 ||
-        !is_about(words, json_array_get(errors, 0))) {
-        add_translated(&told, words, invocation);
-        say("", encoder_text(&told), "");
+        !repeats_error(detail_text, json_array_get(errors, 0))) {
+        add_translated(&printed, detail_text, invocation);
+        print_line("", encoder_text(&printed), "");
     }
     json_array_foreach(errors, i, error)
     {
         struct encoder line = {0};
         add_error(&line, error, invocation);
         /* The detail may already contain this error. */
-        if (told.length == 0 ||
-            strstr(encoder_text(&told), encoder_text(&line)) == NULL)
-            say(told.length == 0 ? "" : "  ", encoder_text(&line), "");
-        encoder_bytes(&told, encoder_slice(&line));
-        encoder_u8(&told, '\n');
+        if (printed.length == 0 ||
+            strstr(encoder_text(&printed), encoder_text(&line)) == NULL)
+            print_line(printed.length == 0 ? "" : "  ", encoder_text(&line),
+                       "");
+        encoder_bytes(&printed, encoder_slice(&line));
+        encoder_u8(&printed, '\n');
         encoder_close(&line);
     }
-    encoder_close(&told);
+    encoder_close(&printed);
 }
 
 void client_report(const struct client *client,
@@ -130,7 +132,7 @@ void client_report(const struct client *client,
                    const struct answer *answer)
 {
     if (answer->failure != CLIENT_ANSWERED) {
-        report_silence(client, answer);
+        report_no_answer(client, answer);
         return;
     }
     fprintf(stderr, "postoffice: %s answered %ld: ", client_url(client),
@@ -148,7 +150,7 @@ void client_warn(const struct invocation *invocation,
     {
         struct encoder line = {0};
         add_error(&line, warning, invocation);
-        say("postoffice: warning: ", encoder_text(&line), "");
+        print_line("postoffice: warning: ", encoder_text(&line), "");
         encoder_close(&line);
     }
 }

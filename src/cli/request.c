@@ -19,7 +19,7 @@ static void member_name(const struct flag *flag, char *name, size_t size)
 }
 
 /* Returns the object or list that a repeated flag fills, and creates it if needed. */
-static json_t *gathered(json_t *body, const char *name, json_t *make(void))
+static json_t *get_or_create(json_t *body, const char *name, json_t *make(void))
 {
     json_t *found = json_object_get(body, name);
     if (found == NULL || json_is_null(found)) {
@@ -33,7 +33,7 @@ static int add_pair(json_t *body, const char *name, const char *text)
 {
     const char *equals = strchr(text, '=');
     char *key = strndup(text, (size_t)(equals - text));
-    json_t *pairs = gathered(body, name, json_object);
+    json_t *pairs = get_or_create(body, name, json_object);
     int rc = key == NULL
                  ? -1
                  : json_object_set_new(pairs, key, json_string(equals + 1));
@@ -83,7 +83,7 @@ static int add_member(json_t *body, const struct invocation_value *value)
     case FLAG_PAIR:
         return add_pair(body, name, value->text);
     case FLAG_LIST:
-        return json_array_append_new(gathered(body, name, json_array),
+        return json_array_append_new(get_or_create(body, name, json_array),
                                      json_string(value->text));
     default:
         return add_text(body, flag, name, value->text);

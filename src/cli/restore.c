@@ -1,5 +1,5 @@
 /* `postoffice restore` makes a new cluster from a backup. */
-#include "copy_words.h"
+#include "backup_output.h"
 #include "invocation.h"
 
 #include "base/endpoint.h"
@@ -78,7 +78,7 @@ static const char *address_of(const struct invocation *invocation)
 
 static int run(struct invocation *invocation)
 {
-    struct copy_meter meter = {0};
+    struct progress_meter meter = {0};
     struct restore_summary summary;
     struct error error = {0};
     struct restore_options options = {
@@ -87,21 +87,21 @@ static int run(struct invocation *invocation)
         .node_id = flag_node_id(invocation),
         .raft_address = address_of(invocation),
         .hold = !flag_given(invocation, "deliver"),
-        .progress = copy_meter_show,
+        .progress = progress_meter_show,
         .context = &meter,
     };
     bool json = flag_given(invocation, "json");
     if (options.data_dir == NULL)
         usage_error(invocation, "name the new directory: --data-dir DIR");
     int rc = restore_backup(&options, &summary, &error);
-    copy_meter_clear(&meter);
+    progress_meter_clear(&meter);
     if (rc != 0) {
         fprintf(stderr, "postoffice: nothing was restored: %s\n", error.text);
         return STATUS_FAILED;
     }
-    json_t *told = summary_json(&options, &summary);
-    object_print(told, json);
-    json_decref(told);
+    json_t *result = summary_json(&options, &summary);
+    object_print(result, json);
+    json_decref(result);
     if (!json)
         advise(&options, &summary);
     return STATUS_DONE;

@@ -22,8 +22,8 @@ const struct flag search_filters[] = {
      .letter = 's',
      .kind = FLAG_CHOICE,
      .value = "STATE",
-     .words = "scheduled|pending|retrying|delivered|dead|discarded|ambiguous|"
-              "filtered",
+     .choices = "scheduled|pending|retrying|delivered|dead|discarded|ambiguous|"
+                "filtered",
      .place = PLACE_QUERY,
      .repeated = true,
      .help = "messages with a delivery in this state (scheduled, pending, "
@@ -32,7 +32,7 @@ const struct flag search_filters[] = {
     {.name = "class",
      .kind = FLAG_CHOICE,
      .value = "CLASS",
-     .words = FAILURE_CLASSES,
+     .choices = FAILURE_CLASSES,
      .place = PLACE_QUERY,
      .help = "messages with a delivery whose last error is of this class, such "
              "as timeout, connect or http_5xx"},
@@ -94,25 +94,25 @@ const struct flag search_filters[] = {
 
 /* clang-format off */
 #define MESSAGE_COLUMNS \
-    {"ID", "id", CELL_WORD, 0}, \
-    {"RECEIVED (UTC)", "received_at", CELL_TIME, 2}, \
-    {"TOPIC", "topic", CELL_NAME, 3}, \
-    {"STATE", "state", CELL_STATE, 0}, \
-    {"KEY", "key", CELL_NAME, 4}, \
-    {"SIZE", "size", CELL_NUMBER, 5}, \
-    {"PAYLOAD", "preview", CELL_TEXT, 1}
+    {"ID", "id", VALUE_WORD, 0}, \
+    {"RECEIVED (UTC)", "received_at", VALUE_TIME, 2}, \
+    {"TOPIC", "topic", VALUE_NAME, 3}, \
+    {"STATE", "state", VALUE_STATE, 0}, \
+    {"KEY", "key", VALUE_NAME, 4}, \
+    {"SIZE", "size", VALUE_NUMBER, 5}, \
+    {"PAYLOAD", "preview", VALUE_TEXT, 1}
 /* clang-format on */
 
 const struct grid_column message_columns[] = {
     MESSAGE_COLUMNS,
-    {NULL, NULL, CELL_TEXT, 0},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 /* STATE shows only one delivery, so UNDELIVERED names all publishers that lack the message. */
 static const struct grid_column found_columns[] = {
     MESSAGE_COLUMNS,
-    {"UNDELIVERED", "deliveries", CELL_DELIVERIES, 1},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"UNDELIVERED", "deliveries", VALUE_DELIVERIES, 1},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int run(struct invocation *invocation)
@@ -141,6 +141,6 @@ const struct subcommand command_search = {
     .example = "postoffice search --state dead --all\n"
                "postoffice search --topic orders --attribute kind=new --field "
                "/customer/id=7",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

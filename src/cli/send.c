@@ -33,15 +33,15 @@ static void wait_before_retry(const struct answer *answer, uint64_t *wait_ms)
     *wait_ms = *wait_ms * 2 > WAIT_MS_MAX ? WAIT_MS_MAX : *wait_ms * 2;
 }
 
-enum delivery send_surely(const struct invocation *invocation,
-                          struct client *client,
-                          const struct client_request *request, bool first,
-                          struct answer *ret_answer)
+enum send_result send_with_retries(const struct invocation *invocation,
+                                   struct client *client,
+                                   const struct client_request *request,
+                                   bool first, struct answer *ret_answer)
 {
     uint64_t seconds = flag_number(invocation, "retry-seconds", RETRY_SECONDS);
     uint64_t began_ms = clock_ms();
     uint64_t wait_ms = WAIT_MS_MIN;
-    bool said = false;
+    bool reported = false;
     while (true) {
         struct answer answer = client_call(client, request);
         *ret_answer = answer;
@@ -51,53 +51,54 @@ enum delivery send_surely(const struct invocation *invocation,
             return TOO_LARGE;
         if (answer_refuses(&answer, "group"))
             return UNGROUPED;
-        bool nobody = first && answer.failure >= CLIENT_REFUSED;
-        bool spent = (clock_ms() - began_ms) / 1000 >= seconds;
-        if (!answer_may_pass(&answer) || nobody || spent) {
+        bool unreachable = first && answer.failure >= CLIENT_REFUSED;
+        bool timed_out = (clock_ms() - began_ms) / 1000 >= seconds;
+        if (!answer_is_transient(&answer) || unreachable || timed_out) {
             client_report(client, invocation, &answer);
-            return GIVEN_UP;
+            return SEND_FAILED;
         }
-        if (!said)
+        if (!reported)
             fprintf(stderr, "(%s accepts no messages now; retrying)\n",
                     client_url(client));
-        said = true;
+        reported = true;
         wait_before_retry(&answer, &wait_ms);
     }
 }
 
 void send_make_key(const struct invocation *invocation,
-                   char key[BOOKMARK_KEY_SIZE])
+                   char key[CHECKPOINT_KEY_SIZE])
 {
     const char *given = flag_text(invocation, "idempotency-key");
-    unsigned char chance[KEY_BYTES];
+    unsigned char random_bytes[KEY_BYTES];
     if (given != NULL) {
         size_t length = strlen(given);
         for (size_t i = 0; i < length; i++)
             if (given[i] <= ' ' || given[i] > '~')
-                length = BOOKMARK_KEY_SIZE;
-        if (length == 0 || length >= BOOKMARK_KEY_SIZE)
+                length = CHECKPOINT_KEY_SIZE;
+        if (length == 0 || length >= CHECKPOINT_KEY_SIZE)
             usage_error(invocation,
                         "--idempotency-key is not 1 to %d visible "
                         "ASCII characters",
-                        BOOKMARK_KEY_SIZE - 1);
+                        CHECKPOINT_KEY_SIZE - 1);
         memcpy(key, given, length + 1);
         return;
     }
-    if (getrandom(chance, sizeof chance, 0) != (ssize_t)sizeof chance) {
+    if (getrandom(random_bytes, sizeof random_bytes, 0) !=
+        (ssize_t)sizeof random_bytes) {
         fprintf(stderr, "postoffice: no random bytes: %s\n", strerror(errno));
         exit(STATUS_FAILED);
     }
-    for (size_t i = 0; i < sizeof chance; i++)
-        snprintf(key + 2 * i, 3, "%02x", chance[i]);
+    for (size_t i = 0; i < sizeof random_bytes; i++)
+        snprintf(key + 2 * i, 3, "%02x", random_bytes[i]);
 }
 
 /* ---- One message ---- */
 
-void send_wrap(struct encoder *body, struct slice begun, struct slice payload)
+void send_wrap(struct encoder *body, struct slice prefix, struct slice payload)
 {
-    encoder_bytes(body, begun);
+    encoder_bytes(body, prefix);
     encoder_bytes(body, payload);
-    if (begun.length > 0)
+    if (prefix.length > 0)
         encoder_u8(body, '}');
 }
 
@@ -117,33 +118,33 @@ void send_check_payload(const struct invocation *invocation,
 }
 
 static int send_one(const struct invocation *invocation, struct client *client,
-                    struct slice begun, const char *payload)
+                    struct slice prefix, const char *payload)
 {
-    char key[BOOKMARK_KEY_SIZE];
+    char key[CHECKPOINT_KEY_SIZE];
     struct encoder body = {0};
     struct answer answer;
     send_check_payload(invocation, payload);
     send_make_key(invocation, key);
-    send_wrap(&body, begun, slice_text(payload));
+    send_wrap(&body, prefix, slice_text(payload));
     struct client_request request = {.method = "POST",
                                      .path = "/api/messages",
                                      .body = encoder_slice(&body),
                                      .idempotency_key = key,
                                      .any_body = true};
-    enum delivery delivery =
-        send_surely(invocation, client, &request, true, &answer);
-    if (delivery == SENT && json_object_get(answer.json, "id") == NULL) {
+    enum send_result result =
+        send_with_retries(invocation, client, &request, true, &answer);
+    if (result == SENT && json_object_get(answer.json, "id") == NULL) {
         answer_unreadable(&answer);
         client_report(client, invocation, &answer);
-        delivery = GIVEN_UP;
-    } else if (delivery == TOO_LARGE)
+        result = SEND_FAILED;
+    } else if (result == TOO_LARGE)
         client_report(client, invocation, &answer);
-    else if (delivery == SENT && flag_given(invocation, "json"))
+    else if (result == SENT && flag_given(invocation, "json"))
         answer_print(&answer);
-    else if (delivery == SENT)
+    else if (result == SENT)
         printf("%lld\n", json_count_of(answer.json, "id"));
     encoder_close(&body);
-    return delivery == SENT ? STATUS_DONE : STATUS_FAILED;
+    return result == SENT ? STATUS_DONE : STATUS_FAILED;
 }
 
 /* Replaces a relative --schedule-at, such as +5m, by the time that it means. */
@@ -180,7 +181,7 @@ static void resolve_schedule(const struct invocation *invocation,
  * --topic it is empty, because each line is then a whole message. */
 static struct encoder begin_message(const struct invocation *invocation)
 {
-    struct encoder begun = {0};
+    struct encoder prefix = {0};
     json_t *object = flag_body(invocation);
     if (flag_given(invocation, "topic")) {
         resolve_schedule(invocation, object);
@@ -189,14 +190,14 @@ static struct encoder begin_message(const struct invocation *invocation)
             json_object_set_new(object, "attributes", json_object());
         char *text = json_tree_text(object);
         /* Leaves out the }. */
-        encoder_bytes(&begun, slice_of(text, strlen(text) - 1));
-        encoder_bytes(&begun, slice_text(",\"payload\":"));
+        encoder_bytes(&prefix, slice_of(text, strlen(text) - 1));
+        encoder_bytes(&prefix, slice_text(",\"payload\":"));
         free(text);
     } else if (json_object_size(object) > 0) {
         usage_error(invocation, "--topic is missing");
     }
     json_decref(object);
-    return begun;
+    return prefix;
 }
 
 static int run(struct invocation *invocation)
@@ -204,23 +205,24 @@ static int run(struct invocation *invocation)
     const char *payload = argument_at(invocation, 0);
     bool file = flag_given(invocation, "file");
     bool stream = payload == NULL || strcmp(payload, "-") == 0;
-    struct encoder begun = begin_message(invocation);
+    struct encoder prefix = begin_message(invocation);
     if (file && payload != NULL)
         usage_error(invocation, "give either PAYLOAD or --file, not both");
     if (!file && flag_given(invocation, "whole-lists"))
         usage_error(invocation, "--whole-lists is for --file");
-    if (!file && begun.length == 0 && (payload == NULL || !stream))
+    if (!file && prefix.length == 0 && (payload == NULL || !stream))
         usage_error(invocation, "--topic is missing; - alone reads whole "
                                 "messages from standard input");
     if (!stream && flag_given(invocation, "resume"))
         usage_error(invocation, "--resume is for --file and standard input");
     struct client *client = client_new(invocation);
     int status =
-        file     ? send_file(invocation, client, encoder_slice(&begun))
-        : stream ? send_stream(invocation, client, encoder_slice(&begun))
-                 : send_one(invocation, client, encoder_slice(&begun), payload);
+        file ? send_file(invocation, client, encoder_slice(&prefix))
+        : stream
+            ? send_stream(invocation, client, encoder_slice(&prefix))
+            : send_one(invocation, client, encoder_slice(&prefix), payload);
     client_free(client);
-    encoder_close(&begun);
+    encoder_close(&prefix);
     return status;
 }
 
@@ -300,6 +302,6 @@ const struct subcommand command_send = {
         "postoffice send --topic orders '{\"order\": 17}'\n"
         "postoffice send --topic orders --file orders.json\n"
         "postoffice send --topic orders --resume progress < payloads.ndjson",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

@@ -2,12 +2,12 @@
 #ifndef POSTOFFICE_CLI_SEND_H
 #define POSTOFFICE_CLI_SEND_H
 
-#include "bookmark.h"
+#include "checkpoint.h"
 #include "client.h"
 
 /* Appends the prefix, the payload and "}" to `body`. With an empty prefix the payload is a
  * whole message, and is appended alone. */
-void send_wrap(struct encoder *body, struct slice begun, struct slice payload);
+void send_wrap(struct encoder *body, struct slice prefix, struct slice payload);
 
 /* Returns whether the text is exactly one JSON value. */
 bool send_is_json(struct slice text);
@@ -19,31 +19,31 @@ void send_check_payload(const struct invocation *invocation,
 extern const struct flag send_message_flags[];
 
 /* The result of a request after its retries. */
-enum delivery {
-    SENT,      /* The node answered with 2xx. */
-    TOO_LARGE, /* The node answered 413; a smaller request may succeed. */
-    UNGROUPED, /* The lines must be sent without ?group=topic. */
-    GIVEN_UP,  /* The request failed, and the error was printed. */
+enum send_result {
+    SENT,        /* The node answered with 2xx. */
+    TOO_LARGE,   /* The node answered 413; a smaller request may succeed. */
+    UNGROUPED,   /* The lines must be sent without ?group=topic. */
+    SEND_FAILED, /* The request failed, and the error was printed. */
 };
 
 /* Sends a request, and retries transient failures for --retry-seconds. Its idempotency key
  * makes that safe. The `first` request of a run is not retried if no node can be reached.
  * Errors go to standard error. */
-enum delivery send_surely(const struct invocation *invocation,
-                          struct client *client,
-                          const struct client_request *request, bool first,
-                          struct answer *ret_answer);
+enum send_result send_with_retries(const struct invocation *invocation,
+                                   struct client *client,
+                                   const struct client_request *request,
+                                   bool first, struct answer *ret_answer);
 
 /* Publishes the messages of standard input. Returns the exit status. */
 int send_stream(const struct invocation *invocation, struct client *client,
-                struct slice begun);
+                struct slice prefix);
 
 /* Publishes the messages of --file. Returns the exit status. */
 int send_file(const struct invocation *invocation, struct client *client,
-              struct slice begun);
+              struct slice prefix);
 
 /* Writes the prefix of the idempotency keys: --idempotency-key, or a random one. */
 void send_make_key(const struct invocation *invocation,
-                   char key[BOOKMARK_KEY_SIZE]);
+                   char key[CHECKPOINT_KEY_SIZE]);
 
 #endif

@@ -66,7 +66,7 @@ static void report_fault(const char *path, struct file_values *values)
     while (line > scan->start && line[-1] != '\n')
         line--;
     size_t column =
-        visible_columns(slice_of(line, (size_t)(scan->at - line))) + 1;
+        terminal_text_width(slice_of(line, (size_t)(scan->at - line))) + 1;
     fprintf(stderr,
             "postoffice: %s: line %" PRIu64 ", column %zu: %s. Nothing was "
             "sent.\n",
@@ -91,7 +91,7 @@ static bool check(const struct stream *stream, const char *path,
     struct file_values values = values_of(stream->invocation, text);
     struct slice value;
     while (next(&values, &value))
-        if (stream->begun.length == 0 && !has_topic(value))
+        if (stream->prefix.length == 0 && !has_topic(value))
             usage_error(stream->invocation,
                         "--topic is missing: the value at line %" PRIu64
                         " of %s is not a whole message with a topic",
@@ -125,9 +125,9 @@ static void add_value(struct stream *stream, uint64_t line, struct slice value)
 static void skip_values(struct stream *stream)
 {
     struct slice value;
-    while (stream->values->number < stream->mark.line &&
+    while (stream->values->number < stream->checkpoint.line &&
            next(stream->values, &value))
-        stream_pass(stream, stream->values->number, value);
+        stream_advance(stream, stream->values->number, value);
 }
 
 static bool send_values(struct stream *stream)
@@ -135,7 +135,7 @@ static bool send_values(struct stream *stream)
     struct file_values *values = stream->values;
     struct slice value;
     while (next(values, &value)) {
-        stream_pass(stream, values->number, value);
+        stream_advance(stream, values->number, value);
         add_value(stream, values->line, value);
         stream->read = (uint64_t)(value.data - values->all.scan.start);
         if (stream_is_full(stream) && !stream_send(stream))
@@ -145,7 +145,7 @@ static bool send_values(struct stream *stream)
 }
 
 int send_file(const struct invocation *invocation, struct client *client,
-              struct slice begun)
+              struct slice prefix)
 {
     static const struct stream_source source = {.skip = skip_values,
                                                 .send = send_values};
@@ -157,7 +157,7 @@ int send_file(const struct invocation *invocation, struct client *client,
     int status = STATUS_FAILED;
     stream.invocation = invocation;
     stream.client = client;
-    stream.begun = begun;
+    stream.prefix = prefix;
     if (text_file_read(path, FILE_BYTES_MAX, &text, &error) != 0) {
         fprintf(stderr, "postoffice: %s: %s\n", path, error.text);
         if (error.code == ERR_TOO_LARGE)

@@ -35,24 +35,24 @@ static bool is_blank(struct slice line)
 static bool refuse_lines(struct stream *stream, uint64_t first,
                          const struct input_position *last, const char *why)
 {
-    char words[96];
+    char reason[96];
     if (!stream_send(stream))
         return false;
-    stream->mark.refused++;
-    stream->mark.line = last->line;
-    stream->mark.digest = last->digest;
+    stream->checkpoint.refused++;
+    stream->checkpoint.line = last->line;
+    stream->checkpoint.digest = last->digest;
     if (first != last->line)
-        snprintf(words, sizeof words,
+        snprintf(reason, sizeof reason,
                  "the text from here to line %" PRIu64 " %s", last->line, why);
     else
-        snprintf(words, sizeof words, "%s", why);
-    progress_refused(stream, first, NULL, words);
+        snprintf(reason, sizeof reason, "%s", why);
+    progress_refused(stream, first, NULL, reason);
     return stream_save(stream);
 }
 
 /* Stops at a JSON text that is never closed. Its end is unknown, so the following lines cannot
  * be read as messages. */
-static bool give_up_open_text(struct stream *stream)
+static bool fail_at_open_text(struct stream *stream)
 {
     progress_clear(stream);
     fprintf(stderr,
@@ -69,7 +69,7 @@ static bool take_text(struct stream *stream,
     struct slice text = {0};
     if (stream->multiline.lines == 0)
         stream->text_line = stream->at.line;
-    enum multiline_verdict verdict =
+    enum multiline_result verdict =
         multiline_add(&stream->multiline, line, &text);
     if (verdict == MULTILINE_BAD_BEFORE) {
         if (!refuse_lines(stream, stream->text_line, before, "is not JSON"))
@@ -83,7 +83,7 @@ static bool take_text(struct stream *stream,
     if (verdict == MULTILINE_WHOLE)
         stream_add(stream, stream->text_line, text);
     else if (stream->multiline.text.length > LINE_BYTES_MAX)
-        return give_up_open_text(stream);
+        return fail_at_open_text(stream);
     return true;
 }
 
@@ -91,9 +91,9 @@ static bool take_line(struct stream *stream, enum line_kind kind,
                       struct slice line)
 {
     struct input_position before = stream->at;
-    stream_pass(stream, stream->lines.number, line);
+    stream_advance(stream, stream->lines.number, line);
     if (kind == LINE_TOO_LONG && stream->multiline.lines > 0)
-        return give_up_open_text(stream);
+        return fail_at_open_text(stream);
     if (kind == LINE_TOO_LONG)
         return refuse_lines(stream, stream->at.line, &stream->at,
                             "is too long");
@@ -134,8 +134,8 @@ static bool send_all(struct stream *stream)
         stream->read = stream->lines.bytes;
         /* A batch is sent when the pipe falls silent, unless an earlier run sent it together
          * with lines that are still to come. */
-        bool waits =
-            stream->count == 0 || stream->lines.number < stream->mark.until;
+        bool waits = stream->count == 0 ||
+                     stream->lines.number < stream->checkpoint.until;
         enum line_kind kind = lines_next(&stream->lines, waits, &line);
         if (kind == LINE_FAILED) {
             fprintf(stderr, "postoffice: standard input: %s\n",
@@ -158,16 +158,16 @@ static bool send_all(struct stream *stream)
 static void skip_lines(struct stream *stream)
 {
     struct slice line;
-    while (stream->lines.number < stream->mark.line) {
+    while (stream->lines.number < stream->checkpoint.line) {
         enum line_kind kind = lines_next(&stream->lines, true, &line);
         if (kind != LINE_TAKEN && kind != LINE_TOO_LONG)
             break;
-        stream_pass(stream, stream->lines.number, line);
+        stream_advance(stream, stream->lines.number, line);
     }
 }
 
 int send_stream(const struct invocation *invocation, struct client *client,
-                struct slice begun)
+                struct slice prefix)
 {
     static const struct stream_source source = {.skip = skip_lines,
                                                 .send = send_all};
@@ -175,7 +175,7 @@ int send_stream(const struct invocation *invocation, struct client *client,
     struct stat input;
     stream.invocation = invocation;
     stream.client = client;
-    stream.begun = begun;
+    stream.prefix = prefix;
     stream.lines.fd = STDIN_FILENO;
     stream.ids = !terminal_is_output();
     if (fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode))

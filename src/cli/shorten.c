@@ -11,16 +11,16 @@ static const char mark[] = "…";
 /* Drops at least this many columns. A wide character is dropped whole. */
 static struct slice without_columns(struct slice text, size_t columns)
 {
-    struct slice dropped = visible_cut(text, columns);
-    if (visible_columns(dropped) < columns)
-        dropped = visible_cut(text, columns + 1);
+    struct slice dropped = terminal_truncate(text, columns);
+    if (terminal_text_width(dropped) < columns)
+        dropped = terminal_truncate(text, columns + 1);
     return slice_of(text.data + dropped.length, text.length - dropped.length);
 }
 
 void shorten_add(struct encoder *out, struct slice text,
                  const struct shortening *how, size_t width)
 {
-    size_t columns = visible_columns(text);
+    size_t columns = terminal_text_width(text);
     if (columns <= width) {
         encoder_bytes(out, text);
         return;
@@ -28,13 +28,13 @@ void shorten_add(struct encoder *out, struct slice text,
     if (how->skip > 0) {
         encoder_bytes(out, slice_text(mark));
         text = without_columns(text, how->skip);
-        columns = visible_columns(text);
+        columns = terminal_text_width(text);
         if (columns < width) {
             encoder_bytes(out, text);
             return;
         }
     }
-    encoder_bytes(out, visible_cut(text, how->head));
+    encoder_bytes(out, terminal_truncate(text, how->head));
     encoder_bytes(out, slice_text(mark));
     encoder_bytes(out, without_columns(text, columns - how->tail));
 }
@@ -65,13 +65,13 @@ struct choice {
     size_t stride; /* The distance between two texts in the array. */
     size_t width;
     struct name *names; /* One for each text. */
-    size_t confused;    /* The collisions of the best shortening so far. */
+    size_t collisions;  /* The collisions of the best shortening so far. */
     struct shortening best;
 };
 
-static void try(struct choice *choice, struct shortening how)
+static void try_shortening(struct choice *choice, struct shortening how)
 {
-    size_t confused = 0;
+    size_t collisions = 0;
     struct encoder cut = {0};
     for (size_t i = 0; i < choice->count; i++) {
         struct slice text = encoder_slice(&choice->texts[i * choice->stride]);
@@ -83,10 +83,10 @@ static void try(struct choice *choice, struct shortening how)
     encoder_close(&cut);
     qsort(choice->names, choice->count, sizeof *choice->names, compare);
     for (size_t i = 1; i < choice->count; i++)
-        confused += choice->names[i].cut == choice->names[i - 1].cut &&
-                    choice->names[i].whole != choice->names[i - 1].whole;
-    if (confused < choice->confused) {
-        choice->confused = confused;
+        collisions += choice->names[i].cut == choice->names[i - 1].cut &&
+                      choice->names[i].whole != choice->names[i - 1].whole;
+    if (collisions < choice->collisions) {
+        choice->collisions = collisions;
         choice->best = how;
     }
 }
@@ -97,7 +97,7 @@ static size_t common_columns(const struct choice *choice)
     struct slice common = {0};
     for (size_t i = 0; i < choice->count; i++) {
         struct slice text = encoder_slice(&choice->texts[i * choice->stride]);
-        if (visible_columns(text) <= choice->width)
+        if (terminal_text_width(text) <= choice->width)
             continue;
         if (common.data == NULL)
             common = text;
@@ -107,7 +107,7 @@ static size_t common_columns(const struct choice *choice)
             length++;
         common.length = length;
     }
-    return visible_columns(common);
+    return terminal_text_width(common);
 }
 
 struct shortening shorten_choose(const struct encoder *texts, size_t count,
@@ -121,19 +121,23 @@ struct shortening shorten_choose(const struct encoder *texts, size_t count,
         .stride = stride,
         .width = width,
         .names = memory_new_zeroed(count + 1, sizeof(struct name)),
-        .confused = SIZE_MAX};
-    for (size_t step = 0; step <= room - half && choice.confused > 0; step++) {
-        try(&choice, (struct shortening){.head = half + step,
-                                         .tail = room - half - step});
+        .collisions = SIZE_MAX};
+    for (size_t step = 0; step <= room - half && choice.collisions > 0;
+         step++) {
+        try_shortening(&choice,
+                       (struct shortening){.head = half + step,
+                                           .tail = room - half - step});
         if (step <= half)
-            try(&choice, (struct shortening){.head = half - step,
-                                             .tail = room - half + step});
+            try_shortening(&choice,
+                           (struct shortening){.head = half - step,
+                                               .tail = room - half + step});
     }
     /* The names may differ only in the middle. */
-    if (choice.confused > 0 && width > 4) {
+    if (choice.collisions > 0 && width > 4) {
         size_t common = common_columns(&choice);
-        try(&choice, (struct shortening){.skip = common > 1 ? common - 1 : 1,
-                                         .head = width - 2});
+        try_shortening(&choice,
+                       (struct shortening){.skip = common > 1 ? common - 1 : 1,
+                                           .head = width - 2});
     }
     free(choice.names);
     return choice.best;

@@ -2,7 +2,7 @@
 #include "client.h"
 
 #include "base/slice_parse.h"
-#include "member_words.h"
+#include "member_notes.h"
 #include "status_delays.h"
 #include "terminal.h"
 
@@ -10,35 +10,36 @@
 #include <string.h>
 
 static const struct grid_column columns[] = {
-    {"NODE", "id", CELL_WORD, 0},
-    {"ROLE", "role", CELL_WORD, 2},
-    {"STATE", "state", CELL_STATE, 0},
-    {"APPLIED", "applied_index", CELL_NUMBER, 3},
-    {"LAG", "lag", CELL_NUMBER, 1},
-    {"VERSION", "version", CELL_WORD, 5},
-    {"URL", "url", CELL_NAME, 4},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"NODE", "id", VALUE_WORD, 0},
+    {"ROLE", "role", VALUE_WORD, 2},
+    {"STATE", "state", VALUE_STATE, 0},
+    {"APPLIED", "applied_index", VALUE_NUMBER, 3},
+    {"LAG", "lag", VALUE_NUMBER, 1},
+    {"VERSION", "version", VALUE_WORD, 5},
+    {"URL", "url", VALUE_NAME, 4},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static const struct grid_column machine_columns[] = {
-    {"NODE", "id", CELL_WORD, 0},
-    {"UP FOR", "started_at", CELL_AGE, 0},
-    {"MISSING FOR", "unreachable_since", CELL_AGE, 1},
-    {"DISK FREE", "disk.free", CELL_SIZE, 0},
-    {"DISK", "disk.total", CELL_SIZE, 3},
-    {"STORE", "store_bytes", CELL_SIZE, 2},
-    {"SYNC MS", "sync_ms", CELL_NUMBER, 1},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"NODE", "id", VALUE_WORD, 0},
+    {"UP FOR", "started_at", VALUE_AGE, 0},
+    {"MISSING FOR", "unreachable_since", VALUE_AGE, 1},
+    {"DISK FREE", "disk.free", VALUE_SIZE, 0},
+    {"DISK", "disk.total", VALUE_SIZE, 3},
+    {"STORE", "store_bytes", VALUE_SIZE, 2},
+    {"SYNC MS", "sync_ms", VALUE_NUMBER, 1},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 /* ---- Deliveries ---- */
 
 /* Prints "NAME VALUE", and the command with details unless the value is 0 or empty. */
-static void print_fact(const char *name, const char *value, const char *command)
+static void print_total(const char *name, const char *value,
+                        const char *command)
 {
-    bool something = strcmp(value, "0") != 0 && strcmp(value, "-") != 0;
+    bool has_details = strcmp(value, "0") != 0 && strcmp(value, "-") != 0;
     printf("%-14s  %s", name, value);
-    if (something)
+    if (has_details)
         printf("  (`%s')", command);
     putchar('\n');
 }
@@ -47,17 +48,17 @@ static void print_count(const char *name, long long count, const char *command)
 {
     char text[24];
     snprintf(text, sizeof text, "%lld", count);
-    print_fact(name, text, command);
+    print_total(name, text, command);
 }
 
 static void print_oldest(const json_t *publishers)
 {
     struct encoder age = {0};
-    cell_add(&age, CELL_AGE,
-             json_object_get(json_array_get(publishers, 0),
-                             "oldest_undelivered_at"));
-    print_fact("oldest waiting", encoder_text(&age),
-               "postoffice publisher list --sort oldest_undelivered_at");
+    value_format(&age, VALUE_AGE,
+                 json_object_get(json_array_get(publishers, 0),
+                                 "oldest_undelivered_at"));
+    print_total("oldest waiting", encoder_text(&age),
+                "postoffice publisher list --sort oldest_undelivered_at");
     encoder_close(&age);
 }
 
@@ -72,10 +73,10 @@ static void show_definitions(struct client *client)
     struct encoder line = {0};
     if (state == NULL || strcmp(state, "none") == 0)
         return;
-    visible_add(&line, slice_text(state));
+    terminal_escape(&line, slice_text(state));
     if (json_is_string(reason)) {
         encoder_print(&line, ": ");
-        cell_add(&line, CELL_TEXT, reason);
+        value_format(&line, VALUE_TEXT, reason);
     }
     printf("%-14s  %s\n", "definitions", encoder_text(&line));
     encoder_close(&line);
@@ -138,7 +139,7 @@ static struct writable ask_writable(struct client *client)
         struct slice line = slice_take_until(&answer.body, '\n');
         if (slice_take_prefix(&line, "[-]write failed: ")) {
             encoder_print(&writable.reason, ": ");
-            visible_add(&writable.reason, line);
+            terminal_escape(&writable.reason, line);
         }
     }
     return writable;
@@ -147,19 +148,19 @@ static struct writable ask_writable(struct client *client)
 static void show_cluster(struct client *client, const json_t *data,
                          const struct writable *writable)
 {
-    static const char *const apart[] = {"members", NULL};
+    static const char *const skipped[] = {"members", NULL};
     enum terminal_colour colour = writable->yes ? COLOUR_GOOD : COLOUR_BAD;
     struct slice reason = encoder_slice(&writable->reason);
-    sheet_print(data, apart);
-    printf("%s%s%s%.*s\n", terminal_paint(colour),
+    details_print(data, skipped);
+    printf("%s%s%s%.*s\n", terminal_colour_on(colour),
            writable->yes ? "takes messages" : "takes no messages now",
-           terminal_unpaint(colour), (int)reason.length,
+           terminal_colour_off(colour), (int)reason.length,
            reason.length == 0 ? "" : (const char *)reason.data);
     show_deliveries(client);
     status_print_delays(client);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
-    member_words_print(json_object_get(data, "members"));
+    member_notes_print(json_object_get(data, "members"));
     putchar('\n');
     grid_print(machine_columns, json_object_get(data, "members"));
 }
@@ -195,6 +196,6 @@ const struct subcommand command_status = {
     .name = "status",
     .summary = "show the cluster as a running node sees it",
     .example = "postoffice status --url http://node2.example.com:4000",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

@@ -75,8 +75,8 @@ static void describe(struct encoder *out, enum reason reason, const json_t *row,
         encoder_print(out, "publisher %lld of ", json_count_of(row, "id"));
     else
         encoder_print(out, "topic ");
-    cell_add(out, CELL_WORD,
-             topic != NULL ? topic : json_object_get(row, "name"));
+    value_format(out, VALUE_WORD,
+                 topic != NULL ? topic : json_object_get(row, "name"));
     encoder_print(out, ": ");
     if (waiting > 0)
         encoder_print(out, "%lld %s; ", waiting,
@@ -84,7 +84,7 @@ static void describe(struct encoder *out, enum reason reason, const json_t *row,
     encoder_print(out, "%s", reasons[reason].text);
     if (json_string_length(detail) > 0) {
         encoder_print(out, " (");
-        cell_add(out, CELL_TEXT, detail);
+        value_format(out, VALUE_TEXT, detail);
         encoder_u8(out, ')');
     }
 }
@@ -99,10 +99,11 @@ static void add(struct delays *delays, enum reason reason, const json_t *row,
     if (++delays->counts[reason] > SHOWN_MAX)
         return;
     describe(&text, reason, row, waiting);
-    visible_wrap(out, encoder_slice(&text), 2, 4);
+    terminal_wrap(out, encoder_slice(&text), 2, 4);
     encoder_close(&text);
     encoder_print(out, "    (`postoffice %s ", reasons[reason].before_name);
-    cell_add(out, CELL_WORD, name != NULL ? name : json_object_get(row, "id"));
+    value_format(out, VALUE_WORD,
+                 name != NULL ? name : json_object_get(row, "id"));
     encoder_print(out, "%s')\n", reasons[reason].after_name);
 }
 

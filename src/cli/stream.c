@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-void stream_pass(struct stream *stream, uint64_t number, struct slice piece)
+void stream_advance(struct stream *stream, uint64_t number, struct slice piece)
 {
     XXH3_64bits_update(stream->digest, piece.data, piece.length);
     XXH3_64bits_update(stream->digest, "\n", 1);
@@ -17,7 +17,7 @@ void stream_pass(struct stream *stream, uint64_t number, struct slice piece)
 
 void stream_add(struct stream *stream, uint64_t line, struct slice text)
 {
-    send_wrap(&stream->body, stream->begun, text);
+    send_wrap(&stream->body, stream->prefix, text);
     encoder_u8(&stream->body, '\n');
     stream->batch[stream->count++] = (struct batch_line){
         .first = line, .last = stream->at, .end = stream->body.length};
@@ -29,11 +29,11 @@ bool stream_is_full(const struct stream *stream)
 }
 
 /* Skips what an earlier run has sent. Returns false if the input has changed since. */
-static bool go_on(struct stream *stream, const struct stream_source *source)
+static bool resume(struct stream *stream, const struct stream_source *source)
 {
     source->skip(stream);
-    if (stream->at.line == stream->mark.line &&
-        XXH3_64bits_digest(stream->digest) == stream->mark.digest)
+    if (stream->at.line == stream->checkpoint.line &&
+        XXH3_64bits_digest(stream->digest) == stream->checkpoint.digest)
         return true;
     fprintf(stderr,
             "postoffice: %s belongs to another input: give the same input and "
@@ -47,33 +47,34 @@ static bool begin(struct stream *stream, const struct stream_source *source)
     struct error error = {0};
     bool found = false;
     if (stream->resume != NULL &&
-        bookmark_load(stream->resume, &stream->mark, &found, &error) != 0) {
+        checkpoint_load(stream->resume, &stream->checkpoint, &found, &error) !=
+            0) {
         fprintf(stderr, "postoffice: %s\n", error.text);
         return false;
     }
-    XXH3_64bits_update(stream->digest, stream->begun.data,
-                       stream->begun.length);
-    stream->before = stream->mark.stored;
+    XXH3_64bits_update(stream->digest, stream->prefix.data,
+                       stream->prefix.length);
+    stream->before = stream->checkpoint.stored;
     if (found)
-        return go_on(stream, source);
-    send_make_key(stream->invocation, stream->mark.key);
-    stream->mark.digest = XXH3_64bits_digest(stream->digest);
+        return resume(stream, source);
+    send_make_key(stream->invocation, stream->checkpoint.key);
+    stream->checkpoint.digest = XXH3_64bits_digest(stream->digest);
     return stream_save(stream);
 }
 
-static int finish(struct stream *stream, bool whole)
+static int finish(struct stream *stream, bool complete)
 {
-    bool told = isatty(STDERR_FILENO) != 0 && !stream->single;
+    bool prints_totals = isatty(STDERR_FILENO) != 0 && !stream->single;
     progress_clear(stream);
-    if (told || !whole || stream->mark.refused > 0) {
+    if (prints_totals || !complete || stream->checkpoint.refused > 0) {
         progress_counts(stream);
-        fprintf(stderr, "%s\n", whole ? "" : ", stopped before the end");
+        fprintf(stderr, "%s\n", complete ? "" : ", stopped before the end");
     }
-    if (!whole && stream->resume != NULL)
+    if (!complete && stream->resume != NULL)
         fputs("  Run the same command to continue from there.\n", stderr);
-    if (!whole)
-        return STATUS_CUT_SHORT;
-    return stream->mark.refused > 0 ? STATUS_FAILED : STATUS_DONE;
+    if (!complete)
+        return STATUS_INCOMPLETE;
+    return stream->checkpoint.refused > 0 ? STATUS_FAILED : STATUS_DONE;
 }
 
 int stream_run(struct stream *stream, const struct stream_source *source)

@@ -30,9 +30,9 @@ struct batch_line {
 struct stream {
     const struct invocation *invocation;
     struct client *client;
-    struct slice begun;
+    struct slice prefix;
     const char *resume; /* The path of the checkpoint, or NULL. */
-    struct bookmark mark;
+    struct checkpoint checkpoint;
     struct lines lines;
     struct multiline multiline;
     uint64_t text_line; /* The line on which the text in `multiline` begins. */
@@ -65,7 +65,7 @@ struct stream_source {
 int stream_run(struct stream *stream, const struct stream_source *source);
 
 /* Advances the input position past this line or value. */
-void stream_pass(struct stream *stream, uint64_t number, struct slice piece);
+void stream_advance(struct stream *stream, uint64_t number, struct slice piece);
 /* Adds a JSON text without line breaks to the batch. It ends at the current input position.
  * `line` is where it begins, for error messages. */
 void stream_add(struct stream *stream, uint64_t line, struct slice text);

@@ -24,7 +24,7 @@ bool stream_save(struct stream *stream)
 {
     struct error error = {0};
     if (stream->resume == NULL ||
-        bookmark_save(stream->resume, &stream->mark, &error) == 0)
+        checkpoint_save(stream->resume, &stream->checkpoint, &error) == 0)
         return true;
     progress_clear(stream);
     fprintf(stderr, "postoffice: %s\n", error.text);
@@ -32,12 +32,12 @@ bool stream_save(struct stream *stream)
 }
 
 /* Removes the first `count` lines from the batch, and advances the checkpoint. */
-static bool pass(struct stream *stream, unsigned count)
+static bool finish_lines(struct stream *stream, unsigned count)
 {
     const struct batch_line *last = &stream->batch[count - 1];
     size_t end = last->end;
-    stream->mark.line = last->last.line;
-    stream->mark.digest = last->last.digest;
+    stream->checkpoint.line = last->last.line;
+    stream->checkpoint.digest = last->last.digest;
     memmove(stream->body.data, stream->body.data + end,
             stream->body.length - end);
     stream->body.length -= end;
@@ -53,7 +53,7 @@ static bool pass(struct stream *stream, unsigned count)
 /* ---- One request ---- */
 
 /* Returns whether the line may succeed if it is sent again. */
-static bool is_put_off(const json_t *problem)
+static bool is_transient(const json_t *problem)
 {
     long long status = json_count_of(problem, "status");
     return status == 429 || status == 503 || status == 504 || status == 507;
@@ -64,10 +64,10 @@ static void show_outcome(struct stream *stream, unsigned i, struct slice text,
 {
     const json_t *problem = json_object_get(outcome, "error");
     if (problem != NULL) {
-        stream->mark.refused++;
+        stream->checkpoint.refused++;
         progress_refused(stream, stream->batch[i].first, problem, "is refused");
     } else {
-        stream->mark.stored++;
+        stream->checkpoint.stored++;
     }
     if (flag_given(stream->invocation, "json")) {
         struct answer line = {.body = text};
@@ -77,7 +77,7 @@ static void show_outcome(struct stream *stream, unsigned i, struct slice text,
     }
 }
 
-enum outcomes { ALL_KNOWN, SOME_PUT_OFF, NOT_OUTCOMES };
+enum outcomes { ALL_KNOWN, SOME_TRANSIENT, NOT_OUTCOMES };
 
 /* Classifies the results of the lines, and prints them if `show` is set. */
 static enum outcomes show_outcomes(struct stream *stream, unsigned count,
@@ -90,8 +90,8 @@ static enum outcomes show_outcomes(struct stream *stream, unsigned count,
         const json_t *problem = json_object_get(outcome, "error");
         if (problem == NULL && json_object_get(outcome, "id") == NULL)
             result = NOT_OUTCOMES;
-        else if (is_put_off(problem) && result == ALL_KNOWN)
-            result = SOME_PUT_OFF;
+        else if (is_transient(problem) && result == ALL_KNOWN)
+            result = SOME_TRANSIENT;
         if (show)
             show_outcome(stream, i, text, outcome);
         json_decref(outcome);
@@ -100,37 +100,37 @@ static enum outcomes show_outcomes(struct stream *stream, unsigned count,
 }
 
 /* Records that the first `count` lines may be stored from now on. */
-static bool note_sending(struct stream *stream, unsigned count)
+static bool record_sending(struct stream *stream, unsigned count)
 {
-    stream->mark.until = stream->batch[count - 1].last.line;
+    stream->checkpoint.until = stream->batch[count - 1].last.line;
     return stream_save(stream);
 }
 
 /* Sends the first `count` lines. */
-static enum delivery send_lines(struct stream *stream, unsigned count,
-                                struct answer *ret_answer)
+static enum send_result send_lines(struct stream *stream, unsigned count,
+                                   struct answer *ret_answer)
 {
-    char key[BOOKMARK_KEY_SIZE + 24];
-    snprintf(key, sizeof key, "%s:%" PRIu64, stream->mark.key,
-             stream->mark.line + 1);
+    char key[CHECKPOINT_KEY_SIZE + 24];
+    snprintf(key, sizeof key, "%s:%" PRIu64, stream->checkpoint.key,
+             stream->checkpoint.line + 1);
     struct client_request request = {
         .method = "POST",
-        .path = stream->mark.grouped ? "/api/messages/batch?group=topic"
-                                     : "/api/messages/batch",
+        .path = stream->checkpoint.grouped ? "/api/messages/batch?group=topic"
+                                           : "/api/messages/batch",
         .type = "application/x-ndjson",
         .body = slice_of(stream->body.data, stream->batch[count - 1].end),
         .idempotency_key = key,
         .any_body = true,
     };
-    enum delivery delivery =
-        send_surely(stream->invocation, stream->client, &request,
-                    !stream->contacted, ret_answer);
+    enum send_result result =
+        send_with_retries(stream->invocation, stream->client, &request,
+                          !stream->contacted, ret_answer);
     stream->contacted = true;
-    return delivery;
+    return result;
 }
 
 /* Returns the first transient problem, or NULL. The caller releases it. */
-static json_t *find_put_off(struct slice answer, bool *ret_all_full)
+static json_t *find_transient(struct slice answer, bool *ret_all_full)
 {
     json_t *found = NULL;
     *ret_all_full = true;
@@ -138,9 +138,9 @@ static json_t *find_put_off(struct slice answer, bool *ret_all_full)
         json_t *outcome =
             json_tree_read(slice_take_until(&answer, '\n'), false, NULL);
         json_t *problem = json_object_get(outcome, "error");
-        if (problem == NULL || is_put_off(problem))
+        if (problem == NULL || is_transient(problem))
             *ret_all_full &= json_count_of(problem, "status") == 507;
-        if (found == NULL && is_put_off(problem))
+        if (found == NULL && is_transient(problem))
             found = json_incref(problem);
         json_decref(outcome);
     }
@@ -148,15 +148,15 @@ static json_t *find_put_off(struct slice answer, bool *ret_all_full)
 }
 
 /* Returns SENT if the same request should be sent again. */
-static enum delivery judge_put_off(struct stream *stream, struct slice answer,
-                                   unsigned tries)
+static enum send_result handle_transient(struct stream *stream,
+                                         struct slice answer, unsigned tries)
 {
     bool all_full;
-    json_t *problem = find_put_off(answer, &all_full);
-    enum delivery delivery = SENT;
+    json_t *problem = find_transient(answer, &all_full);
+    enum send_result result = SENT;
     /* Nothing was stored. A topic at its limit may have room for some of the lines. */
-    if (all_full && stream->mark.grouped) {
-        delivery = UNGROUPED;
+    if (all_full && stream->checkpoint.grouped) {
+        result = UNGROUPED;
     } else if (tries == OUTCOME_RETRIES ||
                tries / 2 >= flag_number(stream->invocation, "retry-seconds",
                                         UINT64_MAX)) {
@@ -165,25 +165,25 @@ static enum delivery judge_put_off(struct stream *stream, struct slice answer,
             stream->client, stream->invocation,
             &(struct answer){.status = (long)json_count_of(problem, "status"),
                              .json = problem});
-        delivery = GIVEN_UP;
+        result = SEND_FAILED;
     }
     json_decref(problem);
-    return delivery;
+    return result;
 }
 
 /* Sends the lines until each has a final result, and prints the results. */
-static enum delivery settle(struct stream *stream, unsigned count,
-                            struct answer *answer)
+static enum send_result send_until_final(struct stream *stream, unsigned count,
+                                         struct answer *answer)
 {
     for (unsigned tries = 0;; tries++) {
-        enum delivery delivery = send_lines(stream, count, answer);
-        if (delivery != SENT && tries > 0 && delivery != GIVEN_UP) {
+        enum send_result result = send_lines(stream, count, answer);
+        if (result != SENT && tries > 0 && result != SEND_FAILED) {
             /* Some lines are stored already, so the request must not change. */
             client_report(stream->client, stream->invocation, answer);
-            return GIVEN_UP;
+            return SEND_FAILED;
         }
-        if (delivery != SENT)
-            return delivery;
+        if (result != SENT)
+            return result;
         enum outcomes outcomes =
             show_outcomes(stream, count, answer->body, false);
         if (outcomes == ALL_KNOWN)
@@ -193,11 +193,11 @@ static enum delivery settle(struct stream *stream, unsigned count,
                   "message\n"
                   "  Is a node of Postoffice at --url?\n",
                   stderr);
-            return GIVEN_UP;
+            return SEND_FAILED;
         }
-        delivery = judge_put_off(stream, answer->body, tries);
-        if (delivery != SENT)
-            return delivery;
+        result = handle_transient(stream, answer->body, tries);
+        if (result != SENT)
+            return result;
         usleep(OUTCOME_WAIT_US);
     }
     show_outcomes(stream, count, answer->body, true);
@@ -208,13 +208,14 @@ static enum delivery settle(struct stream *stream, unsigned count,
  * stored is repeated with exactly the same lines. */
 static unsigned choose_lines(struct stream *stream, unsigned most)
 {
-    struct bookmark *mark = &stream->mark;
+    struct checkpoint *checkpoint = &stream->checkpoint;
     unsigned count = most < stream->count ? most : stream->count;
-    if (mark->until <= mark->line)
-        mark->grouped = !flag_given(stream->invocation, "idempotency-key");
+    if (checkpoint->until <= checkpoint->line)
+        checkpoint->grouped =
+            !flag_given(stream->invocation, "idempotency-key");
     else
-        while (mark->grouped && count > 1 &&
-               stream->batch[count - 1].last.line > mark->until)
+        while (checkpoint->grouped && count > 1 &&
+               stream->batch[count - 1].last.line > checkpoint->until)
             count--;
     return count;
 }
@@ -226,25 +227,25 @@ bool stream_send(struct stream *stream)
     while (stream->count > 0) {
         struct answer answer;
         unsigned count = choose_lines(stream, most);
-        if (!note_sending(stream, count))
+        if (!record_sending(stream, count))
             return false;
-        enum delivery delivery = settle(stream, count, &answer);
-        if (delivery == UNGROUPED && stream->mark.grouped) {
-            stream->mark.grouped = false;
+        enum send_result result = send_until_final(stream, count, &answer);
+        if (result == UNGROUPED && stream->checkpoint.grouped) {
+            stream->checkpoint.grouped = false;
             continue;
         }
-        if (delivery == TOO_LARGE && count > 1) {
+        if (result == TOO_LARGE && count > 1) {
             most = count / 2;
             continue;
         }
-        if (delivery == TOO_LARGE) {
-            stream->mark.refused++;
+        if (result == TOO_LARGE) {
+            stream->checkpoint.refused++;
             progress_refused(stream, stream->batch[0].first, answer.json,
                              "is too large");
-        } else if (delivery != SENT) {
+        } else if (result != SENT) {
             return false;
         }
-        if (!pass(stream, count))
+        if (!finish_lines(stream, count))
             return false;
         progress_show(stream);
     }

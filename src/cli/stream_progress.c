@@ -17,10 +17,10 @@ void progress_clear(const struct stream *stream)
 void progress_counts(const struct stream *stream)
 {
     uint64_t passed = clock_ms() - stream->began_ms;
-    uint64_t stored = stream->mark.stored - stream->before;
-    fprintf(stderr, "%" PRIu64 " stored", stream->mark.stored);
-    if (stream->mark.refused > 0)
-        fprintf(stderr, ", %" PRIu64 " refused", stream->mark.refused);
+    uint64_t stored = stream->checkpoint.stored - stream->before;
+    fprintf(stderr, "%" PRIu64 " stored", stream->checkpoint.stored);
+    if (stream->checkpoint.refused > 0)
+        fprintf(stderr, ", %" PRIu64 " refused", stream->checkpoint.refused);
     fprintf(stderr, ", %" PRIu64 "/s", stored * 1000 / (passed + 1));
 }
 
@@ -38,10 +38,10 @@ void progress_show(struct stream *stream)
 void progress_refused(const struct stream *stream, uint64_t number,
                       const json_t *problem, const char *otherwise)
 {
-    struct encoder words = {0};
+    struct encoder reason = {0};
     const char *detail = json_string_value(json_object_get(problem, "detail"));
     progress_clear(stream);
-    visible_add(&words, slice_text(detail != NULL ? detail : otherwise));
-    fprintf(stderr, "line %" PRIu64 ": %s\n", number, encoder_text(&words));
-    encoder_close(&words);
+    terminal_escape(&reason, slice_text(detail != NULL ? detail : otherwise));
+    fprintf(stderr, "line %" PRIu64 ": %s\n", number, encoder_text(&reason));
+    encoder_close(&reason);
 }

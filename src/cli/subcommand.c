@@ -70,7 +70,7 @@ unsigned subcommand_flags(const struct subcommand *command,
                           const struct flag *ret_flags[FLAGS_MAX])
 {
     unsigned count = add_flags(command->flags, ret_flags, 0);
-    if (command->talks)
+    if (command->uses_api)
         count = add_flags(common_flags, ret_flags, count);
     return count;
 }
@@ -98,7 +98,8 @@ static bool asks_for_help(const char *word)
 }
 
 /* Returns the command that the user probably meant by a misspelling or a synonym, or NULL. */
-static const char *find_meant(const struct subcommand *group, const char *word)
+static const char *find_suggestion(const struct subcommand *group,
+                                   const char *word)
 {
     static const struct {
         const char *said;
@@ -134,7 +135,7 @@ static int answer_group(const struct subcommand *group, const char *path,
     }
     fprintf(stderr, "%s: unknown %s '%s'\n", path,
             word[0] == '-' ? "flag" : "command", word);
-    const char *meant = find_meant(group, word);
+    const char *meant = find_suggestion(group, word);
     if (meant != NULL)
         fprintf(stderr, "  Did you mean `%s %s'?\n", path, meant);
     fputs("  The commands are:", stderr);
@@ -192,7 +193,7 @@ static int run(const struct subcommand *root, const struct subcommand *command,
         count++;
     words[0] = (char *)path->data; /* argp shows this as the program's name. */
     invocation_parse(&invocation, count, words);
-    if (command->talks)
+    if (command->uses_api)
         terminal_init();
     return finish_output(command->run(&invocation));
 }

@@ -41,8 +41,8 @@ struct flag {
     const char *name; /* The name without its dashes; NULL ends a list. */
     char letter;      /* The short form; 0: none. */
     enum flag_kind kind;
-    const char *value; /* The placeholder in --help; NULL for a switch. */
-    const char *words; /* The choices, if they are too long for `value`. */
+    const char *value;   /* The placeholder in --help; NULL for a switch. */
+    const char *choices; /* The choices, if they are too long for `value`. */
     const char *help;
     enum flag_place place;
     const char *member; /* The name in requests, if it differs. */
@@ -65,9 +65,9 @@ struct subcommand {
     /* Complete command lines, one per line. */
     const char *example;
     /* The command gets the common flags, such as --url and --json. */
-    bool talks;
+    bool uses_api;
     /* The command that lists the valid arguments; it is suggested after a 404. */
-    const char *lists;
+    const char *list_command;
     int (*run)(struct invocation *invocation); /* Returns an exit status. */
     /* The commands of a group; ends with NULL. */
     const struct subcommand *const *children;
@@ -76,9 +76,9 @@ struct subcommand {
 /* Exit statuses, the same for all commands. */
 enum {
     STATUS_DONE = 0,
-    STATUS_FAILED = 1,    /* The reason is on standard error. */
-    STATUS_USAGE = 2,     /* The command line is wrong. */
-    STATUS_CUT_SHORT = 3, /* `send` stopped before the end of its input. */
+    STATUS_FAILED = 1,     /* The reason is on standard error. */
+    STATUS_USAGE = 2,      /* The command line is wrong. */
+    STATUS_INCOMPLETE = 3, /* `send` stopped before the end of its input. */
 };
 
 /* Finds the command that the arguments name below `root`, parses the rest and

@@ -18,17 +18,17 @@
 #include <unistd.h>
 
 enum {
-    ASK_MS = 1000, /* The longest time between two polls. */
-    REST_MS = 50,  /* The shortest time between two polls. */
+    POLL_MS_MAX = 1000, /* The longest time between two polls. */
+    POLL_MS_MIN = 50,   /* The shortest time between two polls. */
     PAGE = 200,
     /* One poll reads at most this many pages, and reports if there are more. */
     PAGES_MAX = 50,
-    FIRST_STANDARD = 10,
+    LAST_DEFAULT = 10,
     TIME_SIZE = 32,
 };
 
 /* How the new messages are found. */
-enum way {
+enum mode {
     BY_ID,   /* They have higher ids than the last one. */
     BY_TIME, /* They were processed since the last one. */
     BY_LIST, /* All matches are read, up to PAGES_MAX pages. */
@@ -38,7 +38,7 @@ struct tail {
     const struct invocation *invocation;
     struct client *client;
     struct grid grid;
-    enum way way;
+    enum mode mode;
     long long last; /* Ids up to this one are not new. */
     json_t *known;  /* The ids that the last poll returned, as keys. */
     /* For BY_TIME: the latest processing time at the first poll, and at the last. */
@@ -47,8 +47,8 @@ struct tail {
     uint64_t left; /* The number of messages still to print. */
     /* When the newest message at the last poll was received; empty if there was none. */
     char since[TIME_SIZE];
-    bool begun;
-    bool away; /* The user was told that the node does not answer. */
+    bool started;
+    bool unreachable; /* The user was told that the node does not answer. */
 };
 
 static bool get(const struct tail *tail, struct encoder *path,
@@ -62,7 +62,7 @@ static bool get(const struct tail *tail, struct encoder *path,
 }
 
 /* Returns whether a message matches the filters either when it arrives or never. */
-static bool fits_at_once(const struct invocation *invocation)
+static bool matches_on_arrival(const struct invocation *invocation)
 {
     static const char *const later[] = {"state", "processed-from",
                                         "processed-to", "received-from"};
@@ -72,7 +72,7 @@ static bool fits_at_once(const struct invocation *invocation)
     return !given;
 }
 
-static enum way way_of(const struct invocation *invocation)
+static enum mode mode_of(const struct invocation *invocation)
 {
     bool processed = false, open = false;
     bool failed =
@@ -106,7 +106,7 @@ static void add_filters(const struct tail *tail, struct encoder *path)
     flag_query(&others, path);
     if (tail->processed_last[0] != '\0')
         from = tail->processed_last;
-    if (tail->way == BY_TIME)
+    if (tail->mode == BY_TIME)
         path_query(path, "processed_from",
                    from != NULL ? from : "2000-01-01T00:00:00Z");
 }
@@ -120,8 +120,8 @@ static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
     add_filters(tail, &path);
     snprintf(number, sizeof number, "%llu", (unsigned long long)limit);
     path_query(&path, "limit", number);
-    if (tail->since[0] != '\0' && tail->way == BY_ID &&
-        fits_at_once(tail->invocation))
+    if (tail->since[0] != '\0' && tail->mode == BY_ID &&
+        matches_on_arrival(tail->invocation))
         path_query(&path, "received_from", tail->since);
     if (cursor != NULL)
         path_query(&path, "cursor", cursor);
@@ -148,7 +148,7 @@ static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
 }
 
 /* Adds the page's messages above `last` to the list. Returns false once it reaches older ones. */
-static bool gather(const struct tail *tail, const json_t *page, json_t *list)
+static bool collect(const struct tail *tail, const json_t *page, json_t *list)
 {
     size_t i;
     json_t *message;
@@ -163,13 +163,13 @@ static bool gather(const struct tail *tail, const json_t *page, json_t *list)
 
 /* Collects all messages that may be new, newest first. The first poll collects only the last
  * few. */
-static bool gather_all(struct tail *tail, json_t *list,
-                       struct answer *ret_answer)
+static bool collect_all(struct tail *tail, json_t *list,
+                        struct answer *ret_answer)
 {
     char cursor[1024];
     const char *next = NULL;
-    uint64_t first = flag_number(tail->invocation, "last", FIRST_STANDARD);
-    bool few = !tail->begun && tail->way != BY_LIST;
+    uint64_t first = flag_number(tail->invocation, "last", LAST_DEFAULT);
+    bool few = !tail->started && tail->mode != BY_LIST;
     uint64_t limit = few && first > 0 ? first : PAGE;
     for (unsigned pages = 0; pages < PAGES_MAX; pages++) {
         if (!ask_page(tail, next, limit, ret_answer))
@@ -177,7 +177,7 @@ static bool gather_all(struct tail *tail, json_t *list,
         const json_t *page = json_object_get(ret_answer->json, "data");
         next =
             json_string_value(json_object_get(ret_answer->json, "next_cursor"));
-        if (!gather(tail, page, list) || next == NULL ||
+        if (!collect(tail, page, list) || next == NULL ||
             (few && json_array_size(list) >= limit) ||
             strlen(next) >= sizeof cursor)
             return true;
@@ -185,12 +185,12 @@ static bool gather_all(struct tail *tail, json_t *list,
         next = cursor;
     }
     /* Older messages were not read, and must not count as new if a later poll reaches them. */
-    if (tail->way == BY_LIST && json_array_size(list) > 0)
+    if (tail->mode == BY_LIST && json_array_size(list) > 0)
         tail->last =
             json_count_of(json_array_get(list, json_array_size(list) - 1),
                           "id") -
             1;
-    if (tail->begun && tail->way != BY_LIST)
+    if (tail->started && tail->mode != BY_LIST)
         fputs("(more arrived than can be shown: some are left out)\n", stderr);
     return true;
 }
@@ -214,12 +214,12 @@ static const char *processed_at(const json_t *message)
 /* Records where the next poll begins. */
 static void advance(struct tail *tail, const json_t *newest)
 {
-    if (tail->way == BY_ID)
+    if (tail->mode == BY_ID)
         tail->last = json_count_of(newest, "id");
-    if (tail->way != BY_TIME)
+    if (tail->mode != BY_TIME)
         return;
     snprintf(tail->processed_last, TIME_SIZE, "%s", processed_at(newest));
-    if (!tail->begun)
+    if (!tail->started)
         memcpy(tail->processed_first, tail->processed_last, TIME_SIZE);
 }
 
@@ -236,7 +236,7 @@ static void keep_new(struct tail *tail, json_t *list)
         char id[24];
         snprintf(id, sizeof id, "%lld", json_count_of(message, "id"));
         if (json_object_get(tail->known, id) == NULL &&
-            (tail->way != BY_TIME ||
+            (tail->mode != BY_TIME ||
              strcmp(processed_at(message), tail->processed_first) > 0))
             json_array_append(list, message);
         json_object_set_new(known, id, json_true());
@@ -248,11 +248,12 @@ static void keep_new(struct tail *tail, json_t *list)
     json_decref(all);
 }
 
-static bool look(struct tail *tail, json_t *list, struct answer *ret_answer)
+static bool poll_messages(struct tail *tail, json_t *list,
+                          struct answer *ret_answer)
 {
     char newest[TIME_SIZE];
     if (!ask_newest(tail, newest, ret_answer) ||
-        !gather_all(tail, list, ret_answer))
+        !collect_all(tail, list, ret_answer))
         return false;
     memcpy(tail->since, newest, sizeof newest);
     keep_new(tail, list);
@@ -277,8 +278,8 @@ static void show(struct tail *tail, const json_t *newest_first)
 {
     json_t *list = json_array();
     size_t count = json_array_size(newest_first);
-    uint64_t first = flag_number(tail->invocation, "last", FIRST_STANDARD);
-    if (!tail->begun && count > first)
+    uint64_t first = flag_number(tail->invocation, "last", LAST_DEFAULT);
+    if (!tail->started && count > first)
         count = (size_t)first;
     while (count-- > 0 && tail->left > 0) {
         json_array_append(list, json_array_get(newest_first, count));
@@ -290,7 +291,7 @@ static void show(struct tail *tail, const json_t *newest_first)
         grid_rows(&tail->grid, list);
     json_decref(list);
     (void)output_flush();
-    tail->begun = true;
+    tail->started = true;
 }
 
 static struct event_wait *follow(const struct tail *tail)
@@ -310,7 +311,7 @@ static int run(struct invocation *invocation)
 {
     struct tail tail = {.invocation = invocation,
                         .client = client_new(invocation),
-                        .way = way_of(invocation),
+                        .mode = mode_of(invocation),
                         .grid = {.columns = message_columns},
                         .left = flag_number(invocation, "count", UINT64_MAX)};
     struct event_wait *wait = follow(&tail);
@@ -318,23 +319,23 @@ static int run(struct invocation *invocation)
     while (tail.left > 0) {
         struct answer answer;
         json_t *list = json_array();
-        bool good = look(&tail, list, &answer);
+        bool good = poll_messages(&tail, list, &answer);
         if (good)
             show(&tail, list);
         json_decref(list);
-        if (!good && (!tail.begun || !answer_may_pass(&answer))) {
+        if (!good && (!tail.started || !answer_is_transient(&answer))) {
             client_report(tail.client, invocation, &answer);
             status = STATUS_FAILED;
             break;
         }
-        if (!good && !tail.away)
+        if (!good && !tail.unreachable)
             fprintf(stderr, "(%s does not answer; retrying)\n",
                     client_url(tail.client));
-        tail.away = !good;
+        tail.unreachable = !good;
         if (tail.left == 0)
             break;
-        usleep(REST_MS * 1000);
-        event_wait(wait, ASK_MS);
+        usleep(POLL_MS_MIN * 1000);
+        event_wait(wait, POLL_MS_MAX);
     }
     json_decref(tail.known);
     event_wait_free(wait);
@@ -361,6 +362,6 @@ const struct subcommand command_tail = {
     .summary = "follow messages as they arrive",
     .flags = tail_flags,
     .example = "postoffice tail --topic orders",
-    .talks = true,
+    .uses_api = true,
     .run = run,
 };

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 enum {
-    COLUMNS_STANDARD = 80,
+    COLUMNS_DEFAULT = 80,
     COLUMNS_MIN = 20, /* No table fits a narrower terminal. */
     COLUMNS_MAX = 1000,
 };
@@ -39,7 +39,7 @@ size_t terminal_columns(void)
         return within(size.ws_col);
     const char *text = getenv("COLUMNS");
     unsigned long columns = text == NULL ? 0 : strtoul(text, NULL, 10);
-    return columns == 0 ? COLUMNS_STANDARD : within(columns);
+    return columns == 0 ? COLUMNS_DEFAULT : within(columns);
 }
 
 bool terminal_has_colours(void)
@@ -50,7 +50,7 @@ bool terminal_has_colours(void)
            name != NULL && strcmp(name, "dumb") != 0;
 }
 
-const char *terminal_paint(enum terminal_colour colour)
+const char *terminal_colour_on(enum terminal_colour colour)
 {
     static const char *const sequences[] = {
         [COLOUR_NONE] = "",         [COLOUR_GOOD] = "\033[32m",
@@ -60,7 +60,7 @@ const char *terminal_paint(enum terminal_colour colour)
     return terminal_has_colours() ? sequences[colour] : "";
 }
 
-const char *terminal_unpaint(enum terminal_colour colour)
+const char *terminal_colour_off(enum terminal_colour colour)
 {
     return colour != COLOUR_NONE && terminal_has_colours() ? "\033[0m" : "";
 }

@@ -27,28 +27,28 @@ enum terminal_colour {
 };
 
 /* Return the sequences that start and end coloured text, or "" without colours. */
-const char *terminal_paint(enum terminal_colour colour);
-const char *terminal_unpaint(enum terminal_colour colour);
+const char *terminal_colour_on(enum terminal_colour colour);
+const char *terminal_colour_off(enum terminal_colour colour);
 
 /* Returns the colour of a state such as "paused". */
 enum terminal_colour terminal_state_colour(const char *state);
 
 /* Appends the text with unprintable characters escaped: \n, \t, \x1b, \u202e. A byte that is
  * not UTF-8 becomes \x9b or the like. */
-void visible_add(struct encoder *out, struct slice text);
+void terminal_escape(struct encoder *out, struct slice text);
 /* Like terminal_escape(), but with JSON escapes (\u001b), so that the JSON keeps its meaning.
  * Line feeds and tabs stay. */
-void visible_json(struct encoder *out, struct slice json);
+void terminal_escape_json(struct encoder *out, struct slice json);
 /* Returns how many columns escaped text takes. */
-size_t visible_columns(struct slice text);
+size_t terminal_text_width(struct slice text);
 /* Returns the longest prefix of escaped text that fits the columns. */
-struct slice visible_cut(struct slice text, size_t columns);
+struct slice terminal_truncate(struct slice text, size_t columns);
 /* Removes and returns the next line of escaped text. It breaks at a space if there is one, and
  * takes at least one character. */
-struct slice visible_line(struct slice *text, size_t columns);
+struct slice terminal_take_line(struct slice *text, size_t columns);
 /* Appends escaped text in lines that fit the terminal. The first line is indented by
  * `first_indent`, the others by `indent`. */
-void visible_wrap(struct encoder *out, struct slice text, size_t first_indent,
-                  size_t indent);
+void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent,
+                   size_t indent);
 
 #endif

@@ -10,13 +10,13 @@
 
 #include <stdio.h>
 
-static const char lists_tokens[] = "postoffice token list";
+static const char list_tokens_command[] = "postoffice token list";
 
 /* ---- create ---- */
 
 /* Reads and checks the flags before anything is written or sent. */
-static struct token asked_for(const struct invocation *invocation,
-                              struct arena *arena)
+static struct token token_from_flags(const struct invocation *invocation,
+                                     struct arena *arena)
 {
     struct token token = {.name = slice_text(flag_text(invocation, "name"))};
     const char *field = "topics";
@@ -32,7 +32,8 @@ static struct token asked_for(const struct invocation *invocation,
     return token;
 }
 
-static void show_made(const struct invocation *invocation, const json_t *data)
+static void show_created(const struct invocation *invocation,
+                         const json_t *data)
 {
     printf("token %s of role %s is created. It is shown only once:\n"
            "%s\n",
@@ -45,13 +46,14 @@ static int create_in_cluster(const struct invocation *invocation,
 {
     struct encoder path = {0};
     path_add(&path, "/api/tokens", NULL, NULL);
-    return client_ask(invocation, "POST", &path, token_json(token), show_made);
+    return client_ask(invocation, "POST", &path, token_json(token),
+                      show_created);
 }
 
 static int create(struct invocation *invocation)
 {
     struct arena arena = {0};
-    struct token token = asked_for(invocation, &arena);
+    struct token token = token_from_flags(invocation, &arena);
     int status = flag_given(invocation, "file")
                      ? token_in_file_create(invocation, &token)
                      : create_in_cluster(invocation, &token);
@@ -93,17 +95,17 @@ static const struct subcommand command_create = {
     .flags = create_flags,
     .example =
         "postoffice token create --name shop --role publish --topics orders",
-    .talks = true,
+    .uses_api = true,
     .run = create,
 };
 
 /* ---- list ---- */
 
 static const struct grid_column columns[] = {
-    {"NAME", "name", CELL_NAME, 0},
-    {"ROLE", "role", CELL_WORD, 0},
-    {"TOPICS", "topics", CELL_LIMIT, 1},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"NAME", "name", VALUE_NAME, 0},
+    {"ROLE", "role", VALUE_WORD, 0},
+    {"TOPICS", "topics", VALUE_LIMIT, 1},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static int list(struct invocation *invocation)
@@ -128,7 +130,7 @@ static const struct subcommand command_list = {
     .summary = "list the tokens with their roles and topics",
     .flags = token_list_flags,
     .example = "postoffice token list",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };
 
@@ -177,8 +179,8 @@ static const struct subcommand command_revoke = {
     .arguments = "[NAME]",
     .flags = revoke_flags,
     .example = "postoffice token revoke shop",
-    .talks = true,
-    .lists = lists_tokens,
+    .uses_api = true,
+    .list_command = list_tokens_command,
     .run = revoke,
 };
 

@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-static const char lists_topics[] = "postoffice topic list";
+static const char list_topics_command[] = "postoffice topic list";
 
 static struct encoder path_of(const struct invocation *invocation)
 {
@@ -18,20 +18,20 @@ static struct encoder path_of(const struct invocation *invocation)
 static void show_one(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    sheet_print(data, NULL);
+    details_print(data, NULL);
 }
 
 /* ---- list ---- */
 
 static const struct grid_column columns[] = {
-    {"ID", "id", CELL_WORD, 4},
-    {"NAME", "name", CELL_NAME, 0},
-    {"MESSAGES", "messages", CELL_NUMBER, 1},
-    {"PUBLISHERS", "publishers", CELL_NUMBER, 2},
-    {"RETENTION", "retention_seconds", CELL_NUMBER, 5},
-    {"CREATED (UTC)", "created_at", CELL_TIME, 6},
-    {"ORIGIN", "origin_host", CELL_NAME, 3},
-    {NULL, NULL, CELL_TEXT, 0},
+    {"ID", "id", VALUE_WORD, 4},
+    {"NAME", "name", VALUE_NAME, 0},
+    {"MESSAGES", "messages", VALUE_NUMBER, 1},
+    {"PUBLISHERS", "publishers", VALUE_NUMBER, 2},
+    {"RETENTION", "retention_seconds", VALUE_NUMBER, 5},
+    {"CREATED (UTC)", "created_at", VALUE_TIME, 6},
+    {"ORIGIN", "origin_host", VALUE_NAME, 3},
+    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static const char none[] =
@@ -49,7 +49,7 @@ static const struct subcommand command_list = {
     .summary = "list the topics",
     .flags = list_flags,
     .example = "postoffice topic list",
-    .talks = true,
+    .uses_api = true,
     .run = list,
 };
 
@@ -66,8 +66,8 @@ static const struct subcommand command_show = {
     .summary = "show one topic with its counts",
     .arguments = "NAME",
     .example = "postoffice topic show orders",
-    .talks = true,
-    .lists = lists_topics,
+    .uses_api = true,
+    .list_command = list_topics_command,
     .run = show,
 };
 
@@ -156,7 +156,7 @@ static const struct subcommand command_create = {
     .argument_member = "name",
     .flags = topic_flags,
     .example = "postoffice topic create orders",
-    .talks = true,
+    .uses_api = true,
     .run = create,
 };
 
@@ -176,8 +176,8 @@ static const struct subcommand command_change = {
     .arguments = "NAME",
     .flags = topic_flags,
     .example = "postoffice topic change orders --retention-seconds 30d",
-    .talks = true,
-    .lists = lists_topics,
+    .uses_api = true,
+    .list_command = list_topics_command,
     .run = change,
 };
 
@@ -212,8 +212,8 @@ static const struct subcommand command_delete = {
     .arguments = "NAME",
     .flags = delete_flags,
     .example = "postoffice topic delete orders",
-    .talks = true,
-    .lists = lists_topics,
+    .uses_api = true,
+    .list_command = list_topics_command,
     .run = delete,
 };
 

@@ -19,12 +19,14 @@ json_t *credential_read(const char *path)
     size_t length = fread(text, 1, sizeof text, file);
     bool whole = length < sizeof text && !ferror(file);
     fclose(file);
-    struct slice words = utf8_without_mark(slice_of(text, length));
-    while (words.length > 0 && strchr("\r\n", words.data[words.length - 1]))
-        words.length--;
-    json_t *found = whole && words.length > 0
-                        ? json_stringn((const char *)words.data, words.length)
-                        : NULL;
+    struct slice content = utf8_without_mark(slice_of(text, length));
+    while (content.length > 0 &&
+           strchr("\r\n", content.data[content.length - 1]))
+        content.length--;
+    json_t *found =
+        whole && content.length > 0
+            ? json_stringn((const char *)content.data, content.length)
+            : NULL;
     explicit_bzero(text, sizeof text);
     return found;
 }
@@ -34,10 +36,10 @@ struct credential_stamp credential_stamp(const char *path)
     struct stat file;
     if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
         return (struct credential_stamp){0};
-    const uint64_t facts[] = {file.st_ino, (uint64_t)file.st_size,
-                              (uint64_t)file.st_ctim.tv_sec,
-                              (uint64_t)file.st_ctim.tv_nsec};
+    const uint64_t fields[] = {file.st_ino, (uint64_t)file.st_size,
+                               (uint64_t)file.st_ctim.tv_sec,
+                               (uint64_t)file.st_ctim.tv_nsec};
     return (struct credential_stamp){
-        .mark = XXH3_64bits(facts, sizeof facts) | 1,
-        .changed_ms = facts[2] * 1000 + facts[3] / 1000000};
+        .mark = XXH3_64bits(fields, sizeof fields) | 1,
+        .changed_ms = fields[2] * 1000 + fields[3] / 1000000};
 }

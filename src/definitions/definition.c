@@ -96,19 +96,19 @@ static int find_credential(const json_t *reference, const char *field,
            : value != NULL && value[0] != '\0' ? json_string(value)
                                                : NULL;
     if (*ret == NULL) {
-        char words[512];
-        snprintf(words, sizeof words, "%s %s",
+        char text[512];
+        snprintf(text, sizeof text, "%s %s",
                  name != NULL ? "the environment has no"
                               : "nothing can be read from",
                  name != NULL ? shown_variable(name)
                               : setting_text_shown_path(path));
         free(definition->missing);
-        definition->missing = strdup(words);
+        definition->missing = strdup(text);
     }
     return 0;
 }
 
-static const char credential_words[] =
+static const char credential_hint[] =
     "a credential must not be in the file: give {\"env\": \"NAME\"} or "
     "{\"file\": \"PATH\"}";
 
@@ -162,7 +162,7 @@ static int resolve(json_t *object, bool headers, const char *where,
             find_credential(value, headers ? "headers" : name, definition,
                             &found) != 0)
             return error_set(error, ERR_INVALID, "%s.%s: %s", where, name,
-                             credential_words);
+                             credential_hint);
         if (found != NULL)
             json_object_set_new(object, name, found);
         else if (headers)
@@ -196,8 +196,8 @@ static int check_names(const json_t *entry, const char *where,
     return 0;
 }
 
-static int tell(const struct problem *problem, const char *where,
-                struct error *error)
+static int set_error(const struct problem *problem, const char *where,
+                     struct error *error)
 {
     const struct problem_error *first = &problem->errors[0];
     if (problem->error_count == 0)
@@ -273,7 +273,7 @@ int definition_topic(const json_t *entry, const char *where,
         ret->state = read_back(&out);
         ret->key = definition_key_topic(ret->state);
     } else {
-        rc = tell(&problem, where, error);
+        rc = set_error(&problem, where, error);
     }
     arena_close(&arena);
     free(text);
@@ -305,7 +305,7 @@ static void note_refusal(const struct publisher_options *options,
     struct problem problem = {0};
     struct error error = {0};
     publisher_rule_check(options, add_fault, &problem);
-    if (problem.status != 0 && tell(&problem, where, &error) != 0)
+    if (problem.status != 0 && set_error(&problem, where, &error) != 0)
         definition->refusal = strdup(error.text);
 }
 
@@ -318,7 +318,7 @@ static int check_publisher(const char *text, const char *where,
     request_body_publisher(slice_text(text), &arena, &problem, &create);
     if (ret->missing == NULL)
         publisher_options_tell_gap(&create.options, &problem);
-    int rc = problem.status == 0 ? 0 : tell(&problem, where, error);
+    int rc = problem.status == 0 ? 0 : set_error(&problem, where, error);
     if (rc == 0) {
         note_refusal(&create.options, where, ret);
         ret->state = state_of_publisher(&create);
@@ -328,7 +328,7 @@ static int check_publisher(const char *text, const char *where,
         if (create.options.basic_auth.length > 0 && !given)
             rc = error_set(error, ERR_INVALID,
                            "%s.target: give its credentials as basic_auth, %s",
-                           where, credential_words);
+                           where, credential_hint);
     }
     arena_close(&arena);
     return rc;

@@ -121,7 +121,7 @@ static json_t *read_value(struct reader *reader, unsigned depth)
     return first == '[' ? read_array(reader, depth) : read_scalar(reader);
 }
 
-static void tell_failure(const struct json_scan *scan, struct error *error)
+static void set_error(const struct json_scan *scan, struct error *error)
 {
     size_t line = 1, column = 1;
     for (const uint8_t *at = scan->start; at < scan->at; at++) {
@@ -139,7 +139,7 @@ json_t *json_tree_read(struct slice text, bool unique, struct error *error)
     arena_close(&reader.arena);
     if (json_scan_end(&reader.scan))
         return value;
-    tell_failure(&reader.scan, error);
+    set_error(&reader.scan, error);
     json_decref(value);
     return NULL;
 }

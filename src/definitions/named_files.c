@@ -2,28 +2,28 @@
 
 #include "credential.h"
 
-enum { LOOK_MS = 1000 };
+enum { CHECK_MS = 1000 };
 
-static void look(uv_work_t *work)
+static void check_files(uv_work_t *work)
 {
     struct named_files *named = work->data;
     const char *path;
     json_t *mark;
     named->difference = 0;
-    json_object_foreach(named->looked, path, mark)
+    json_object_foreach(named->checking, path, mark)
     {
         uint64_t before = (uint64_t)json_integer_value(mark);
         named->difference += credential_stamp(path).mark ^ before;
     }
 }
 
-static void on_looked(uv_work_t *work, int status)
+static void on_checked(uv_work_t *work, int status)
 {
     struct named_files *named = work->data;
-    bool current = named->looked == named->files;
+    bool current = named->checking == named->files;
     (void)status; /* The job is never cancelled. */
-    json_decref(named->looked);
-    named->looked = NULL;
+    json_decref(named->checking);
+    named->checking = NULL;
     if (!current)
         return;
     if (named->difference == 0 ||
@@ -38,10 +38,10 @@ static void on_looked(uv_work_t *work, int status)
 static void on_timer(uv_timer_t *timer)
 {
     struct named_files *named = timer->data;
-    if (named->looked != NULL)
+    if (named->checking != NULL)
         return;
-    named->looked = json_incref(named->files);
-    uv_queue_work(timer->loop, &named->work, look, on_looked);
+    named->checking = json_incref(named->files);
+    uv_queue_work(timer->loop, &named->work, check_files, on_checked);
 }
 
 void named_files_open(struct named_files *named, uv_loop_t *loop,
@@ -59,7 +59,7 @@ void named_files_watch(struct named_files *named, json_t *files)
     named->files = json_object_size(files) > 0 ? json_incref(files) : NULL;
     named->difference_before = 0;
     if (named->files != NULL)
-        uv_timer_start(&named->timer, on_timer, LOOK_MS, LOOK_MS);
+        uv_timer_start(&named->timer, on_timer, CHECK_MS, CHECK_MS);
     else
         uv_timer_stop(&named->timer);
 }

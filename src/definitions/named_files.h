@@ -17,7 +17,7 @@ struct named_files {
     /* The `files` of struct definitions; NULL: none are watched. */
     json_t *files;
     /* The files that the running job checks; NULL: there is no job. */
-    json_t *looked;
+    json_t *checking;
     /* The job's result: a hash of the changes, or 0 if there are none. */
     uint64_t difference;
     uint64_t difference_before;

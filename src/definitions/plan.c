@@ -12,29 +12,29 @@
 /* File times lag behind the clock by up to one kernel tick. */
 enum { CLOCK_STEP_MS = 20 };
 
-struct planning {
+struct planner {
     struct plan *plan;
-    struct plan_choice choice;
+    struct plan_options options;
     struct error *error;
-    size_t room;
+    size_t capacity;
     unsigned step;
-    json_t *grown; /* The names of topics that get a new publisher. */
+    json_t *topics_with_new; /* The names of topics that get a new publisher. */
 };
 
-static struct change *add(struct planning *planning, enum change_kind kind)
+static struct change *add(struct planner *planner, enum change_kind kind)
 {
-    struct plan *plan = planning->plan;
-    if (plan->count == planning->room) {
-        planning->room = planning->room * 2 + 16;
+    struct plan *plan = planner->plan;
+    if (plan->count == planner->capacity) {
+        planner->capacity = planner->capacity * 2 + 16;
         struct change *changes =
-            memory_new_zeroed(planning->room, sizeof *changes);
+            memory_new_zeroed(planner->capacity, sizeof *changes);
         if (plan->count > 0)
             memcpy(changes, plan->changes, plan->count * sizeof *changes);
         free(plan->changes);
         plan->changes = changes;
     }
     struct change *change = &plan->changes[plan->count++];
-    *change = (struct change){.kind = kind, .step = planning->step};
+    *change = (struct change){.kind = kind, .step = planner->step};
     return change;
 }
 
@@ -83,15 +83,15 @@ static const char *find_hold(const json_t *topics, const json_t *publishers)
 
 /* Returns whether the definition would switch this field on during a hold, and counts such
  * cases. */
-static bool is_held(const struct planning *planning, const json_t *wanted,
+static bool is_held(const struct planner *planner, const json_t *wanted,
                     const json_t *shown, const char *field)
 {
     const json_t *value = json_object_get(wanted, field);
     bool held =
-        planning->plan->release != NULL &&
+        planner->plan->release != NULL &&
         (json_is_true(value) || strcmp(text_of(wanted, field), "true") == 0) &&
         !json_is_true(json_object_get(shown, field));
-    planning->plan->held += held;
+    planner->plan->held += held;
     return held;
 }
 
@@ -99,9 +99,9 @@ static bool is_held(const struct planning *planning, const json_t *wanted,
 
 /* Returns whether the option needs no change: it has the wanted value, or it is a credential
  * that the file does not mention. */
-static bool is_settled(const struct planning *planning,
-                       const struct definition *wanted, const json_t *shown,
-                       const char *field)
+static bool is_up_to_date(const struct planner *planner,
+                          const struct definition *wanted, const json_t *shown,
+                          const char *field)
 {
     const json_t *given = json_object_get(wanted->body, field);
     bool credential = definition_is_credential(field);
@@ -109,9 +109,9 @@ static bool is_settled(const struct planning *planning,
         return true;
     /* Keys cannot be compared, but a new certificate implies a new key. */
     if (strcmp(field, "client_key") == 0 && json_is_string(given) &&
-        !is_settled(planning, wanted, shown, "client_certificate"))
+        !is_up_to_date(planner, wanted, shown, "client_certificate"))
         return false;
-    if (credential && planning->choice.renew_credentials &&
+    if (credential && planner->options.renew_credentials &&
         json_is_string(given))
         return false;
     return json_equal(json_object_get(wanted->state, field),
@@ -148,20 +148,20 @@ static bool has_header_values(const struct definition *wanted)
 
 /* Returns whether the file is newer than the stored secret. An older file must not undo a
  * rotation. */
-static bool is_newer(const struct planning *planning, const json_t *file,
+static bool is_newer(const struct planner *planner, const json_t *file,
                      const json_t *shown)
 {
     char text[TIME_TEXT_SIZE];
     uint64_t changed_ms = (uint64_t)number_of(file, "changed_ms");
-    return (planning->choice.applied_ms != 0 &&
-            changed_ms + CLOCK_STEP_MS >= planning->choice.applied_ms) ||
+    return (planner->options.applied_ms != 0 &&
+            changed_ms + CLOCK_STEP_MS >= planner->options.applied_ms) ||
            strcmp(time_text(changed_ms, text), text_of(shown, "updated_at")) >
                0;
 }
 
 /* Adds the credentials that cannot be compared and may be new. If the target changes, the API
  * requires all of them again. */
-static void add_credentials(const struct planning *planning,
+static void add_credentials(const struct planner *planner,
                             const struct definition *wanted,
                             const json_t *shown, json_t *body)
 {
@@ -176,12 +176,12 @@ static void add_credentials(const struct planning *planning,
             strcmp(field, "secret") != 0)
             json_object_set(body, field, value);
     }
-    json_array_foreach(planning->choice.automatic ? wanted->files : NULL, i,
+    json_array_foreach(planner->options.automatic ? wanted->files : NULL, i,
                        value)
     {
         field = text_of(value, "field");
         if (definition_is_credential(field) &&
-            (strcmp(field, "secret") != 0 || is_newer(planning, value, shown)))
+            (strcmp(field, "secret") != 0 || is_newer(planner, value, shown)))
             json_object_set(body, field, json_object_get(wanted->body, field));
     }
     /* The API takes a certificate and its key together. */
@@ -194,7 +194,7 @@ static void add_credentials(const struct planning *planning,
     }
 }
 
-static void add_options(struct planning *planning,
+static void add_options(struct planner *planner,
                         const struct definition *wanted, const json_t *shown,
                         const char *const *fields, char *subject, char *path)
 {
@@ -202,9 +202,9 @@ static void add_options(struct planning *planning,
     json_t *from = json_object();
     json_t *to = json_object();
     for (; *fields != NULL; fields++) {
-        if (is_settled(planning, wanted, shown, *fields) ||
+        if (is_up_to_date(planner, wanted, shown, *fields) ||
             (strcmp(*fields, "recovery_enabled") == 0 &&
-             is_held(planning, wanted->state, shown, *fields)))
+             is_held(planner, wanted->state, shown, *fields)))
             continue;
         json_t *given = json_object_get(wanted->body, *fields);
         json_object_set(body, *fields, given != NULL ? given : json_null());
@@ -214,7 +214,7 @@ static void add_options(struct planning *planning,
             to, *fields,
             masked(*fields, json_object_get(wanted->state, *fields)));
     }
-    add_credentials(planning, wanted, shown, body);
+    add_credentials(planner, wanted, shown, body);
     if (has_header_values(wanted))
         json_object_set(body, "headers",
                         json_object_get(wanted->body, "headers"));
@@ -226,15 +226,15 @@ static void add_options(struct planning *planning,
         free(path);
         return;
     }
-    struct change *change = add(planning, CHANGE_OPTIONS);
+    struct change *change = add(planner, CHANGE_OPTIONS);
     change->subject = subject;
     change->path = path;
     change->method = "PATCH";
     change->body = body;
     change->from = from;
     change->to = to;
-    change->unseen = json_object_size(to) == 0;
-    planning->plan->unseen += change->unseen;
+    change->resends_only = json_object_size(to) == 0;
+    planner->plan->resends_only += change->resends_only;
 }
 
 /* ---- Topics ---- */
@@ -245,44 +245,44 @@ static char *topic_path(const char *name, const char *after)
     return print("/api/topics/%s%s", name, after);
 }
 
-static void plan_topic(struct planning *planning,
-                       const struct definition *wanted, const json_t *shown)
+static void plan_topic(struct planner *planner, const struct definition *wanted,
+                       const json_t *shown)
 {
     if (shown != NULL) {
-        add_options(planning, wanted, shown, definition_topic_fields,
+        add_options(planner, wanted, shown, definition_topic_fields,
                     print("topic %s", wanted->key),
                     topic_path(wanted->key, ""));
         return;
     }
-    struct change *change = add(planning, CHANGE_CREATE);
+    struct change *change = add(planner, CHANGE_CREATE);
     change->subject = print("topic %s", wanted->key);
     change->method = "POST";
     change->path = strdup("/api/topics");
     change->body = json_copy(wanted->body);
-    if (is_held(planning, wanted->state, NULL, "recovery_enabled"))
+    if (is_held(planner, wanted->state, NULL, "recovery_enabled"))
         json_object_del(change->body, "recovery_enabled");
 }
 
-static int prune_topic(struct planning *planning, const json_t *shown)
+static int prune_topic(struct planner *planner, const json_t *shown)
 {
     const char *name = text_of(shown, "name");
     long long scheduled = number_of(shown, "scheduled");
-    if (scheduled > 0 && !planning->choice.discard_backlog)
-        return error_set(planning->error, ERR_CONFLICT,
+    if (scheduled > 0 && !planner->options.discard_backlog)
+        return error_set(planner->error, ERR_CONFLICT,
                          "topic %s has %lld scheduled messages, which would be "
                          "lost: --discard-backlog deletes it nevertheless",
                          name, scheduled);
-    struct change *change = add(planning, CHANGE_DELETE);
+    struct change *change = add(planner, CHANGE_DELETE);
     change->subject = print("topic %s", name);
     change->method = "DELETE";
     change->path =
-        topic_path(name, planning->choice.discard_backlog ? "?force=true" : "");
+        topic_path(name, planner->options.discard_backlog ? "?force=true" : "");
     return 0;
 }
 
 /* ---- Publishers ---- */
 
-static int plan_publisher(struct planning *planning,
+static int plan_publisher(struct planner *planner,
                           const struct definition *wanted, const json_t *shown,
                           long long messages)
 {
@@ -295,20 +295,20 @@ static int plan_publisher(struct planning *planning,
     if (wanted->missing != NULL &&
         (own == NULL || json_is_null(own) ||
          (json_is_object(own) && json_object_size(own) == 0)))
-        return error_set(planning->error, ERR_INVALID,
+        return error_set(planner->error, ERR_INVALID,
                          "the publisher %s -> %s lacks a credential: %s", topic,
                          target, wanted->missing);
     if (shown != NULL) {
         long long id = number_of(shown, "id");
-        add_options(planning, wanted, shown, definition_publisher_fields,
+        add_options(planner, wanted, shown, definition_publisher_fields,
                     print("publisher %lld: %s -> %s", id, topic, target),
                     print("/api/publishers/%lld", id));
         return 0;
     }
-    if (is_held(planning, wanted->body, NULL, "active"))
+    if (is_held(planner, wanted->body, NULL, "active"))
         return 0;
-    json_object_set_new(planning->grown, topic, json_true());
-    struct change *change = add(planning, CHANGE_CREATE);
+    json_object_set_new(planner->topics_with_new, topic, json_true());
+    struct change *change = add(planner, CHANGE_CREATE);
     /* The API also accepts "true". */
     const char *from_now = text_of(wanted->body, "from_now");
     bool old = messages > 0 && strcmp(from_now, "true") != 0 &&
@@ -320,29 +320,29 @@ static int plan_publisher(struct planning *planning,
                   topic, target, messages)
             : print("publisher %s -> %s", topic, target);
     change->method = "POST";
-    change->gets_old = old;
+    change->gets_stored = old;
     change->path = strdup("/api/publishers");
     change->body = json_incref(wanted->body);
     return 0;
 }
 
-static int prune_publisher(struct planning *planning, const json_t *shown)
+static int prune_publisher(struct planner *planner, const json_t *shown)
 {
     long long id = number_of(shown, "id");
     long long waiting = number_of(shown, "backlog");
-    if (waiting > 0 && !planning->choice.discard_backlog)
+    if (waiting > 0 && !planner->options.discard_backlog)
         return error_set(
-            planning->error, ERR_CONFLICT,
+            planner->error, ERR_CONFLICT,
             "publisher %lld (%s -> %s) has %lld messages to deliver, "
             "which would be lost: --discard-backlog deletes it "
             "nevertheless",
             id, text_of(shown, "topic"), text_of(shown, "target"), waiting);
-    struct change *change = add(planning, CHANGE_DELETE);
+    struct change *change = add(planner, CHANGE_DELETE);
     change->subject = print("publisher %lld: %s -> %s", id,
                             text_of(shown, "topic"), text_of(shown, "target"));
     change->method = "DELETE";
     bool checks =
-        !planning->choice.discard_backlog && !planning->choice.no_conditions;
+        !planner->options.discard_backlog && !planner->options.no_conditions;
     change->path =
         print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
     return 0;
@@ -433,7 +433,7 @@ static json_t *index_of(const json_t *list,
 
 /* Plans each definition and removes it from the indexes, which then hold only what the file
  * lacks. */
-static int plan_wanted(struct planning *planning,
+static int plan_wanted(struct planner *planner,
                        const struct definitions *wanted, json_t *topics,
                        json_t *publishers)
 {
@@ -444,10 +444,10 @@ static int plan_wanted(struct planning *planning,
         json_object_set(messages, key, json_object_get(shown, "messages"));
     for (size_t i = 0; i < wanted->topic_count; i++) {
         const struct definition *topic = &wanted->topics[i];
-        plan_topic(planning, topic, json_object_get(topics, topic->key));
+        plan_topic(planner, topic, json_object_get(topics, topic->key));
         json_object_del(topics, topic->key);
     }
-    planning->step++;
+    planner->step++;
     json_t *short_names = index_short_names(publishers);
     int rc = 0;
     for (size_t i = 0; i < wanted->publisher_count && rc == 0; i++) {
@@ -455,7 +455,7 @@ static int plan_wanted(struct planning *planning,
         json_t *shown_publisher =
             take_publisher(publisher, publishers, short_names);
         rc = plan_publisher(
-            planning, publisher, shown_publisher,
+            planner, publisher, shown_publisher,
             number_of(messages, text_of(publisher->state, "topic")));
         json_decref(shown_publisher);
     }
@@ -464,28 +464,28 @@ static int plan_wanted(struct planning *planning,
     return rc;
 }
 
-static int plan_rest(struct planning *planning, json_t *topics,
-                     json_t *publishers)
+static int plan_prune(struct planner *planner, json_t *topics,
+                      json_t *publishers)
 {
     const char *key;
     json_t *shown;
     int rc = 0;
-    planning->step++;
+    planner->step++;
     json_object_foreach(publishers, key, shown)
     {
         if (rc == 0)
-            rc = prune_publisher(planning, shown);
+            rc = prune_publisher(planner, shown);
     }
-    planning->step++;
+    planner->step++;
     json_object_foreach(topics, key, shown)
     {
         if (rc == 0 && !definition_is_internal(shown))
-            rc = prune_topic(planning, shown);
+            rc = prune_topic(planner, shown);
     }
     return rc;
 }
 
-static void note_others(struct planning *planning, json_t *publishers)
+static void note_unlisted(struct planner *planner, json_t *publishers)
 {
     const char *key;
     json_t *shown;
@@ -496,29 +496,32 @@ static void note_others(struct planning *planning, json_t *publishers)
             print("publisher %lld: %s -> %s", number_of(shown, "id"), topic,
                   text_of(shown, "target"));
         json_object_set_new(
-            planning->plan->others, subject,
-            json_boolean(json_object_get(planning->grown, topic) != NULL));
+            planner->plan->unlisted, subject,
+            json_boolean(json_object_get(planner->topics_with_new, topic) !=
+                         NULL));
         free(subject);
     }
 }
 
 int plan_make(const struct definitions *wanted, const json_t *topics,
-              const json_t *publishers, struct plan_choice choice,
+              const json_t *publishers, struct plan_options options,
               struct plan *ret, struct error *error)
 {
-    struct planning planning = {
-        .plan = ret, .choice = choice, .error = error, .grown = json_object()};
+    struct planner planner = {.plan = ret,
+                              .options = options,
+                              .error = error,
+                              .topics_with_new = json_object()};
     json_t *topics_left = index_of(topics, definition_key_topic);
     json_t *publishers_left = index_of(publishers, definition_key_publisher);
     *ret = (struct plan){
-        .others = json_object(),
-        .release = choice.automatic ? find_hold(topics, publishers) : NULL};
-    int rc = plan_wanted(&planning, wanted, topics_left, publishers_left);
-    if (rc == 0 && choice.prune)
-        rc = plan_rest(&planning, topics_left, publishers_left);
+        .unlisted = json_object(),
+        .release = options.automatic ? find_hold(topics, publishers) : NULL};
+    int rc = plan_wanted(&planner, wanted, topics_left, publishers_left);
+    if (rc == 0 && options.prune)
+        rc = plan_prune(&planner, topics_left, publishers_left);
     else
-        note_others(&planning, publishers_left);
-    json_decref(planning.grown);
+        note_unlisted(&planner, publishers_left);
+    json_decref(planner.topics_with_new);
     json_decref(topics_left);
     json_decref(publishers_left);
     if (rc != 0)
@@ -536,7 +539,7 @@ void plan_close(struct plan *plan)
         json_decref(change->to);
         json_decref(change->body);
     }
-    json_decref(plan->others);
+    json_decref(plan->unlisted);
     free(plan->changes);
     *plan = (struct plan){0};
 }

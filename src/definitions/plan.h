@@ -8,7 +8,7 @@
 
 #include "definitions.h"
 
-struct plan_choice {
+struct plan_options {
     bool prune;           /* Deletes what the file lacks. */
     bool discard_backlog; /* Prunes even if undelivered messages are lost. */
     bool no_conditions;   /* The cluster is too old for ?if_settled. */
@@ -34,27 +34,27 @@ struct change {
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
     /* The new publisher also gets its topic's stored messages. */
-    bool gets_old;
+    bool gets_stored;
     /* The change only resends secrets, which may equal the stored ones. */
-    bool unseen;
+    bool resends_only;
 };
 
 struct plan {
     struct change *changes;
     size_t count;
-    size_t unseen; /* The number of changes that only resend secrets. */
+    size_t resends_only; /* The number of changes that only resend secrets. */
     /* The number of changes that wait because the cluster was restored. */
     size_t held;
     const char *release; /* The commands that end that hold; a static string. */
     /* The publishers that the file lacks and that stay. Each subject maps to whether its topic
      * gets a new publisher, which may be meant to replace it. */
-    json_t *others;
+    json_t *unlisted;
 };
 
 /* `topics` and `publishers` are the rows of the API's lists. Errors: ERR_INVALID (a credential
  * is missing), ERR_CONFLICT (messages would be lost). */
 int plan_make(const struct definitions *wanted, const json_t *topics,
-              const json_t *publishers, struct plan_choice choice,
+              const json_t *publishers, struct plan_options options,
               struct plan *ret, struct error *error);
 void plan_close(struct plan *plan);
 

@@ -10,7 +10,7 @@ enum phase { READING_TOPICS, READING_PUBLISHERS, PLANNED, CHANGING };
 
 struct definitions_run {
     struct definitions wanted;
-    struct plan_choice choice;
+    struct plan_options options;
     enum phase phase;
     json_t *lists[2]; /* The topics and publishers read so far. */
     json_t *cursor;   /* The cursor of the next page; NULL for the first. */
@@ -27,12 +27,12 @@ struct definitions_run {
 };
 
 struct definitions_run *definitions_run_new(struct definitions *wanted,
-                                            struct plan_choice choice)
+                                            struct plan_options options)
 {
     struct definitions_run *run = memory_new_zeroed(1, sizeof *run);
     run->wanted = *wanted;
     *wanted = (struct definitions){0};
-    run->choice = choice;
+    run->options = options;
     run->refusals = json_array();
     run->planned = json_object();
     for (unsigned i = 0; i < 2; i++)
@@ -71,7 +71,7 @@ const struct plan *definitions_run_plan(const struct definitions_run *run)
     return &run->plan;
 }
 
-void definitions_run_go(struct definitions_run *run)
+void definitions_run_start_changes(struct definitions_run *run)
 {
     run->phase = CHANGING;
 }
@@ -86,27 +86,28 @@ static void next_page(struct definitions_run *run)
                   run->cursor != NULL ? json_string_value(run->cursor) : "");
 }
 
-static size_t at_once(size_t done)
+static size_t in_flight_limit(size_t done)
 {
-    if (done < DEFINITIONS_ALONE)
+    if (done < DEFINITIONS_SERIAL)
         return 1;
-    return done / 2 < DEFINITIONS_AT_ONCE ? done / 2 : DEFINITIONS_AT_ONCE;
+    return done / 2 < DEFINITIONS_IN_FLIGHT_MAX ? done / 2
+                                                : DEFINITIONS_IN_FLIGHT_MAX;
 }
 
 /* Returns the next change, or NULL if there is none or it must wait. */
 static const struct change *next_change(const struct definitions_run *run)
 {
     const struct change *change = &run->plan.changes[run->sent];
-    size_t under_way = run->sent - run->done;
+    size_t in_flight = run->sent - run->done;
     if (run->phase != CHANGING || run->sent == run->plan.count)
         return NULL;
-    if (under_way > 0 && change->step != change[-1].step)
+    if (in_flight > 0 && change->step != change[-1].step)
         return NULL;
     /* After a refusal nothing is deleted, because its replacement may be missing. */
     if (change->kind == CHANGE_DELETE && json_array_size(run->refusals) > 0 &&
         run->refused_step < change->step)
         return NULL;
-    return under_way < at_once(run->done) ? change : NULL;
+    return in_flight < in_flight_limit(run->done) ? change : NULL;
 }
 
 bool definitions_run_next(struct definitions_run *run,
@@ -153,7 +154,7 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer,
         run->phase++;
     return run->phase == PLANNED
                ? plan_make(&run->wanted, run->lists[0], run->lists[1],
-                           run->choice, &run->plan, error)
+                           run->options, &run->plan, error)
                : 0;
 }
 
@@ -171,7 +172,7 @@ bool definitions_run_refused(struct definitions_run *run,
         json_string_value(json_object_get(error, "parameter"));
     /* The node is too old for if_settled, so the next plan relies on fresh counts instead. */
     if (parameter != NULL && strcmp(parameter, "if_settled") == 0) {
-        run->choice.no_conditions = true;
+        run->options.no_conditions = true;
         run->plans = 0;
     }
     if (json_array_size(run->refusals) == 0)
@@ -199,23 +200,23 @@ static const char *name_of(const struct change *change, struct encoder *name)
     return encoder_text(name);
 }
 
-bool definitions_run_has_news(const struct definitions_run *run)
+bool definitions_run_has_new_changes(const struct definitions_run *run)
 {
     struct encoder name = {0};
-    bool news = false;
-    for (size_t i = 0; i < run->plan.count && !news; i++)
-        news = json_object_get(run->planned,
-                               name_of(&run->plan.changes[i], &name)) == NULL;
+    bool found = false;
+    for (size_t i = 0; i < run->plan.count && !found; i++)
+        found = json_object_get(run->planned,
+                                name_of(&run->plan.changes[i], &name)) == NULL;
     encoder_close(&name);
-    return news;
+    return found;
 }
 
-bool definitions_run_again(struct definitions_run *run)
+bool definitions_run_replan(struct definitions_run *run)
 {
     struct encoder name = {0};
     size_t refused = json_array_size(run->refusals);
     bool stuck = run->plans > 0 && refused == run->done;
-    if (refused == 0 || stuck || run->plans + 1 == DEFINITIONS_PLANS)
+    if (refused == 0 || stuck || run->plans + 1 == DEFINITIONS_PLANS_MAX)
         return false;
     for (size_t i = 0; i < run->plan.count; i++)
         json_object_set_new_nocheck(

@@ -18,13 +18,14 @@
 enum {
     /* This many changes are made one at a time. A common error then shows early, and the
      * entries of a small file get their ids in the file's order. */
-    DEFINITIONS_ALONE = 16,
+    DEFINITIONS_SERIAL = 16,
     /* After that, half as many changes as are done may be in flight, up to this limit. The
      * node is so spared many handshakes at once. */
-    DEFINITIONS_AT_ONCE = 128,
-    DEFINITIONS_TOLD = 10, /* The most refusals that are printed or logged. */
+    DEFINITIONS_IN_FLIGHT_MAX = 128,
+    DEFINITIONS_REPORTED_MAX =
+        10, /* The most refusals that are printed or logged. */
     /* The most plans of one run, as long as each makes progress. */
-    DEFINITIONS_PLANS = 4,
+    DEFINITIONS_PLANS_MAX = 4,
 };
 
 struct definitions_request {
@@ -39,7 +40,7 @@ struct definitions_run;
 
 /* Takes ownership of the definitions. */
 struct definitions_run *definitions_run_new(struct definitions *wanted,
-                                            struct plan_choice choice);
+                                            struct plan_options options);
 void definitions_run_free(struct definitions_run *run); /* NULL is fine. */
 
 /* Gets the next request. Returns false if there is none until another answer arrives. If no
@@ -58,17 +59,17 @@ bool definitions_run_refused(struct definitions_run *run,
                              const json_t *problem);
 /* Call it when all changes are answered. Returns true if the lists are to be read again.
  * Otherwise the refusals are final. */
-bool definitions_run_again(struct definitions_run *run);
+bool definitions_run_replan(struct definitions_run *run);
 /* Returns the final refusals as a list of {"subject", "status", "problem"}. */
 const json_t *definitions_run_refusals(const struct definitions_run *run);
 /* Returns whether the plan has a change that no earlier plan of this run had. */
-bool definitions_run_has_news(const struct definitions_run *run);
+bool definitions_run_has_new_changes(const struct definitions_run *run);
 
 /* Return the API's lists. Like the plan, they are complete from PLANNED on. */
 const json_t *definitions_run_topics(const struct definitions_run *run);
 const json_t *definitions_run_publishers(const struct definitions_run *run);
 const struct plan *definitions_run_plan(const struct definitions_run *run);
 /* Moves from PLANNED to CHANGING. */
-void definitions_run_go(struct definitions_run *run);
+void definitions_run_start_changes(struct definitions_run *run);
 
 #endif

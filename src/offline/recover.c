@@ -113,7 +113,7 @@ static void note_members(struct recover_plan *plan, const struct old_log *old)
 /* ---- Preparing ---- */
 
 /* Reads the store's applied index, which is 0 while the node waits for a cluster. */
-static int look_into_store(struct recover_plan *plan, struct error *error)
+static int read_applied_index(struct recover_plan *plan, struct error *error)
 {
     struct store *store = NULL;
     int rc = offline_store_open(plan->dir.store, &store, error);
@@ -132,17 +132,17 @@ static bool has_vote(const struct recover_plan *plan)
  * back. */
 static int find_state(struct recover_plan *plan, struct error *error)
 {
-    int rc = look_into_store(plan, error);
+    int rc = read_applied_index(plan, error);
     if (rc != 0 || plan->applied_index > 0 || has_vote(plan))
         return rc;
     rc = install_take_back(&plan->dir, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "%s holds no data of a cluster member",
                          plan->dir.root);
-    return rc == 0 ? look_into_store(plan, error) : rc;
+    return rc == 0 ? read_applied_index(plan, error) : rc;
 }
 
-static int look_into(struct recover_plan *plan, uint32_t node_id,
+static int read_node(struct recover_plan *plan, uint32_t node_id,
                      struct error *error)
 {
     struct old_log old;
@@ -166,8 +166,8 @@ static int look_into(struct recover_plan *plan, uint32_t node_id,
     return rc;
 }
 
-int recover_look(const char *data_dir, uint32_t node_id,
-                 struct recover_plan *ret, struct error *error)
+int recover_prepare(const char *data_dir, uint32_t node_id,
+                    struct recover_plan *ret, struct error *error)
 {
     *ret = (struct recover_plan){0};
     if (access(data_dir, F_OK) != 0)
@@ -176,7 +176,7 @@ int recover_look(const char *data_dir, uint32_t node_id,
     if (rc == 0)
         rc = install_finish(&ret->dir, error);
     if (rc == 0)
-        rc = look_into(ret, node_id, error);
+        rc = read_node(ret, node_id, error);
     if (rc != 0)
         recover_close(ret);
     return rc;
@@ -310,15 +310,15 @@ static int check_space(const struct recover_plan *plan, struct error *error)
 static bool is_unchanged(const struct recover_plan *plan)
 {
     struct recover_plan now = *plan;
-    return look_into_store(&now, NULL) == 0 &&
+    return read_applied_index(&now, NULL) == 0 &&
            now.applied_index <= plan->last_index;
 }
 
-int recover_alone(struct recover_plan *plan, const char *address,
-                  struct error *error)
+int recover_force_new_cluster(struct recover_plan *plan, const char *address,
+                              struct error *error)
 {
     uint64_t applied_index = 0;
-    bool goes_on = install_is_unfinished(&plan->dir);
+    bool resumes = install_is_unfinished(&plan->dir);
     int rc = check_space(plan, error);
     if (rc == 0)
         rc = install_begin_work(&plan->dir, "recover --force-new-cluster",
@@ -326,7 +326,7 @@ int recover_alone(struct recover_plan *plan, const char *address,
     if (rc != 0)
         return rc;
     rc = change_store(plan, &applied_index, error);
-    if (rc != 0 && !goes_on && is_unchanged(plan))
+    if (rc != 0 && !resumes && is_unchanged(plan))
         (void)install_end_work(&plan->dir, NULL);
     if (rc == 0)
         rc = change_log(plan, address, applied_index, error);

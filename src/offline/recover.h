@@ -37,12 +37,12 @@ struct recover_plan {
 
 /* Locks and reads the directory. `node_id` is used if the vote file is lost. Errors:
  * ERR_NOT_FOUND (no node's data), ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
-int recover_look(const char *data_dir, uint32_t node_id,
-                 struct recover_plan *ret, struct error *error);
+int recover_prepare(const char *data_dir, uint32_t node_id,
+                    struct recover_plan *ret, struct error *error);
 /* Makes the node the only member, at this address. Errors: those of store_apply(), ERR_IO,
  * ERR_NO_SPACE (nothing has changed). */
-int recover_alone(struct recover_plan *plan, const char *address,
-                  struct error *error);
+int recover_force_new_cluster(struct recover_plan *plan, const char *address,
+                              struct error *error);
 void recover_close(struct recover_plan *plan);
 
 #endif

@@ -89,7 +89,7 @@ static const char command[] = "restore";
 
 /* Returns whether the directory holds the remains of an interrupted restore, which may be
  * overwritten. */
-static bool is_left_over(const char *path)
+static bool is_interrupted_restore(const char *path)
 {
     struct data_dir dir = {0};
     struct address_file mark;
@@ -103,7 +103,7 @@ static int check_unused(const char *path, struct error *error)
     static const char *const signs[] = {
         "log",       "store/data.mdb",     "incoming/ready",
         "set-aside", ADDRESS_FILE_MEMBERS, ADDRESS_FILE_REBUILD};
-    if (is_left_over(path))
+    if (is_interrupted_restore(path))
         return 0;
     for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
         char name[PATH_MAX + 32];

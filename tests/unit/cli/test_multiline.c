@@ -17,7 +17,7 @@ static void expect(const char *input, const char *wanted)
     while (*input != '\0') {
         size_t length = strcspn(input, "\n");
         struct slice text;
-        enum multiline_verdict verdict;
+        enum multiline_result verdict;
         do {
             verdict = multiline_add(&multiline, slice_of(input, length), &text);
             size_t end = strlen(told);

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-enum { TOPICS = 4 * DEFINITIONS_AT_ONCE };
+enum { TOPICS = 4 * DEFINITIONS_IN_FLIGHT_MAX };
 
 static struct definitions_run *run;
 
@@ -60,7 +60,7 @@ static void read_list(const char *path, const char *data, const char *cursor)
     json_decref(answer);
 }
 
-static void open_run(struct definitions wanted, struct plan_choice choice,
+static void open_run(struct definitions wanted, struct plan_options choice,
                      const char *topics, const char *publishers)
 {
     struct definitions_request none;
@@ -69,7 +69,7 @@ static void open_run(struct definitions wanted, struct plan_choice choice,
     read_list("/api/topics?limit=1000&cursor=x1", topics, NULL);
     read_list("/api/publishers?limit=1000", publishers, NULL);
     assert_false(definitions_run_next(run, &none));
-    definitions_run_go(run);
+    definitions_run_start_changes(run);
 }
 
 /* Takes requests until there is none; returns how many came. */
@@ -80,7 +80,7 @@ static size_t send_all(char *ret_kinds)
     while (definitions_run_next(run, &next)) {
         assert_non_null(next.change);
         ret_kinds[count++] = strstr(next.path, "/topics") != NULL ? 't' : 'p';
-        assert_true(count <= DEFINITIONS_AT_ONCE);
+        assert_true(count <= DEFINITIONS_IN_FLIGHT_MAX);
     }
     ret_kinds[count] = '\0';
     return count;
@@ -94,31 +94,31 @@ static void answer(size_t count)
 
 static void test_more_and_more_at_once(void **state)
 {
-    char kinds[DEFINITIONS_AT_ONCE + 1];
+    char kinds[DEFINITIONS_IN_FLIGHT_MAX + 1];
     size_t under_way = 0, most = 0;
     (void)state;
-    open_run(definitions_of_many(), (struct plan_choice){0}, "[]", "[]");
+    open_run(definitions_of_many(), (struct plan_options){0}, "[]", "[]");
     assert_int_equal(definitions_run_plan(run)->count, 2 * TOPICS);
     for (size_t done = 0; done < TOPICS; done++) {
         under_way += send_all(kinds);
-        assert_true(done >= DEFINITIONS_ALONE ? under_way <= done / 2
-                                              : under_way == 1);
+        assert_true(done >= DEFINITIONS_SERIAL ? under_way <= done / 2
+                                               : under_way == 1);
         if (under_way > most)
             most = under_way;
         answer(1);
         under_way--;
     }
-    assert_int_equal(most, DEFINITIONS_AT_ONCE);
+    assert_int_equal(most, DEFINITIONS_IN_FLIGHT_MAX);
     definitions_run_free(run);
 }
 
 /* A publisher is made once its topic is there. */
 static void test_topics_before_publishers(void **state)
 {
-    char kinds[DEFINITIONS_AT_ONCE + 1];
+    char kinds[DEFINITIONS_IN_FLIGHT_MAX + 1];
     size_t topics = 0, count;
     (void)state;
-    open_run(definitions_of_many(), (struct plan_choice){0}, "[]", "[]");
+    open_run(definitions_of_many(), (struct plan_options){0}, "[]", "[]");
     while ((count = send_all(kinds)) > 0 && kinds[0] == 't') {
         assert_int_equal(strspn(kinds, "t"), count);
         topics += count;
@@ -150,7 +150,7 @@ static void test_what_is_lacking_goes_last(void **state)
         "{\"name\": \"new\", \"origin_host\": \"h\"}");
     add(&wanted.publishers, &wanted.publisher_count, 'p',
         "{\"topic\": \"new\", \"target\": \"http://h/\"}");
-    open_run(wanted, (struct plan_choice){.prune = true},
+    open_run(wanted, (struct plan_options){.prune = true},
              "[{\"name\": \"old\", \"scheduled\": 0}]",
              "[{\"id\": 7, \"topic\": \"old\", \"type\": \"http\", "
              "\"target\": \"http://h/\", \"backlog\": 0}]");
@@ -187,7 +187,7 @@ static void test_short_names_of_pubsub(void **state)
     for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
         add(&definitions.publishers, &definitions.publisher_count, 'p',
             wanted[i]);
-    open_run(definitions, (struct plan_choice){.prune = true}, "[]", shown);
+    open_run(definitions, (struct plan_options){.prune = true}, "[]", shown);
     const struct plan *plan = definitions_run_plan(run);
     size_t created = 0;
     for (size_t i = 0; i < plan->count; i++) {

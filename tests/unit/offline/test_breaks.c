@@ -297,11 +297,11 @@ static void break_off_everywhere(void (*begin)(void),
 static int recover(struct error *error)
 {
     struct recover_plan plan;
-    int rc = recover_look(work, 1, &plan, error);
+    int rc = recover_prepare(work, 1, &plan, error);
     if (rc != 0)
         return rc;
     if (!plan.needless)
-        rc = recover_alone(&plan, "a:1", error);
+        rc = recover_force_new_cluster(&plan, "a:1", error);
     recover_close(&plan);
     return rc;
 }

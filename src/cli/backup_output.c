@@ -1,4 +1,4 @@
-#include "copy_words.h"
+#include "backup_output.h"
 
 #include "base/clock.h"
 #include "base/json_write.h"
@@ -18,7 +18,7 @@ json_t *state_hash_json(struct state_hash hash)
     return json_string(text);
 }
 
-json_t *copy_json(const struct copy_loader *loader)
+json_t *backup_json(const struct copy_loader *loader)
 {
     const struct copy_head *head = copy_loader_head(loader);
     struct copy_progress progress = copy_loader_progress(loader);
@@ -35,22 +35,22 @@ json_t *copy_json(const struct copy_loader *loader)
 void object_print(const json_t *object, bool json)
 {
     if (!json) {
-        sheet_print(object, NULL);
+        details_print(object, NULL);
         return;
     }
     json_dumpf(object, stdout, JSON_INDENT(2));
     putchar('\n');
 }
 
-void copy_meter_show(void *context, struct copy_progress progress)
+void progress_meter_show(void *context, struct copy_progress progress)
 {
-    struct copy_meter *meter = context;
+    struct progress_meter *meter = context;
     uint64_t now_ms = clock_ms();
     if (meter->began_ms == 0)
         meter->began_ms = now_ms;
     if (now_ms - meter->shown_ms < SHOW_MS || isatty(STDERR_FILENO) == 0)
         return;
-    copy_meter_clear(meter);
+    progress_meter_clear(meter);
     meter->shown_ms = now_ms;
     fprintf(stderr, "%" PRIu64, progress.bytes / MB);
     if (progress.about > progress.bytes)
@@ -59,7 +59,7 @@ void copy_meter_show(void *context, struct copy_progress progress)
             progress.bytes / 1000 / (now_ms - meter->began_ms + 1));
 }
 
-void copy_meter_clear(const struct copy_meter *meter)
+void progress_meter_clear(const struct progress_meter *meter)
 {
     if (meter->shown_ms != 0)
         fputs("\r\033[K", stderr);

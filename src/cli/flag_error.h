@@ -1,12 +1,12 @@
 /* flag_error.h - explains why the parser refused a flag. Thread: main. */
-#ifndef POSTOFFICE_CLI_FLAG_FAULT_H
-#define POSTOFFICE_CLI_FLAG_FAULT_H
+#ifndef POSTOFFICE_CLI_FLAG_ERROR_H
+#define POSTOFFICE_CLI_FLAG_ERROR_H
 
 #include "invocation.h"
 
 /* Prints the reason and exits with status 2. `words` is the command line, ending with NULL,
  * and `next` is the index that the parser would read next. */
-_Noreturn void flag_fault(const struct invocation *invocation,
+_Noreturn void flag_error(const struct invocation *invocation,
                           char *const *words, int next);
 
 #endif

@@ -6,8 +6,8 @@
  * are stored once.
  *
  * A digest of the finished lines shows whether a later run has the same input. Thread: main. */
-#ifndef POSTOFFICE_CLI_BOOKMARK_H
-#define POSTOFFICE_CLI_BOOKMARK_H
+#ifndef POSTOFFICE_CLI_CHECKPOINT_H
+#define POSTOFFICE_CLI_CHECKPOINT_H
 
 #include "base/error.h"
 
@@ -15,12 +15,12 @@
 #include <stdint.h>
 
 /* Includes the NUL, and leaves room for ":LINE:n". */
-enum { BOOKMARK_KEY_SIZE = 224 };
+enum { CHECKPOINT_KEY_SIZE = 224 };
 
-struct bookmark {
-    char key[BOOKMARK_KEY_SIZE]; /* The prefix of all idempotency keys. */
-    uint64_t line;               /* The number of finished lines. */
-    uint64_t until;              /* Lines up to here may be stored already. */
+struct checkpoint {
+    char key[CHECKPOINT_KEY_SIZE]; /* The prefix of all idempotency keys. */
+    uint64_t line;                 /* The number of finished lines. */
+    uint64_t until;                /* Lines up to here may be stored already. */
     bool grouped; /* The lines up to `until` were sent with ?group=topic. */
     /* The digest of the message prefix and the finished lines. */
     uint64_t digest;
@@ -30,9 +30,9 @@ struct bookmark {
 
 /* Sets *ret_found to false if the file does not exist. Returns ERR_INVALID if it is not a
  * checkpoint. */
-int bookmark_load(const char *path, struct bookmark *ret_bookmark,
-                  bool *ret_found, struct error *error);
-int bookmark_save(const char *path, const struct bookmark *bookmark,
-                  struct error *error);
+int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint,
+                    bool *ret_found, struct error *error);
+int checkpoint_save(const char *path, const struct checkpoint *checkpoint,
+                    struct error *error);
 
 #endif

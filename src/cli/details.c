@@ -51,10 +51,10 @@ static void walk(const char *prefix, const json_t *value,
     }
 }
 
-static void visible_name(struct encoder *out, const char *name)
+static void escape_name(struct encoder *out, const char *name)
 {
     out->length = 0;
-    visible_add(out, slice_text(name));
+    terminal_escape(out, slice_text(name));
 }
 
 static void measure(void *context, const char *name, const json_t *value)
@@ -62,8 +62,8 @@ static void measure(void *context, const char *name, const json_t *value)
     size_t *widest = context;
     struct encoder shown = {0};
     (void)value;
-    visible_name(&shown, name);
-    size_t columns = visible_columns(encoder_slice(&shown));
+    escape_name(&shown, name);
+    size_t columns = terminal_text_width(encoder_slice(&shown));
     if (columns > *widest && columns <= NAME_COLUMNS_MAX)
         *widest = columns;
     encoder_close(&shown);
@@ -75,12 +75,12 @@ static bool ends_with(const char *name, const char *end)
     return length >= end_length && strcmp(name + length - end_length, end) == 0;
 }
 
-static enum cell_kind kind_of(const char *name)
+static enum value_kind kind_of(const char *name)
 {
     if (ends_with(name, "_at") || ends_with(name, ".at") ||
         ends_with(name, "since"))
-        return CELL_TIME;
-    return ends_with(name, "state") ? CELL_STATE : CELL_TEXT;
+        return VALUE_TIME;
+    return ends_with(name, "state") ? VALUE_STATE : VALUE_TEXT;
 }
 
 /* Prints the text in lines of at most `room` columns. */
@@ -88,7 +88,7 @@ static void print_wrapped(struct slice text, size_t indent, size_t room)
 {
     do {
         struct slice line =
-            text.length > 0 ? visible_line(&text, room) : slice_text("");
+            text.length > 0 ? terminal_take_line(&text, room) : slice_text("");
         printf("%.*s\n", (int)line.length, (const char *)line.data);
         if (text.length > 0)
             printf("%*s", (int)indent, "");
@@ -101,30 +101,30 @@ static void print_member(void *context, const char *name, const json_t *value)
     size_t columns = terminal_columns();
     struct encoder cell = {0};
     struct encoder shown = {0};
-    enum cell_kind kind = kind_of(name);
-    visible_name(&shown, name);
-    size_t width = visible_columns(encoder_slice(&shown));
+    enum value_kind kind = kind_of(name);
+    escape_name(&shown, name);
+    size_t width = terminal_text_width(encoder_slice(&shown));
     bool narrow = columns < indent + VALUE_COLUMNS_MIN;
-    printf("%s%.*s%s", terminal_paint(COLOUR_FAINT), (int)shown.length,
-           encoder_text(&shown), terminal_unpaint(COLOUR_FAINT));
+    printf("%s%.*s%s", terminal_colour_on(COLOUR_FAINT), (int)shown.length,
+           encoder_text(&shown), terminal_colour_off(COLOUR_FAINT));
     if (narrow || width + GAP > indent) {
         indent = narrow ? GAP : indent;
         printf("\n%*s", (int)indent, "");
     } else {
         printf("%*s", (int)(indent - width), "");
     }
-    cell_add(&cell, kind, value);
+    value_format(&cell, kind, value);
     enum terminal_colour colour = COLOUR_NONE;
-    if (kind == CELL_STATE)
+    if (kind == VALUE_STATE)
         colour = terminal_state_colour(encoder_text(&cell));
-    fputs(terminal_paint(colour), stdout);
+    fputs(terminal_colour_on(colour), stdout);
     print_wrapped(encoder_slice(&cell), indent, columns - indent);
-    fputs(terminal_unpaint(colour), stdout);
+    fputs(terminal_colour_off(colour), stdout);
     encoder_close(&shown);
     encoder_close(&cell);
 }
 
-void sheet_print(const json_t *object, const char *const *skip)
+void details_print(const json_t *object, const char *const *skip)
 {
     size_t widest = 0;
     walk("", object, skip, measure, &widest);

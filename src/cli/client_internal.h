@@ -1,7 +1,7 @@
 /* client_internal.h - the parts of client.c that event_wait.c and client_pool.c need to run
  * transfers of their own. Thread: main. */
-#ifndef POSTOFFICE_CLI_CLIENT_INSIDE_H
-#define POSTOFFICE_CLI_CLIENT_INSIDE_H
+#ifndef POSTOFFICE_CLI_CLIENT_INTERNAL_H
+#define POSTOFFICE_CLI_CLIENT_INTERNAL_H
 
 #include "client.h"
 

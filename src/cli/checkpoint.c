@@ -1,7 +1,7 @@
-#include "bookmark.h"
+#include "checkpoint.h"
 
+#include "atomic_file.h"
 #include "base/codec.h"
-#include "new_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,92 +26,93 @@ static bool take_number(const json_t *file, const char *name,
     return true;
 }
 
-static bool take_all(const json_t *file, struct bookmark *bookmark)
+static bool take_all(const json_t *file, struct checkpoint *checkpoint)
 {
     uint64_t format;
     const char *key = json_string_value(json_object_get(file, "key"));
     const char *digest = json_string_value(json_object_get(file, "digest"));
     if (key == NULL || digest == NULL || strlen(digest) != DIGEST_DIGITS ||
-        strlen(key) >= sizeof bookmark->key ||
+        strlen(key) >= sizeof checkpoint->key ||
         !take_number(file, "format", &format) ||
         (format != FORMAT && format != FORMAT_GROUPED))
         return false;
-    bookmark->grouped = format == FORMAT_GROUPED;
-    memcpy(bookmark->key, key, strlen(key) + 1);
-    bookmark->digest = strtoull(digest, NULL, 16);
-    return take_number(file, "line", &bookmark->line) &&
-           take_number(file, "until", &bookmark->until) &&
-           take_number(file, "stored", &bookmark->stored) &&
-           take_number(file, "refused", &bookmark->refused);
+    checkpoint->grouped = format == FORMAT_GROUPED;
+    memcpy(checkpoint->key, key, strlen(key) + 1);
+    checkpoint->digest = strtoull(digest, NULL, 16);
+    return take_number(file, "line", &checkpoint->line) &&
+           take_number(file, "until", &checkpoint->until) &&
+           take_number(file, "stored", &checkpoint->stored) &&
+           take_number(file, "refused", &checkpoint->refused);
 }
 
-int bookmark_load(const char *path, struct bookmark *ret_bookmark,
-                  bool *ret_found, struct error *error)
+int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint,
+                    bool *ret_found, struct error *error)
 {
-    struct bookmark bookmark;
+    struct checkpoint checkpoint;
     FILE *from = fopen(path, "re");
     *ret_found = from != NULL;
     if (from == NULL)
         return errno == ENOENT ? 0 : error_system(error, errno, "%s", path);
     json_t *file = json_loadf(from, JSON_REJECT_DUPLICATES, NULL);
     fclose(from);
-    bool good = take_all(file, &bookmark);
+    bool good = take_all(file, &checkpoint);
     json_decref(file);
     if (!good)
         return error_set(error, ERR_INVALID,
                          "%s was not written by `postoffice send --resume': "
                          "name another file",
                          path);
-    *ret_bookmark = bookmark;
+    *ret_checkpoint = checkpoint;
     return 0;
 }
 
 /* ---- Writing ---- */
 
-static char *text_of(const struct bookmark *bookmark)
+static char *text_of(const struct checkpoint *checkpoint)
 {
     char digest[DIGEST_DIGITS + 1];
-    snprintf(digest, sizeof digest, "%016" PRIx64, bookmark->digest);
-    json_t *file = json_pack("{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format",
-                             bookmark->grouped ? FORMAT_GROUPED : FORMAT, "key",
-                             bookmark->key, "line", (json_int_t)bookmark->line,
-                             "until", (json_int_t)bookmark->until, "digest",
-                             digest, "stored", (json_int_t)bookmark->stored,
-                             "refused", (json_int_t)bookmark->refused);
+    snprintf(digest, sizeof digest, "%016" PRIx64, checkpoint->digest);
+    json_t *file =
+        json_pack("{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format",
+                  checkpoint->grouped ? FORMAT_GROUPED : FORMAT, "key",
+                  checkpoint->key, "line", (json_int_t)checkpoint->line,
+                  "until", (json_int_t)checkpoint->until, "digest", digest,
+                  "stored", (json_int_t)checkpoint->stored, "refused",
+                  (json_int_t)checkpoint->refused);
     char *text = json_dumps(file, JSON_COMPACT);
     json_decref(file);
     return text;
 }
 
-static int write_synced(const char *place, const char *text,
+static int write_synced(const char *temporary, const char *text,
                         struct error *error)
 {
-    int fd = open(place, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
-        return error_system(error, errno, "%s", place);
+        return error_system(error, errno, "%s", temporary);
     size_t length = strlen(text);
     ssize_t written = write(fd, text, length);
     int rc = 0;
     if (written >= 0 && (size_t)written < length)
-        rc = error_system(error, ENOSPC, "write %s", place);
+        rc = error_system(error, ENOSPC, "write %s", temporary);
     else if (written < 0 || fsync(fd) != 0)
-        rc = error_system(error, errno, "write %s", place);
+        rc = error_system(error, errno, "write %s", temporary);
     close(fd);
     return rc;
 }
 
-int bookmark_save(const char *path, const struct bookmark *bookmark,
-                  struct error *error)
+int checkpoint_save(const char *path, const struct checkpoint *checkpoint,
+                    struct error *error)
 {
-    struct encoder place = {0};
-    char *text = text_of(bookmark);
-    encoder_print(&place, "%s.new", path);
-    int rc = write_synced(encoder_text(&place), text, error);
-    if (rc == 0 && rename(encoder_text(&place), path) != 0)
+    struct encoder temporary = {0};
+    char *text = text_of(checkpoint);
+    encoder_print(&temporary, "%s.new", path);
+    int rc = write_synced(encoder_text(&temporary), text, error);
+    if (rc == 0 && rename(encoder_text(&temporary), path) != 0)
         rc = error_system(error, errno, "rename to %s", path);
     if (rc == 0)
         rc = sync_parent_directory(path, error);
     free(text);
-    encoder_close(&place);
+    encoder_close(&temporary);
     return rc;
 }

@@ -2,26 +2,27 @@
  *
  * It is written under a temporary name in the same directory, readable only by its owner, and
  * then renamed. A signal that ends the program deletes it. Thread: main; one file at a time. */
-#ifndef POSTOFFICE_CLI_NEW_FILE_H
-#define POSTOFFICE_CLI_NEW_FILE_H
+#ifndef POSTOFFICE_CLI_ATOMIC_FILE_H
+#define POSTOFFICE_CLI_ATOMIC_FILE_H
 
 #include "base/error.h"
 #include "base/slice.h"
 
-struct new_file {
+struct atomic_file {
     const char *path; /* "-": standard output. */
-    char *place;      /* The name until the commit, or NULL. */
+    char *temporary;  /* The name until the commit, or NULL. */
     int file;
 };
 
 /* Errors: ERR_INVALID (the path is not a regular file), ERR_IO, ERR_NO_SPACE. */
-int new_file_open(const char *path, struct new_file *ret, struct error *error);
-int new_file_write(struct new_file *file, struct slice bytes,
-                   struct error *error);
+int atomic_file_open(const char *path, struct atomic_file *ret,
+                     struct error *error);
+int atomic_file_write(struct atomic_file *file, struct slice bytes,
+                      struct error *error);
 /* Syncs the file and renames it, replacing an existing one. */
-int new_file_commit(struct new_file *file, struct error *error);
+int atomic_file_commit(struct atomic_file *file, struct error *error);
 /* Deletes the file unless it was committed. */
-void new_file_close(struct new_file *file);
+void atomic_file_close(struct atomic_file *file);
 
 /* Makes the name of a new or renamed file durable. */
 int sync_parent_directory(const char *path, struct error *error);

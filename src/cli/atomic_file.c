@@ -1,4 +1,4 @@
-#include "new_file.h"
+#include "atomic_file.h"
 
 #include "base/memory.h"
 #include "base/thread.h"
@@ -15,50 +15,52 @@
 /* The temporary file that the signal handler deletes, or NULL. */
 static const char *volatile unfinished;
 
-static void on_end(int number)
+static void on_signal(int number)
 {
-    const char *place = unfinished;
-    if (place != NULL)
-        unlink(place);
+    const char *temporary = unfinished;
+    if (temporary != NULL)
+        unlink(temporary);
     signal(number, SIG_DFL);
     raise(number);
 }
 
-static void watch_ends(const char *place)
+static void delete_on_signal(const char *temporary)
 {
-    unfinished = place;
+    unfinished = temporary;
     for (unsigned i = 0; i < PROCESS_SIGNALS; i++)
-        signal(process_signals[i], place == NULL ? SIG_DFL : on_end);
+        signal(process_signals[i], temporary == NULL ? SIG_DFL : on_signal);
 }
 
-int new_file_open(const char *path, struct new_file *ret, struct error *error)
+int atomic_file_open(const char *path, struct atomic_file *ret,
+                     struct error *error)
 {
     struct stat status;
-    *ret = (struct new_file){.path = path, .file = STDOUT_FILENO};
+    *ret = (struct atomic_file){.path = path, .file = STDOUT_FILENO};
     if (strcmp(path, "-") == 0)
         return 0;
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode))
         return error_set(error, ERR_INVALID,
                          "%s exists and is not a regular file", path);
     size_t size = strlen(path) + sizeof ".XXXXXX";
-    ret->place = memory_new(size);
-    snprintf(ret->place, size, "%s.XXXXXX", path);
+    ret->temporary = memory_new(size);
+    snprintf(ret->temporary, size, "%s.XXXXXX", path);
     thread_leave_signals(); /* Blocks signals until the handler is installed. */
-    ret->file = mkostemp(ret->place, O_CLOEXEC);
-    int rc =
-        ret->file >= 0 ? 0 : error_system(error, errno, "make %s", ret->place);
+    ret->file = mkostemp(ret->temporary, O_CLOEXEC);
+    int rc = ret->file >= 0
+                 ? 0
+                 : error_system(error, errno, "make %s", ret->temporary);
     if (rc == 0)
-        watch_ends(ret->place);
+        delete_on_signal(ret->temporary);
     thread_take_signals();
     if (rc == 0)
         return 0;
-    free(ret->place);
-    ret->place = NULL;
+    free(ret->temporary);
+    ret->temporary = NULL;
     return rc;
 }
 
-int new_file_write(struct new_file *file, struct slice bytes,
-                   struct error *error)
+int atomic_file_write(struct atomic_file *file, struct slice bytes,
+                      struct error *error)
 {
     while (bytes.length > 0) {
         ssize_t written = write(file->file, bytes.data, bytes.length);
@@ -84,28 +86,28 @@ int sync_parent_directory(const char *path, struct error *error)
     return rc;
 }
 
-int new_file_commit(struct new_file *file, struct error *error)
+int atomic_file_commit(struct atomic_file *file, struct error *error)
 {
-    if (file->place == NULL)
+    if (file->temporary == NULL)
         return 0;
     if (fsync(file->file) != 0)
         return error_system(error, errno, "write %s", file->path);
-    if (rename(file->place, file->path) != 0)
+    if (rename(file->temporary, file->path) != 0)
         return error_system(error, errno, "rename to %s", file->path);
-    watch_ends(NULL);
-    free(file->place);
-    file->place = NULL;
+    delete_on_signal(NULL);
+    free(file->temporary);
+    file->temporary = NULL;
     close(file->file);
     return sync_parent_directory(file->path, error);
 }
 
-void new_file_close(struct new_file *file)
+void atomic_file_close(struct atomic_file *file)
 {
-    if (file->place == NULL)
+    if (file->temporary == NULL)
         return;
-    unlink(file->place);
-    watch_ends(NULL);
-    free(file->place);
-    file->place = NULL;
+    unlink(file->temporary);
+    delete_on_signal(NULL);
+    free(file->temporary);
+    file->temporary = NULL;
     close(file->file);
 }

@@ -1,4 +1,4 @@
-#include "cell.h"
+#include "value_format.h"
 
 #include "base/clock.h"
 #include "terminal.h"
@@ -12,13 +12,13 @@ enum { TIME_DATE = 10, TIME_SECONDS = 19 };
 static void add_time(struct encoder *out, const char *text)
 {
     if (strlen(text) < TIME_SECONDS || text[TIME_DATE] != 'T') {
-        visible_add(out, slice_text(text));
+        terminal_escape(out, slice_text(text));
         return;
     }
-    visible_add(out, slice_of(text, TIME_DATE));
+    terminal_escape(out, slice_of(text, TIME_DATE));
     encoder_u8(out, ' ');
-    visible_add(out,
-                slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
+    terminal_escape(
+        out, slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
 }
 
 /* The node's clock may be ahead of ours, so a time in the future counts as now. */
@@ -26,7 +26,7 @@ static void add_age(struct encoder *out, const char *text)
 {
     struct tm parts = {0};
     if (strptime(text, "%Y-%m-%dT%H:%M:%S", &parts) == NULL) {
-        visible_add(out, slice_text(text));
+        terminal_escape(out, slice_text(text));
         return;
     }
     long long passed =
@@ -53,21 +53,21 @@ static void add_size(struct encoder *out, json_int_t bytes)
     encoder_print(out, i == 0 ? "%.0f %s" : "%.1f %s", size, units[i]);
 }
 
-static void add_string(struct encoder *out, enum cell_kind kind,
+static void add_string(struct encoder *out, enum value_kind kind,
                        const json_t *value)
 {
     const char *text = json_string_value(value);
     const char *json = json_tree_verbatim(text);
-    if (json != NULL && kind == CELL_NUMBER)
+    if (json != NULL && kind == VALUE_NUMBER)
         encoder_print(out, "%.1f", strtod(json, NULL));
     else if (json != NULL)
-        visible_json(out, slice_text(json));
-    else if (kind == CELL_TIME)
+        terminal_escape_json(out, slice_text(json));
+    else if (kind == VALUE_TIME)
         add_time(out, text);
-    else if (kind == CELL_AGE)
+    else if (kind == VALUE_AGE)
         add_age(out, text);
     else
-        visible_add(out, slice_of(text, json_string_length(value)));
+        terminal_escape(out, slice_of(text, json_string_length(value)));
 }
 
 /* Adds a list of strings, separated by commas. Returns false for any other list. */
@@ -80,7 +80,7 @@ static bool add_list(struct encoder *out, const json_t *list)
     {
         if (i > 0)
             encoder_bytes(out, slice_text(","));
-        add_string(out, CELL_TEXT, item);
+        add_string(out, VALUE_TEXT, item);
     }
     return i > 0;
 }
@@ -97,30 +97,31 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
             continue;
         encoder_print(out, "%s%lld:", any ? " " : "",
                       json_count_of(delivery, "publisher"));
-        visible_add(out, slice_text(state));
+        terminal_escape(out, slice_text(state));
         any = true;
     }
     if (!any)
         encoder_u8(out, '-');
 }
 
-void cell_add(struct encoder *out, enum cell_kind kind, const json_t *value)
+void value_format(struct encoder *out, enum value_kind kind,
+                  const json_t *value)
 {
     if (value == NULL || json_is_null(value)) {
-        encoder_u8(out, kind == CELL_LIMIT ? '*' : '-');
-    } else if (kind == CELL_DELIVERIES) {
+        encoder_u8(out, kind == VALUE_LIMIT ? '*' : '-');
+    } else if (kind == VALUE_DELIVERIES) {
         add_deliveries(out, value);
     } else if (json_is_string(value)) {
         add_string(out, kind, value);
     } else if (json_is_boolean(value)) {
         encoder_print(out, "%s", json_is_true(value) ? "yes" : "no");
-    } else if (json_is_integer(value) && kind == CELL_SIZE) {
+    } else if (json_is_integer(value) && kind == VALUE_SIZE) {
         add_size(out, json_integer_value(value));
     } else if (json_is_integer(value)) {
         encoder_print(out, "%lld", (long long)json_integer_value(value));
     } else if (!json_is_array(value) || !add_list(out, value)) {
         char *text = json_tree_text(value);
-        visible_json(out, slice_text(text));
+        terminal_escape_json(out, slice_text(text));
         free(text);
     }
 }

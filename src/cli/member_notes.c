@@ -1,4 +1,4 @@
-#include "member_words.h"
+#include "member_notes.h"
 
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ static void print_progress(const json_t *member, const json_t *progress)
            number_in(progress, "bytes_per_second") / MB);
 }
 
-void member_words_print(const json_t *members)
+void member_notes_print(const json_t *members)
 {
     size_t i;
     const json_t *member;

@@ -1,4 +1,4 @@
-#include "flag_fault.h"
+#include "flag_error.h"
 
 #include "base/similar.h"
 
@@ -60,7 +60,7 @@ static bool has_unknown_letter(const struct invocation *invocation,
     return false;
 }
 
-void flag_fault(const struct invocation *invocation, char *const *words,
+void flag_error(const struct invocation *invocation, char *const *words,
                 int next)
 {
     /* The parser has moved past the word, unless more letters follow in it. */

@@ -15,7 +15,7 @@ static uint32_t code_point(const uint8_t *at, size_t length)
 }
 
 /* Returns whether this is a bidirectional control (Unicode TR 9), which can disguise text. */
-static bool turns_direction(uint32_t code)
+static bool is_bidi_control(uint32_t code)
 {
     return code == 0x061c || code == 0x200e || code == 0x200f ||
            (code >= 0x202a && code <= 0x202e) ||
@@ -23,11 +23,11 @@ static bool turns_direction(uint32_t code)
 }
 
 /* wcwidth() is negative for controls, line separators and unassigned code points. */
-static bool is_visible(uint32_t code)
+static bool is_printable(uint32_t code)
 {
     if (code < 0x80)
         return code >= 0x20 && code != 0x7f;
-    return !turns_direction(code) && wcwidth((wchar_t)code) >= 0;
+    return !is_bidi_control(code) && wcwidth((wchar_t)code) >= 0;
 }
 
 static void add_escape(struct encoder *out, uint32_t code)
@@ -44,7 +44,7 @@ static void add_escape(struct encoder *out, uint32_t code)
         encoder_print(out, code < 0x10000 ? "\\u%04x" : "\\U%08x", code);
 }
 
-void visible_add(struct encoder *out, struct slice text)
+void terminal_escape(struct encoder *out, struct slice text)
 {
     for (size_t at = 0; at < text.length;) {
         const uint8_t *start = text.data + at;
@@ -52,7 +52,7 @@ void visible_add(struct encoder *out, struct slice text)
         uint32_t code = length == 0 ? *start : code_point(start, length);
         if (length == 0)
             encoder_print(out, "\\x%02x", code);
-        else if (is_visible(code))
+        else if (is_printable(code))
             encoder_bytes(out, slice_of(start, length));
         else
             add_escape(out, code);
@@ -71,13 +71,13 @@ static void add_json_escape(struct encoder *out, uint32_t code)
                   0xdc00 + (code & 0x3ff));
 }
 
-void visible_json(struct encoder *out, struct slice json)
+void terminal_escape_json(struct encoder *out, struct slice json)
 {
     for (size_t at = 0; at < json.length;) {
         const uint8_t *start = json.data + at;
         size_t length = utf8_length(start, json.length - at);
         uint32_t code = length == 0 ? 0xfffd : code_point(start, length);
-        if (length > 0 && (is_visible(code) || code == '\n' || code == '\t'))
+        if (length > 0 && (is_printable(code) || code == '\n' || code == '\t'))
             encoder_bytes(out, slice_of(start, length));
         else
             add_json_escape(out, code);
@@ -96,7 +96,7 @@ static size_t first_columns(struct slice text, size_t *ret_length)
     return columns < 0 ? 1 : (size_t)columns;
 }
 
-struct slice visible_cut(struct slice text, size_t columns)
+struct slice terminal_truncate(struct slice text, size_t columns)
 {
     size_t at = 0;
     size_t taken = 0;
@@ -112,9 +112,9 @@ struct slice visible_cut(struct slice text, size_t columns)
     return slice_of(text.data, at);
 }
 
-struct slice visible_line(struct slice *text, size_t columns)
+struct slice terminal_take_line(struct slice *text, size_t columns)
 {
-    struct slice line = visible_cut(*text, columns);
+    struct slice line = terminal_truncate(*text, columns);
     size_t taken = line.length;
     if (line.length < text->length) {
         size_t end = line.length;
@@ -132,17 +132,18 @@ struct slice visible_line(struct slice *text, size_t columns)
     return line;
 }
 
-void visible_wrap(struct encoder *out, struct slice text, size_t first_indent,
-                  size_t indent)
+void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent,
+                   size_t indent)
 {
     for (size_t margin = first_indent; text.length > 0; margin = indent) {
         encoder_print(out, "%*s", (int)margin, "");
-        encoder_bytes(out, visible_line(&text, terminal_columns() - margin));
+        encoder_bytes(out,
+                      terminal_take_line(&text, terminal_columns() - margin));
         encoder_u8(out, '\n');
     }
 }
 
-size_t visible_columns(struct slice text)
+size_t terminal_text_width(struct slice text)
 {
     size_t columns = 0;
     for (size_t at = 0; at < text.length;) {

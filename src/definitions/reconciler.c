@@ -1,0 +1,376 @@
+#include "reconciler.h"
+
+#include "base/clock.h"
+#include "base/logger.h"
+#include "base/memory.h"
+#include "http/own_request.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { RETRY_MS = 5000, RELEASED_MS = 500 };
+
+static void on_timer(uv_timer_t *timer);
+
+struct free_job {
+    uv_work_t work;
+    struct definitions_run *run;
+};
+
+static void free_run(uv_work_t *work)
+{
+    struct free_job *free_job = work->data;
+    definitions_run_free(free_job->run);
+}
+
+static void on_freed(uv_work_t *work, int status)
+{
+    (void)status;
+    free(work->data);
+}
+
+/* Frees the run on another thread, because thousands of definitions take too long for the
+ * loop. */
+static void end_run(struct reconciler *reconciler)
+{
+    if (reconciler->run != NULL) {
+        struct free_job *free_job = memory_new_zeroed(1, sizeof *free_job);
+        free_job->work.data = free_job;
+        free_job->run = reconciler->run;
+        uv_queue_work(reconciler->timer.loop, &free_job->work, free_run,
+                      on_freed);
+    }
+    encoder_close(&reconciler->list);
+    reconciler->run = NULL;
+    reconciler->changes = 0;
+    reconciler->failed = false;
+    reconciler->wait_ms = 0;
+}
+
+/* Schedules the next step after an answer or a job. After a failure it first waits for the
+ * requests in flight. */
+static void schedule(struct reconciler *reconciler)
+{
+    if (reconciler->in_flight > 0 && reconciler->failed)
+        return;
+    if (reconciler->leads)
+        uv_timer_start(&reconciler->timer, on_timer, reconciler->wait_ms, 0);
+    else if (reconciler->in_flight == 0)
+        end_run(reconciler);
+}
+
+static void set_status(struct reconciler *reconciler, const char *state,
+                       const char *reason)
+{
+    if (!reconciler->leads)
+        return;
+    reconciler->status.state = state;
+    snprintf(reconciler->status.reason, sizeof reconciler->status.reason, "%s",
+             reason);
+}
+
+static void report_error(struct reconciler *reconciler)
+{
+    LOG_ERROR("definitions", "the file cannot be applied",
+              FIELD_TEXT("error", reconciler->error.text));
+    set_status(reconciler, "failed", reconciler->error.text);
+}
+
+static void read_file(uv_work_t *work)
+{
+    struct reconciler *reconciler = work->data;
+    reconciler->error = (struct error){0};
+    reconciler->read_ms = clock_wall_ms();
+    definitions_read(reconciler->path, &reconciler->read, &reconciler->error);
+}
+
+static void on_read(uv_work_t *work, int status)
+{
+    struct reconciler *reconciler = work->data;
+    (void)status;
+    reconciler->working = false;
+    if (reconciler->leads)
+        named_files_watch(&reconciler->named, reconciler->read.files);
+    if (reconciler->error.code != 0)
+        report_error(reconciler);
+    else if (reconciler->leads)
+        reconciler->run = definitions_run_new(
+            &reconciler->read,
+            (struct plan_options){.automatic = true,
+                                  .applied_ms = reconciler->applied_ms});
+    definitions_close(&reconciler->read);
+    schedule(reconciler);
+}
+
+static const char *detail_of(const json_t *problem)
+{
+    const char *detail = json_string_value(json_object_get(problem, "detail"));
+    return detail != NULL ? detail : "it is refused";
+}
+
+static void report_refusals(struct reconciler *reconciler,
+                            const json_t *refusals)
+{
+    size_t count = json_array_size(refusals);
+    struct encoder reason = {0};
+    for (size_t i = 0; i < count && i < DEFINITIONS_REPORTED_MAX; i++) {
+        const json_t *refusal = json_array_get(refusals, i);
+        const char *subject =
+            json_string_value(json_object_get(refusal, "subject"));
+        const char *detail = detail_of(json_object_get(refusal, "problem"));
+        LOG_ERROR("definitions", "a change was refused",
+                  FIELD_TEXT("change", subject), FIELD_TEXT("answer", detail));
+        if (i == 0)
+            encoder_print(&reason, "%s: %s", subject, detail);
+    }
+    if (count > 1)
+        encoder_print(&reason, " (and %zu other changes)", count - 1);
+    set_status(reconciler, "failed", encoder_text(&reason));
+    encoder_close(&reason);
+}
+
+static void report_hold(struct reconciler *reconciler, const struct plan *plan)
+{
+    struct encoder reason = {0};
+    encoder_print(&reason,
+                  "this cluster was restored, so %zu changes that would start "
+                  "deliveries or recovery wait for %s",
+                  plan->held, plan->release);
+    LOG_WARN("definitions", "a part of the file is held back",
+             FIELD_TEXT("reason", encoder_text(&reason)));
+    set_status(reconciler, "held", encoder_text(&reason));
+    encoder_close(&reason);
+}
+
+/* Logs the effects that the file's author may not expect. */
+static void log_plan(const struct plan *plan)
+{
+    const char *subject;
+    json_t *replaced;
+    unsigned logged[3] = {0};
+    for (size_t i = 0; i < plan->count; i++)
+        if (plan->changes[i].gets_stored &&
+            logged[2]++ < DEFINITIONS_REPORTED_MAX)
+            LOG_INFO("definitions",
+                     "a new publisher begins with stored messages",
+                     FIELD_TEXT("change", plan->changes[i].subject));
+    json_object_foreach(plan->unlisted, subject, replaced)
+    {
+        if (logged[json_is_true(replaced)]++ >= DEFINITIONS_REPORTED_MAX)
+            continue;
+        if (json_is_true(replaced))
+            LOG_WARN("definitions",
+                     "a publisher that is not in the file keeps delivering "
+                     "beside a new one; use moved_from to move a publisher",
+                     FIELD_TEXT("subject", subject));
+        else
+            LOG_INFO("definitions",
+                     "a publisher that is not in the file keeps delivering",
+                     FIELD_TEXT("subject", subject));
+    }
+}
+
+static void on_done(struct reconciler *reconciler)
+{
+    const json_t *refusals = definitions_run_refusals(reconciler->run);
+    const struct plan *plan = definitions_run_plan(reconciler->run);
+    reconciler->held = plan->held > 0;
+    if (json_array_size(refusals) > 0) {
+        report_refusals(reconciler, refusals);
+        return;
+    }
+    reconciler->applied_ms = reconciler->read_ms;
+    if (reconciler->held) {
+        report_hold(reconciler, plan);
+        return;
+    }
+    set_status(reconciler, "applied", "");
+    if (reconciler->changes > 0)
+        LOG_INFO("definitions", "topics and publishers are as the file says",
+                 FIELD_TEXT("file", reconciler->path),
+                 FIELD_U64("changes", reconciler->changes));
+}
+
+/* A request in flight. */
+struct pending {
+    struct reconciler *reconciler;
+    const struct change *change; /* NULL if the request reads a list. */
+};
+
+/* Adds one page of a list to the run, which makes the plan after the last page. */
+static void take_list(uv_work_t *work)
+{
+    struct reconciler *reconciler = work->data;
+    json_t *answer =
+        json_tree_read(encoder_slice(&reconciler->list), false, NULL);
+    reconciler->error = (struct error){0};
+    definitions_run_take(reconciler->run, answer, &reconciler->error);
+    json_decref(answer);
+}
+
+static void on_taken(uv_work_t *work, int status)
+{
+    struct reconciler *reconciler = work->data;
+    (void)status;
+    reconciler->working = false;
+    reconciler->failed = reconciler->error.code != 0;
+    if (reconciler->failed)
+        report_error(reconciler);
+    else /* The plan is empty until the last page. */
+        log_plan(definitions_run_plan(reconciler->run));
+    schedule(reconciler);
+}
+
+static void take_refusal(struct reconciler *reconciler,
+                         const struct change *change, int status,
+                         struct slice body)
+{
+    json_t *problem = json_tree_read(body, false, NULL);
+    if (!definitions_run_refused(reconciler->run, change, status, problem)) {
+        error_set(&reconciler->error, ERR_INVALID, "the API answers %d: %s",
+                  status, detail_of(problem));
+        report_error(reconciler);
+        reconciler->failed = true;
+    }
+    json_decref(problem);
+}
+
+static void on_answer(void *context, int status, struct slice body)
+{
+    struct pending pending = *(struct pending *)context;
+    struct reconciler *reconciler = pending.reconciler;
+    free(context);
+    reconciler->in_flight--;
+    if (status == 429 || status >= 500) {
+        reconciler->failed = true;
+        reconciler->restart = true;
+        reconciler->wait_ms = RETRY_MS;
+    } else if (status >= 300) {
+        take_refusal(reconciler, pending.change, status, body);
+    } else if (pending.change == NULL) {
+        reconciler->list.length = 0;
+        encoder_bytes(&reconciler->list, body);
+        reconciler->working =
+            uv_queue_work(reconciler->timer.loop, &reconciler->work, take_list,
+                          on_taken) == 0;
+        return;
+    } else {
+        reconciler->changes += !pending.change->resends_only;
+        definitions_run_take(reconciler->run, NULL, NULL);
+    }
+    schedule(reconciler);
+}
+
+static void send_request(struct reconciler *reconciler,
+                         const struct definitions_request *next)
+{
+    const struct own_request request = {.caller = "definitions",
+                                        .method = next->method,
+                                        .target = next->path,
+                                        .body = next->body != NULL
+                                                    ? slice_text(next->body)
+                                                    : slice_of(NULL, 0)};
+    struct pending *pending = memory_new(sizeof *pending);
+    *pending =
+        (struct pending){.reconciler = reconciler, .change = next->change};
+    reconciler->in_flight++;
+    own_request_send(reconciler->server, &request, on_answer, pending);
+}
+
+/* Sends all requests that need not wait for others. */
+static void send_requests(struct reconciler *reconciler)
+{
+    struct definitions_request next;
+    while (!reconciler->failed && definitions_run_next(reconciler->run, &next))
+        send_request(reconciler, &next);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct reconciler *reconciler = timer->data;
+    if (!reconciler->leads || reconciler->working)
+        return;
+    if (reconciler->run != NULL && !reconciler->restart &&
+        !reconciler->failed) {
+        send_requests(reconciler);
+        if (reconciler->in_flight > 0 || reconciler->failed)
+            return;
+        /* The current phase is finished. */
+        definitions_run_start_changes(reconciler->run);
+        send_requests(reconciler);
+        if (reconciler->in_flight > 0 || reconciler->failed)
+            return;
+        if (definitions_run_replan(reconciler->run)) {
+            send_requests(reconciler);
+            return;
+        }
+        on_done(reconciler);
+    }
+    if (reconciler->in_flight > 0)
+        return;
+    end_run(reconciler);
+    reconciler->restart |= reconciler->released && reconciler->held;
+    reconciler->released = false;
+    if (!reconciler->restart)
+        return;
+    reconciler->restart = false;
+    reconciler->working =
+        uv_queue_work(timer->loop, &reconciler->work, read_file, on_read) == 0;
+}
+
+void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop,
+                     struct http_server *server, const char *path)
+{
+    *reconciler = (struct reconciler){.path = path, .server = server};
+    uv_timer_init(loop, &reconciler->timer);
+    reconciler->timer.data = reconciler;
+    reconciler->work.data = reconciler;
+    named_files_open(&reconciler->named, loop, reconciler_reload, reconciler);
+}
+
+void reconciler_begin(struct reconciler *reconciler)
+{
+    reconciler->leads = reconciler->path != NULL;
+    set_status(reconciler, "applying", "");
+    reconciler_reload(reconciler);
+}
+
+void reconciler_stop(struct reconciler *reconciler)
+{
+    reconciler->leads = false;
+    reconciler->status = (struct backend_definitions){0};
+    reconciler->applied_ms = 0;
+    if (reconciler->timer.data != NULL)
+        named_files_watch(&reconciler->named, NULL);
+}
+
+void reconciler_reload(void *context)
+{
+    struct reconciler *reconciler = context;
+    reconciler->restart = true;
+    if (reconciler->leads)
+        uv_timer_start(&reconciler->timer, on_timer, 0, 0);
+}
+
+void reconciler_hold_may_have_ended(struct reconciler *reconciler)
+{
+    /* A run in progress may have read the lists before the hold ended. */
+    bool may_hold =
+        reconciler->held || reconciler->working || reconciler->run != NULL;
+    if (!reconciler->leads || !may_hold)
+        return;
+    reconciler->released = true;
+    if (reconciler->run == NULL && !reconciler->working)
+        uv_timer_start(&reconciler->timer, on_timer, RELEASED_MS, 0);
+}
+
+void reconciler_close(struct reconciler *reconciler)
+{
+    reconciler->leads = false;
+    if (!reconciler->working)
+        end_run(reconciler);
+    if (reconciler->timer.data == NULL)
+        return;
+    named_files_close(&reconciler->named);
+    uv_close((uv_handle_t *)&reconciler->timer, NULL);
+}
