@@ -49,7 +49,8 @@ add_layer(model storage/model base PkgConfig::XXHASH)
 add_layer(storage storage model base PkgConfig::LMDB PkgConfig::XXHASH)
 add_layer(raftlog raft base PkgConfig::RAFT PkgConfig::UV PkgConfig::XXHASH
     PkgConfig::OPENSSL)
-add_layer(http http base model PkgConfig::UV PkgConfig::XXHASH
+add_layer(wire http/wire base)
+add_layer(http http wire base model PkgConfig::UV PkgConfig::XXHASH
     PkgConfig::OPENSSL PkgConfig::ZLIB PkgConfig::H2O)
 target_compile_definitions(http PRIVATE H2O_USE_LIBUV=0)
 target_include_directories(http PRIVATE http/h2o_include)
@@ -84,7 +85,7 @@ target_link_libraries(delivery_links PRIVATE project_options
     $<TARGET_FILE:storage> $<TARGET_FILE:model> $<TARGET_FILE:base>
     PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads)
 add_dependencies(delivery_links delivery storage model base)
-add_layer(targets src/targets delivery storage base PkgConfig::UV
+add_layer(targets src/targets wire delivery storage base PkgConfig::UV
     PkgConfig::CURL PkgConfig::CARES PkgConfig::OPENSSL)
 add_layer(access src/access base storage PkgConfig::OPENSSL)
 add_layer(home src/home base)

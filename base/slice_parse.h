@@ -5,6 +5,26 @@
 
 #include "base/slice.h"
 
+#include <strings.h>
+
+/* Returns whether two texts differ at most in the case of ASCII letters. */
+static inline bool slice_equal_ignoring_case(struct slice a, struct slice b)
+{
+    return a.length == b.length &&
+           (a.length == 0 || strncasecmp((const char *)a.data,
+                                         (const char *)b.data, a.length) == 0);
+}
+
+static inline bool slice_is_word(struct slice text, const char *word)
+{
+    return slice_equal_ignoring_case(text, slice_text(word));
+}
+
+static inline struct slice slice_after(struct slice text, size_t length)
+{
+    return slice_of(text.data + length, text.length - length);
+}
+
 /* Returns the text without ASCII white space at either end. */
 struct slice slice_trim(struct slice text);
 

@@ -183,12 +183,13 @@ static void add_field(struct client_request *client, uint32_t at)
     struct head_field field = exchange->fields[at];
     struct encoder list = {0};
     for (uint32_t i = 0; i < request->field_count; i++)
-        if (head_same_name(client->fields[i].name, field.name))
+        if (slice_equal_ignoring_case(client->fields[i].name, field.name))
             return;
     const char *between =
-        head_same_name(field.name, slice_text("cookie")) ? "; " : ", ";
+        slice_equal_ignoring_case(field.name, slice_text("cookie")) ? "; "
+                                                                    : ", ";
     for (uint32_t i = at + 1; i < exchange->field_count; i++) {
-        if (!head_same_name(exchange->fields[i].name, field.name) ||
+        if (!slice_equal_ignoring_case(exchange->fields[i].name, field.name) ||
             slice_equal(exchange->fields[i].value, field.value))
             continue;
         if (list.length == 0)

@@ -1,8 +1,8 @@
 #include "http/compression.h"
 
 #include "http/gzip.h"
-#include "http/header_list.h"
 #include "http/server_inside.h"
+#include "http/wire/header_list.h"
 
 #include "base/bounds.h"
 

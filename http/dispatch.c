@@ -28,9 +28,10 @@ static bool type_is_json(const struct request *request)
     return request_type_is(request, "application/json") ||
            request_type_is(request, "text/json") ||
            (given.length > suffix_length &&
-            head_same_name(slice_of(given.data + given.length - suffix_length,
-                                    suffix_length),
-                           slice_text(suffix)));
+            slice_equal_ignoring_case(
+                slice_of(given.data + given.length - suffix_length,
+                         suffix_length),
+                slice_text(suffix)));
 }
 
 static void read_consistency(struct request *request, struct problem *problem)
@@ -81,7 +82,7 @@ static bool is_encoded(const struct request *request)
     struct slice coding;
     return request->body.length > 0 &&
            request_find_header(request, "content-encoding", &coding) &&
-           !head_same_name(coding, slice_text("identity"));
+           !slice_equal_ignoring_case(coding, slice_text("identity"));
 }
 
 /* RFC 9110, section 12.5.3: by this header a client learns what to send instead. */

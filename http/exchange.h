@@ -17,7 +17,7 @@
 #include "base/codec.h"
 #include "base/memory.h"
 #include "base/queue.h"
-#include "http/head.h"
+#include "http/wire/head.h"
 
 #include <stdatomic.h>
 

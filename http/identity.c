@@ -1,11 +1,11 @@
 #include "http/identity.h"
 
+#include "base/slice_parse.h"
 #include "base/bounds.h"
 #include "http/authorization.h"
 #include "http/resources.h"
 #include "http/session_cookie.h"
 
-#include <strings.h>
 #include <xxhash.h>
 
 /* ---- Roles ---- */
@@ -79,8 +79,7 @@ static bool may_be_of_proxy(const struct request *request)
 {
     struct slice value, session;
     return request_find_header(request, "authorization", &value) &&
-           value.length > 6 &&
-           strncasecmp((const char *)value.data, "basic ", 6) == 0 &&
+           slice_take_prefix(&value, "basic ") &&
            session_cookie_find(request, &session);
 }
 

@@ -75,7 +75,8 @@ struct slice request_bare_type(const struct request *request)
 
 bool request_type_is(const struct request *request, const char *type)
 {
-    return head_same_name(request_bare_type(request), slice_text(type));
+    return slice_equal_ignoring_case(request_bare_type(request),
+                                     slice_text(type));
 }
 
 void request_tell_server(struct request *request)

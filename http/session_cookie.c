@@ -1,9 +1,10 @@
 #include "http/session_cookie.h"
 
+#include "base/slice_parse.h"
+
 #include "http/base_path.h"
 #include "http/server_inside.h"
 
-#include <strings.h>
 
 #define NAME_START "postoffice-session-"
 enum { NAME_SIZE = sizeof NAME_START - 1 + BACKEND_CLUSTER_ID_SIZE };
@@ -57,13 +58,10 @@ bool session_cookie_find(const struct request *request,
  * so in Origin. */
 static bool is_secure(const struct request *request)
 {
-    static const char scheme[] = "https://";
     struct slice origin;
     return request->server->tls != NULL ||
            (request_find_header(request, "origin", &origin) &&
-            origin.length > sizeof scheme - 1 &&
-            strncasecmp((const char *)origin.data, scheme, sizeof scheme - 1) ==
-                0);
+            slice_take_prefix(&origin, "https://"));
 }
 
 void session_cookie_set(struct request *request, const char *session)

@@ -1,7 +1,7 @@
 #include "http/static_file.h"
 
 #include "http/entity_tag.h"
-#include "http/header_list.h"
+#include "http/wire/header_list.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
  * take their place: each head is read once, by head.h, and chunks by chunked.h. */
 #include "http/worker.h"
 
-#include "http/chunked.h"
+#include "http/wire/chunked.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,7 @@
 #include "node_id.h"
 
+#include "base/slice_parse.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +12,6 @@ enum { NODE_ID_MAX = 65535 };
 static struct slice label_of(const char *name)
 {
     return slice_of(name, strcspn(name, ".:"));
-}
-
-static bool is_same(struct slice one, struct slice other)
-{
-    return one.length == other.length &&
-           strncasecmp((const char *)one.data, (const char *)other.data,
-                       one.length) == 0;
 }
 
 /* Splits "postoffice-2" into "postoffice" and 2. False: there is no number. */
@@ -46,13 +41,13 @@ uint32_t node_id_choose(const char *host, const struct settings_member *members,
     if (host == NULL || count == 0)
         return usual;
     for (uint32_t i = 0; i < count; i++)
-        if (is_same(label_of(host), label_of(members[i].address)))
+        if (slice_equal_ignoring_case(label_of(host), label_of(members[i].address)))
             return members[i].id;
     if (!split(label_of(host), &set, &ordinal))
         return usual;
     for (uint32_t i = 0; i < count; i++)
         if (split(label_of(members[i].address), &other_set, &other) &&
-            is_same(set, other_set) && ordinal < NODE_ID_MAX)
+            slice_equal_ignoring_case(set, other_set) && ordinal < NODE_ID_MAX)
             return (uint32_t)ordinal + 1;
     return count == 1 ? usual : 0;
 }

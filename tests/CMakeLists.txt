@@ -43,6 +43,7 @@ target_link_options(raft_test_short_disk PRIVATE -Wl,--wrap=fstatvfs)
 target_link_options(raft_test_stale_read PRIVATE -Wl,--wrap=replica_receive)
 target_link_options(raft_test_stale_verdict PRIVATE
     -Wl,--wrap=replica_receive)
+unit_tests(wire wire)
 unit_tests(http http PkgConfig::JANSSON)
 unit_tests(delivery delivery)
 unit_tests(targets targets)

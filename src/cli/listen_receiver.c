@@ -141,7 +141,8 @@ static void add_summary(struct encoder *out, const struct head *head,
 
 static bool is_among(struct slice name, const char *const *names)
 {
-    while (*names != NULL && !head_same_name(name, slice_text(*names)))
+    while (*names != NULL &&
+           !slice_equal_ignoring_case(name, slice_text(*names)))
         names++;
     return *names != NULL;
 }

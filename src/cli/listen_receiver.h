@@ -8,7 +8,7 @@
 #define POSTOFFICE_CLI_LISTEN_RECEIVER_H
 
 #include "base/codec.h"
-#include "http/head.h"
+#include "http/wire/head.h"
 #include "src/targets/signature.h"
 
 enum { RECEIVER_REMEMBERED = 65536 }; /* Older requests are forgotten. */

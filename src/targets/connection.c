@@ -269,7 +269,7 @@ void carried_cancel(struct carried *carried)
 void carried_free(struct carried *carried)
 {
     assert(carried->connection == NULL);
-    http_answer_free(&carried->answer);
+    response_free(&carried->answer);
 }
 
 /* ---- Writing ---- */
@@ -430,7 +430,7 @@ static void end_early(struct connection *connection, bool broke)
     struct carried *carried = connection->carried;
     if (broke)
         describe_failure(connection, carried);
-    else if (http_answer_close(&carried->answer) == ANSWER_WHOLE) {
+    else if (response_close(&carried->answer) == RESPONSE_COMPLETE) {
         end_answer(connection);
         return;
     } else
@@ -457,18 +457,18 @@ static bool read_answer(struct connection *connection)
         end_early(connection, got != 0);
         return false;
     }
-    enum http_answer_end ended = http_answer_read(
+    enum response_end ended = response_read(
         &carried->answer, slice_of(connection->all->received, (size_t)got));
-    if (ended == ANSWER_GOES_ON)
+    if (ended == RESPONSE_MORE)
         return connection->tls != NULL && SSL_has_pending(connection->tls) == 1;
-    if (ended == ANSWER_WHOLE) {
+    if (ended == RESPONSE_COMPLETE) {
         end_answer(connection);
         return false;
     }
-    if (ended == ANSWER_INVALID)
+    if (ended == RESPONSE_INVALID)
         snprintf(carried->error, CURL_ERROR_SIZE, "%s", carried->answer.fault);
-    end(carried,
-        ended == ANSWER_REFUSED ? CURLE_WRITE_ERROR : CURLE_WEIRD_SERVER_REPLY);
+    end(carried, ended == RESPONSE_REFUSED ? CURLE_WRITE_ERROR
+                                           : CURLE_WEIRD_SERVER_REPLY);
     return false;
 }
 
@@ -501,7 +501,7 @@ static bool begin(struct connection *connection)
 
 static void join(struct connection *connection, struct carried *carried)
 {
-    http_answer_begin(&carried->answer, &carried->answer_port);
+    response_begin(&carried->answer, &carried->answer_port);
     carried->connection = connection;
     carried->sent = 0;
     carried->began = false;

@@ -22,7 +22,7 @@
 #include "base/endpoint.h"
 #include "base/timer_heap.h"
 #include "ca_store.h"
-#include "http_answer.h"
+#include "http/wire/response.h"
 
 #include <curl/curl.h>
 #include <uv.h>
@@ -59,7 +59,7 @@ struct carried_port {
 struct carried {
     /* All pointers must stay valid until it has ended. */
     const struct carried_port *port;
-    struct http_answer_port answer_port;
+    struct response_port answer_port;
     struct slice head; /* Request line and headers, with the empty line. */
     struct slice body;
     uint64_t until_ms;    /* By clock_ms(). */
@@ -70,7 +70,7 @@ struct carried {
     char *error; /* Gets the reason of a failure: CURL_ERROR_SIZE. */
 
     /* The result. */
-    struct http_answer answer;
+    struct response_reader answer;
     size_t sent; /* Bytes of head and body. */
     bool began;  /* allows() returned true. */
     bool reused; /* The connection had carried other requests. */

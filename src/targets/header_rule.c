@@ -1,6 +1,7 @@
 #include "header_rule.h"
 
-#include <strings.h>
+#include "base/slice_parse.h"
+
 
 /* Headers that Postoffice sets, hop-by-hop headers, and those that change the
  * framing, the server, or when the receiver answers. */
@@ -46,15 +47,8 @@ bool header_value_is_safe(struct slice value)
            (value.data[0] > ' ' && value.data[value.length - 1] > ' ');
 }
 
-static bool is_named(struct slice name, const char *text)
-{
-    return name.length == strlen(text) &&
-           strncasecmp((const char *)name.data, text, name.length) == 0;
-}
-
 const char *header_check(struct slice name, struct slice value)
 {
-    const char prefix[] = "postoffice-";
     if (name.length == 0 || name.length > BOUND_HEADER_NAME)
         return "must have a name of 1 to 128 bytes";
     for (size_t i = 0; i < name.length; i++) {
@@ -62,11 +56,10 @@ const char *header_check(struct slice name, struct slice value)
             return "has a name with characters that a header cannot have";
     }
     for (size_t i = 0; i < sizeof reserved / sizeof *reserved; i++) {
-        if (is_named(name, reserved[i]))
+        if (slice_is_word(name, reserved[i]))
             return "is not the publisher's to set";
     }
-    if (name.length >= sizeof prefix - 1 &&
-        strncasecmp((const char *)name.data, prefix, sizeof prefix - 1) == 0)
+    if (slice_take_prefix(&name, "postoffice-"))
         return "is not the publisher's to set";
     if (value.length > BOUND_HEADER_VALUE)
         return "must have a value of at most 1024 bytes";

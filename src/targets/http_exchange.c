@@ -1,5 +1,6 @@
 #include "http_exchange_internal.h"
 
+#include "base/slice_parse.h"
 #include "base/clock.h"
 #include "base/list.h"
 #include "keep_alive.h"
@@ -8,7 +9,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <strings.h>
 
 enum {
     CONNECT_MS_MAX = 10 * 1000,
@@ -74,17 +74,6 @@ static bool is_refused_early(struct http_exchange *exchange)
     return true;
 }
 
-/* Removes a header's name, if it is this one, from the front of its line. */
-static bool take_name(struct slice *line, const char *name)
-{
-    size_t length = strlen(name);
-    if (line->length <= length ||
-        strncasecmp((const char *)line->data, name, length) != 0)
-        return false;
-    *line = slice_of(line->data + length, line->length - length);
-    return true;
-}
-
 /* Called for each header line, and for those of interim responses (1xx). */
 static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
 {
@@ -94,11 +83,11 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
     exchange->headers_seen += length;
     if (exchange->headers_seen > BOUND_RESPONSE_READ)
         return 0;
-    if (take_name(&line, "retry-after:") &&
+    if (slice_take_prefix(&line, "retry-after:") &&
         line.length <= sizeof exchange->retry_after) {
         memcpy(exchange->retry_after, line.data, line.length);
         exchange->retry_after_length = line.length;
-    } else if (take_name(&line, "keep-alive:")) {
+    } else if (slice_take_prefix(&line, "keep-alive:")) {
         exchange->transfer.idle_ms_max = keep_alive_ms(line);
         exchange->carried.idle_ms_max = exchange->transfer.idle_ms_max;
     } else if (slice_is(line, "\r\n") && is_refused_early(exchange)) {
@@ -429,7 +418,7 @@ static void prepare_carried(struct http_exchange *exchange)
                        exchange->goal.secure, exchange->path, exchange->headers,
                        exchange->body.length);
     carried->port = &port;
-    carried->answer_port = (struct http_answer_port){
+    carried->answer_port = (struct response_port){
         .context = exchange, .header = on_header, .body = on_response};
     carried->head = encoder_slice(&exchange->head);
     carried->body = exchange->body;

@@ -2,19 +2,9 @@
 
 #include "base/slice_parse.h"
 
-#include <stdbool.h>
-#include <strings.h>
-
 /* Subtracted from the receiver's timeout, which began earlier; and the next
  * request takes time to arrive. */
 enum { MARGIN_MS = 1500 };
-
-static bool is_timeout(struct slice name)
-{
-    static const char timeout[] = "timeout";
-    return name.length == sizeof timeout - 1 &&
-           strncasecmp((const char *)name.data, timeout, name.length) == 0;
-}
 
 static bool read_seconds(struct slice text, uint64_t *ret_seconds)
 {
@@ -35,7 +25,7 @@ uint32_t keep_alive_ms(struct slice value)
         uint64_t seconds;
         struct slice parameter = slice_take_until(&value, ',');
         struct slice name = slice_take_until(&parameter, '=');
-        if (!is_timeout(slice_trim(name)) ||
+        if (!slice_is_word(slice_trim(name), "timeout") ||
             !read_seconds(slice_trim(parameter), &seconds))
             continue;
         /* Use half of a very short timeout. */

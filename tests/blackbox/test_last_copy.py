@@ -30,6 +30,11 @@ def payloads(node):
     return {json.loads(message["preview"]) for message in found["data"]}
 
 
+def wait_payloads(node, wanted):
+    """A local read shows the store's last commit, which follows the log by a moment."""
+    wait_until(lambda: payloads(node) == wanted, f"the node has exactly {wanted}")
+
+
 def recover(node, *flags, limit=None):
     """`limit`: the program dies when a file is to become longer."""
     arguments = ["recover", "--force-new-cluster", f"--data-dir={node.directory}", *flags]
@@ -166,7 +171,7 @@ def test_a_state_set_aside_outlives_another_cluster(cluster):
     number = cluster.id_of(full)
     assert recover(full, f"--node-id={number}").returncode == 0
     full.start()
-    assert payloads(full) == {"all have it", "two have it"}
+    wait_payloads(full, {"all have it", "two have it"})
 
 
 def test_restore_breaks_off(node, new_node, tmp_path):
@@ -187,4 +192,4 @@ def test_restore_breaks_off(node, new_node, tmp_path):
     done, _ = check(f"--data-dir={copy.directory}")
     assert done.returncode == 0, done
     copy.start()
-    assert payloads(copy) == {"in the backup"}
+    wait_payloads(copy, {"in the backup"})

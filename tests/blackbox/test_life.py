@@ -13,7 +13,7 @@ import pytest
 
 from node import BINARY, ROOT, Node, environment, run_program, wait_until
 from test_every_step import spoil_store
-from test_last_copy import payloads, recover
+from test_last_copy import wait_payloads, recover
 
 
 @pytest.fixture(scope="module")
@@ -52,7 +52,7 @@ def test_commands_read_variables_as_serve_does(backup, new_node, tmp_path, monke
         assert done.returncode == 0, done
     assert [each.name for each in tmp_path.iterdir()] == ["po"]
     node = new_node(directory=tmp_path / "po")
-    assert payloads(node) == {"in the backup"}
+    wait_payloads(node, {"in the backup"})
     done = run_program("status", "--json", env={"POSTOFFICE_URL": f'"{node.url}"'})
     assert json.loads(done.stdout)["data"]["node"] == 7
 
@@ -105,7 +105,7 @@ def test_a_later_start_that_fails_keeps_everything(node):
     node.kill()
     with socket.create_server(("127.0.0.1", node.port)):
         fails_to_start(node)
-    assert payloads(node.start()) == {"kept"}
+    wait_payloads(node.start(), {"kept"})
 
 
 def test_a_token_that_is_revoked_during_the_start(new_node, tmp_path):
@@ -194,7 +194,7 @@ def test_restore_keeps_a_state_that_came_meanwhile(backup, new_node, tmp_path):
             assert b"already holds a node's data" in restore.stderr.read()
         finally:
             restore.kill()
-    assert payloads(node.start()) == {"acknowledged"}
+    wait_payloads(node.start(), {"acknowledged"})
 
 
 def test_restore_from_a_pipe(backup, new_node):
@@ -209,7 +209,7 @@ def test_restore_from_a_pipe(backup, new_node):
     done = restore(backup.read_bytes())
     assert done.returncode == 0, done
     assert json.loads(done.stdout)["bytes"] == backup.stat().st_size
-    assert payloads(node.start()) == {"in the backup"}
+    wait_payloads(node.start(), {"in the backup"})
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")

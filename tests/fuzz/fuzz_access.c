@@ -4,7 +4,7 @@
 
 #include "base/bounds.h"
 #include "http/authorization.h"
-#include "http/header_list.h"
+#include "http/wire/header_list.h"
 #include "src/access/session.h"
 #include "src/access/token_file.h"
 

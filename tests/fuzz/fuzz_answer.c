@@ -3,11 +3,11 @@
 #include "fuzz.h"
 #include "picohttpparser.h"
 
-#include "src/targets/http_answer.h"
+#include "http/wire/response.h"
 
 struct result {
     struct encoder heard; /* Header lines and body. */
-    enum http_answer_end end;
+    enum response_end end;
     uint16_t status;
     bool keeps;
 };
@@ -21,25 +21,25 @@ static size_t hear(char *bytes, size_t size, size_t count, void *context)
 /* Reads the response in pieces of at most `most` bytes. */
 static struct result read_all(struct slice input, size_t most)
 {
-    struct result result = {.end = ANSWER_GOES_ON};
-    struct http_answer answer = {0};
-    const struct http_answer_port port = {
+    struct result result = {.end = RESPONSE_MORE};
+    struct response_reader answer = {0};
+    const struct response_port port = {
         .context = &result.heard, .header = hear, .body = hear};
-    http_answer_begin(&answer, &port);
-    while (result.end == ANSWER_GOES_ON && input.length > 0) {
+    response_begin(&answer, &port);
+    while (result.end == RESPONSE_MORE && input.length > 0) {
         size_t length = input.length < most ? input.length : most;
         uint8_t *copy = fuzz_copy(slice_of(input.data, length));
-        result.end = http_answer_read(&answer, slice_of(copy, length));
+        result.end = response_read(&answer, slice_of(copy, length));
         free(copy);
         input = slice_of(input.data + length, input.length - length);
     }
-    if (result.end == ANSWER_GOES_ON)
-        result.end = http_answer_close(&answer);
+    if (result.end == RESPONSE_MORE)
+        result.end = response_close(&answer);
     result.status = answer.status;
     /* What stands behind a response may come later than the response. */
     result.keeps = answer.keeps && input.length == 0;
-    FUZZ_CHECK(result.end != ANSWER_INVALID || answer.fault != NULL);
-    http_answer_free(&answer);
+    FUZZ_CHECK(result.end != RESPONSE_INVALID || answer.fault != NULL);
+    response_free(&answer);
     return result;
 }
 
@@ -49,7 +49,7 @@ static void compare_pieces(struct slice input, size_t most)
     struct result pieces = read_all(input, most);
     FUZZ_CHECK(whole.end == pieces.end);
     FUZZ_CHECK(whole.status == pieces.status);
-    FUZZ_CHECK(whole.end != ANSWER_WHOLE || whole.keeps == pieces.keeps);
+    FUZZ_CHECK(whole.end != RESPONSE_COMPLETE || whole.keeps == pieces.keeps);
     FUZZ_CHECK(
         slice_equal(encoder_slice(&whole.heard), encoder_slice(&pieces.heard)));
     encoder_close(&whole.heard);

@@ -5,9 +5,9 @@
 
 #include "base/endpoint.h"
 #include "base/public_id.h"
-#include "http/chunked.h"
 #include "http/target.h"
 #include "http/timestamp.h"
+#include "http/wire/chunked.h"
 #include "src/state/peers.h"
 #include "src/targets/keep_alive.h"
 #include "src/targets/retry_after.h"

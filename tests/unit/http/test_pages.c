@@ -1,6 +1,6 @@
 /* The web admin's pages and files: what the server fills in, how they may be
  * kept, and compression. */
-#include "http/header_list.h"
+#include "http/wire/header_list.h"
 #include "http_client.h"
 
 #include <setjmp.h>

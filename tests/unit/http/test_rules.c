@@ -1,9 +1,9 @@
 /* The small rules without I/O: heads, query strings, patience, tickets. */
 #include "base/bounds.h"
-#include "http/head.h"
 #include "http/patience.h"
 #include "http/query_string.h"
 #include "http/ticket.h"
+#include "http/wire/head.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

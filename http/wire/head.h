@@ -10,10 +10,10 @@
  * Content-Length, several lengths, folded lines, white space in front of a colon. A line
  * may end with a line feed alone.
  * No I/O. Thread: any. */
-#ifndef POSTOFFICE_HTTP_HEAD_H
-#define POSTOFFICE_HTTP_HEAD_H
+#ifndef POSTOFFICE_HTTP_WIRE_HEAD_H
+#define POSTOFFICE_HTTP_WIRE_HEAD_H
 
-#include "base/slice.h"
+#include "base/slice_parse.h"
 
 enum {
     HEAD_FIELDS_MAX = 100,
@@ -59,7 +59,5 @@ int head_read(struct slice bytes, struct head *head, const char **ret_fault);
 /* Finds the field of this lower-case name. Returns its place, or -1. */
 int head_find(const struct head_field *fields, uint32_t count,
               const char *name);
-/* Whether two names differ in their case at most. */
-bool head_same_name(struct slice a, struct slice b);
 
 #endif

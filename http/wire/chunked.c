@@ -1,7 +1,6 @@
-#include "http/chunked.h"
+#include "http/wire/chunked.h"
 
-#include <stdbool.h>
-#include <string.h>
+#include "base/slice_parse.h"
 
 enum {
     DIGITS_MAX = 2 * sizeof(size_t), /* Of a size, with leading zeros. */
@@ -22,8 +21,8 @@ enum state {
     TRAILER,
     TRAILER_LF,
     LAST_LF,
-    END,
-    BROKEN,
+    END = CHUNKED_STATE_END,
+    BROKEN = CHUNKED_STATE_BROKEN,
 };
 
 static int digit_of(char byte)
@@ -79,7 +78,9 @@ static enum state within_line(struct chunked *chunked, char byte,
 static enum state behind_size(struct chunked *chunked)
 {
     chunked->length = 0;
-    return chunked->left > 0 ? DATA : TRAILERS;
+    if (chunked->left > 0)
+        return DATA;
+    return chunked->lenient ? END : TRAILERS;
 }
 
 /* One byte of what is not data. */
@@ -117,36 +118,44 @@ static enum state step(struct chunked *chunked, char byte)
     return BROKEN;
 }
 
-/* Moves to the front what is there of the chunk; returns how much. */
-static size_t take_data(struct chunked *chunked, char *to, const char *from,
-                        size_t available)
+static enum state step_leniently(struct chunked *chunked, char byte)
 {
-    size_t count = available < chunked->left ? available : chunked->left;
-    memmove(to, from, count);
-    chunked->left -= count;
+    enum state state = chunked->state;
+    if (state == DATA_CR && byte == '\n')
+        return FIRST_DIGIT;
+    if (state != EXTENSION && (state != DIGITS || digit_of(byte) >= 0))
+        return step(chunked, byte);
+    if (byte == '\n')
+        return behind_size(chunked);
+    return chunked->length++ < UINT16_MAX ? EXTENSION : BROKEN;
+}
+
+struct slice chunked_next(struct chunked *chunked, struct slice *input)
+{
+    while (input->length > 0 && chunked->state != DATA && chunked->state < END) {
+        char byte = (char)input->data[0];
+        chunked->state =
+            (uint8_t)(chunked->lenient ? step_leniently(chunked, byte) : step(chunked, byte));
+        *input = slice_after(*input, 1);
+    }
+    struct slice data = slice_of(input->data, 0);
+    if (chunked->state != DATA)
+        return data;
+    data.length = input->length < chunked->left ? input->length : chunked->left;
+    *input = slice_after(*input, data.length);
+    chunked->left -= data.length;
     if (chunked->left == 0)
         chunked->state = DATA_CR;
-    return count;
+    return data;
 }
 
 ssize_t chunked_decode(struct chunked *chunked, char *bytes, size_t *length)
 {
-    size_t read = 0, written = 0, end = *length;
-    while (read < end && chunked->state != END && chunked->state != BROKEN) {
-        if (chunked->state == DATA) {
-            size_t count =
-                take_data(chunked, bytes + written, bytes + read, end - read);
-            read += count;
-            written += count;
-        } else {
-            chunked->state = (uint8_t)step(chunked, bytes[read++]);
-        }
-    }
-    *length = written;
-    if (chunked->state == BROKEN)
-        return CHUNKED_BROKEN;
+    struct slice input = slice_of(bytes, *length), data;
+    for (*length = 0; (data = chunked_next(chunked, &input)).length > 0; *length += data.length)
+        memmove(bytes + *length, data.data, data.length);
     if (chunked->state != END)
-        return CHUNKED_UNFINISHED;
-    memmove(bytes + written, bytes + read, end - read);
-    return (ssize_t)(end - read);
+        return chunked->state == BROKEN ? CHUNKED_BROKEN : CHUNKED_UNFINISHED;
+    memmove(bytes + *length, input.data, input.length);
+    return (ssize_t)input.length;
 }

@@ -1,19 +1,39 @@
-#include "http/header_list.h"
+#include "http/wire/header_list.h"
 
 #include "base/slice_parse.h"
-
-#include <string.h>
-#include <strings.h>
 
 struct slice header_list_next(struct slice *list)
 {
     return slice_trim(slice_take_until(list, ','));
 }
 
-static bool is_word(struct slice text, const char *word)
+bool header_list_has(struct slice list, const char *word)
 {
-    return text.length == strlen(word) &&
-           strncasecmp((const char *)text.data, word, text.length) == 0;
+    while (list.length > 0) {
+        struct slice element = header_list_next(&list);
+        if (slice_is_word(slice_trim(slice_take_until(&element, ';')), word))
+            return true;
+    }
+    return false;
+}
+
+void header_connection(struct slice list, bool *persists)
+{
+    *persists =
+        !header_list_has(list, "close") && (*persists || header_list_has(list, "keep-alive"));
+}
+
+bool header_number(struct slice *text, uint64_t *ret_number)
+{
+    uint64_t number = 0;
+    size_t length = 0;
+    for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9; length++)
+        if (__builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, text->data[length] - '0', &number))
+            return false;
+    *ret_number = number;
+    *text = slice_after(*text, length);
+    return length > 0;
 }
 
 /* Returns whether the parameters behind a coding are "q=0", "q=0.000" ... */
@@ -22,7 +42,7 @@ static bool weighs_nothing(struct slice parameters)
     while (parameters.length > 0) {
         struct slice value = slice_trim(slice_take_until(&parameters, ';'));
         struct slice name = slice_trim(slice_take_until(&value, '='));
-        if (!is_word(name, "q"))
+        if (!slice_is_word(name, "q"))
             continue;
         value = slice_trim(value);
         for (size_t i = 0; i < value.length; i++)
@@ -39,9 +59,9 @@ bool header_accepts_gzip(struct slice accept_encoding)
     while (accept_encoding.length > 0) {
         struct slice parameters = header_list_next(&accept_encoding);
         struct slice coding = slice_trim(slice_take_until(&parameters, ';'));
-        if (is_word(coding, "gzip") || is_word(coding, "x-gzip"))
+        if (slice_is_word(coding, "gzip") || slice_is_word(coding, "x-gzip"))
             return !weighs_nothing(parameters);
-        if (is_word(coding, "*"))
+        if (slice_is_word(coding, "*"))
             others = !weighs_nothing(parameters);
     }
     return others;

@@ -1,6 +1,6 @@
 /* Bodies in chunks: sound ones come out whole however they arrive, and what
  * only looks alike is broken. */
-#include "http/chunked.h"
+#include "http/wire/chunked.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,6 @@
-#include "http/head.h"
+#include "http/wire/head.h"
 
-#include "http/header_list.h"
-
-#include <strings.h>
+#include "http/wire/header_list.h"
 
 /* The characters of a token (RFC 9110, section 5.6.2). */
 static bool is_token(uint8_t byte)
@@ -25,23 +23,6 @@ static size_t token_length(struct slice text)
     return length;
 }
 
-static struct slice behind(struct slice text, size_t length)
-{
-    return slice_of(text.data + length, text.length - length);
-}
-
-bool head_same_name(struct slice a, struct slice b)
-{
-    return a.length == b.length &&
-           strncasecmp((const char *)a.data, (const char *)b.data, a.length) ==
-               0;
-}
-
-static bool is_word(struct slice text, const char *word)
-{
-    return head_same_name(text, slice_text(word));
-}
-
 /* ---- Where it ends ---- */
 
 /* The length of an empty line that begins the bytes; 0: none does. */
@@ -56,7 +37,7 @@ size_t head_skip(struct slice bytes)
 {
     size_t length = 0;
     for (size_t empty = 1; empty > 0; length += empty)
-        empty = empty_line(behind(bytes, length));
+        empty = empty_line(slice_after(bytes, length));
     return length;
 }
 
@@ -67,7 +48,7 @@ size_t head_length(struct slice bytes, size_t *seen)
             memchr(bytes.data + *seen, '\n', bytes.length - *seen);
         size_t next =
             end == NULL ? bytes.length : (size_t)(end - bytes.data) + 1;
-        size_t empty = empty_line(behind(bytes, next));
+        size_t empty = empty_line(slice_after(bytes, next));
         if (empty > 0)
             return next + empty;
         /* Whether this was the last line is known two bytes later. */
@@ -102,7 +83,7 @@ static bool is_text(struct slice value)
 static struct slice without_blanks(struct slice value)
 {
     while (value.length > 0 && (value.data[0] == ' ' || value.data[0] == '\t'))
-        value = behind(value, 1);
+        value = slice_after(value, 1);
     while (value.length > 0 && (value.data[value.length - 1] == ' ' ||
                                 value.data[value.length - 1] == '\t'))
         value.length--;
@@ -117,7 +98,7 @@ static const char *read_field(struct slice line, struct head *head)
         return "A header line is folded.";
     if (length == 0 || length == line.length || line.data[length] != ':')
         return "A header line has no name, or no colon right behind it.";
-    struct slice value = without_blanks(behind(line, length + 1));
+    struct slice value = without_blanks(slice_after(line, length + 1));
     if (!is_text(value))
         return "A header has a control character.";
     if (head->field_count == HEAD_FIELDS_MAX)
@@ -131,42 +112,17 @@ int head_find(const struct head_field *fields, uint32_t count, const char *name)
 {
     struct slice wanted = slice_text(name);
     for (uint32_t i = 0; i < count; i++)
-        if (head_same_name(fields[i].name, wanted))
+        if (slice_equal_ignoring_case(fields[i].name, wanted))
             return (int)i;
     return -1;
 }
 
 /* ---- What they mean for the connection ---- */
 
-static bool read_length(struct slice digits, uint64_t *ret_length)
-{
-    uint64_t length = 0;
-    for (size_t i = 0; i < digits.length; i++) {
-        uint8_t digit = (uint8_t)(digits.data[i] - '0');
-        if (digit > 9 || __builtin_mul_overflow(length, 10, &length) ||
-            __builtin_add_overflow(length, digit, &length))
-            return false;
-    }
-    *ret_length = length;
-    return digits.length > 0;
-}
-
-static void read_connection(struct slice list, struct head *head)
-{
-    while (list.length > 0) {
-        struct slice word = header_list_next(&list);
-        if (is_word(word, "close"))
-            head->persists = false;
-        else if (head->old && is_word(word, "keep-alive"))
-            head->persists = true;
-    }
-}
-
 struct framing {
     unsigned lengths;
     unsigned encodings;
     unsigned hosts;
-    bool closes;
 };
 
 /* RFC 9112, section 6.1: 400 if the end of the body cannot be found, 501 if the body has
@@ -174,40 +130,41 @@ struct framing {
 static int status_of_codings(struct slice list)
 {
     struct slice last = list;
-    if (is_word(list, "chunked"))
+    if (slice_is_word(list, "chunked"))
         return 0;
     while (list.length > 0)
         last = header_list_next(&list);
-    return is_word(last, "chunked") ? 501 : 400;
+    return slice_is_word(last, "chunked") ? 501 : 400;
 }
 
 /* Returns the status to refuse it with, or 0. */
 static int look_at(const struct head_field *field, struct head *head,
                    struct framing *framing, const char **ret_fault)
 {
+    struct slice value = field->value;
     switch (field->name.length) {
     case sizeof "host" - 1:
-        framing->hosts += is_word(field->name, "host");
+        framing->hosts += slice_is_word(field->name, "host");
         return 0;
     case sizeof "expect" - 1:
         if (head->old || field->value.length == 0 ||
-            !is_word(field->name, "expect"))
+            !slice_is_word(field->name, "expect"))
             return 0;
         head->continues = true;
         *ret_fault = "The only known value of Expect is 100-continue.";
-        return is_word(field->value, "100-continue") ? 0 : 417;
+        return slice_is_word(field->value, "100-continue") ? 0 : 417;
     case sizeof "connection" - 1:
-        if (is_word(field->name, "connection"))
-            read_connection(field->value, head);
+        if (slice_is_word(field->name, "connection"))
+            header_connection(field->value, &head->persists);
         return 0;
     case sizeof "content-length" - 1:
-        if (!is_word(field->name, "content-length"))
+        if (!slice_is_word(field->name, "content-length"))
             return 0;
         framing->lengths++;
         *ret_fault = "Content-Length is not a number of bytes.";
-        return read_length(field->value, &head->body_bytes) ? 0 : 400;
+        return header_number(&value, &head->body_bytes) && value.length == 0 ? 0 : 400;
     case sizeof "transfer-encoding" - 1:
-        if (!is_word(field->name, "transfer-encoding"))
+        if (!slice_is_word(field->name, "transfer-encoding"))
             return 0;
         framing->encodings++;
         head->chunked = true;
@@ -244,13 +201,13 @@ static const char *read_first_line(struct slice line, struct head *head)
     head->method = slice_of(line.data, length);
     if (length == 0 || length == line.length || line.data[length] != ' ')
         return "The request line is not METHOD TARGET HTTP/1.1.";
-    struct slice rest = behind(line, length + 1);
+    struct slice rest = slice_after(line, length + 1);
     size_t target = 0;
     while (target < rest.length && rest.data[target] > ' ' &&
            rest.data[target] != 127)
         target++;
     head->target = slice_of(rest.data, target);
-    rest = behind(rest, target);
+    rest = slice_after(rest, target);
     if (target == 0 || rest.length != version_length ||
         memcmp(rest.data, version, version_length - 1) != 0 ||
         rest.data[version_length - 1] < '0' ||
@@ -266,7 +223,7 @@ static struct slice next_line(struct slice *bytes)
     const uint8_t *end = memchr(bytes->data, '\n', bytes->length);
     size_t length = (size_t)(end - bytes->data);
     struct slice line = slice_of(bytes->data, length);
-    *bytes = behind(*bytes, length + 1);
+    *bytes = slice_after(*bytes, length + 1);
     if (length > 0 && end[-1] == '\r')
         line.length--;
     return line;

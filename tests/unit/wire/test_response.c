@@ -1,5 +1,5 @@
 /* Responses as servers really send them, whole and byte by byte. */
-#include "src/targets/http_answer.h"
+#include "http/wire/response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,7 +31,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *context)
 struct row {
     const char *name;
     const char *response;
-    enum http_answer_end end; /* After the last byte. */
+    enum response_end end; /* After the last byte. */
     uint16_t status;
     bool keeps;
     const char *body;
@@ -40,25 +40,25 @@ struct row {
 static void read_in_pieces(const struct row *row, size_t most)
 {
     struct heard heard = {{0}, {0}};
-    struct http_answer answer = {0};
-    const struct http_answer_port port = {
+    struct response_reader answer = {0};
+    const struct response_port port = {
         .context = &heard, .header = on_header, .body = on_body};
     struct slice rest = slice_text(row->response);
-    enum http_answer_end end = ANSWER_GOES_ON;
-    http_answer_begin(&answer, &port);
-    while (end == ANSWER_GOES_ON && rest.length > 0) {
+    enum response_end end = RESPONSE_MORE;
+    response_begin(&answer, &port);
+    while (end == RESPONSE_MORE && rest.length > 0) {
         size_t length = rest.length < most ? rest.length : most;
-        end = http_answer_read(&answer, slice_of(rest.data, length));
+        end = response_read(&answer, slice_of(rest.data, length));
         rest = slice_of(rest.data + length, rest.length - length);
     }
     if (end != row->end || answer.status != row->status ||
-        (end == ANSWER_WHOLE && answer.keeps != row->keeps) ||
+        (end == RESPONSE_COMPLETE && answer.keeps != row->keeps) ||
         strcmp(encoder_text(&heard.body), row->body) != 0)
         fail_msg("%s, %zu at a time: end %d, status %u, keeps %d, body \"%s\"",
                  row->name, most, (int)end, answer.status, answer.keeps,
                  encoder_text(&heard.body));
-    assert_true(end != ANSWER_INVALID || answer.fault != NULL);
-    http_answer_free(&answer);
+    assert_true(end != RESPONSE_INVALID || answer.fault != NULL);
+    response_free(&answer);
     encoder_close(&heard.headers);
     encoder_close(&heard.body);
 }
@@ -75,31 +75,31 @@ static void test_where_responses_end(void **state)
 {
     static const struct row rows[] = {
         {"a length", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc",
-         ANSWER_WHOLE, 200, true, "abc"},
-        {"no body", "HTTP/1.1 204 No Content\r\n\r\n", ANSWER_WHOLE, 204, true,
+         RESPONSE_COMPLETE, 200, true, "abc"},
+        {"no body", "HTTP/1.1 204 No Content\r\n\r\n", RESPONSE_COMPLETE, 204, true,
          ""},
         {"a length without a body",
-         "HTTP/1.1 304 Not Modified\r\ncontent-length: 7\r\n\r\n", ANSWER_WHOLE,
+         "HTTP/1.1 304 Not Modified\r\ncontent-length: 7\r\n\r\n", RESPONSE_COMPLETE,
          304, true, ""},
         {"chunks",
          "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
          "3\r\nabc\r\nA;x=\"y\"\r\n0123456789\r\n0\r\n\r\n",
-         ANSWER_WHOLE, 200, true, "abc0123456789"},
+         RESPONSE_COMPLETE, 200, true, "abc0123456789"},
         {"chunks, a length and trailers",
          "HTTP/1.1 200 OK\r\nContent-Length: 1\r\n"
          "transfer-encoding: gzip, Chunked\r\n\r\n2\r\nab\r\n00\r\nx: "
          "y\r\n\r\n",
-         ANSWER_WHOLE, 200, true, "ab"},
-        {"the connection's end", "HTTP/1.1 500 Oh\r\n\r\nabc", ANSWER_GOES_ON,
+         RESPONSE_COMPLETE, 200, true, "ab"},
+        {"the connection's end", "HTTP/1.1 500 Oh\r\n\r\nabc", RESPONSE_MORE,
          500, false, "abc"},
         {"interim responses",
          "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nlink: x\r\n"
          "content-length: 5\r\n\r\nHTTP/1.1 201 Made\r\ncontent-length: "
          "1\r\n\r\n"
          "a",
-         ANSWER_WHOLE, 201, true, "a"},
+         RESPONSE_COMPLETE, 201, true, "a"},
         {"another protocol", "HTTP/1.1 101 Switching\r\nupgrade: x\r\n\r\n",
-         ANSWER_WHOLE, 101, false, ""},
+         RESPONSE_COMPLETE, 101, false, ""},
     };
     (void)state;
     check(rows, sizeof rows / sizeof *rows);
@@ -110,16 +110,16 @@ static void test_which_connections_are_kept(void **state)
     static const struct row rows[] = {
         {"close",
          "HTTP/1.1 200 OK\r\nconnection: Close\r\ncontent-length: 0\r\n\r\n",
-         ANSWER_WHOLE, 200, false, ""},
+         RESPONSE_COMPLETE, 200, false, ""},
         {"close among others",
          "HTTP/1.1 200 OK\r\nconnection: x, close\r\ncontent-length: 0\r\n\r\n",
-         ANSWER_WHOLE, 200, false, ""},
+         RESPONSE_COMPLETE, 200, false, ""},
         {"HTTP/1.0", "HTTP/1.0 200 OK\r\ncontent-length: 0\r\n\r\n",
-         ANSWER_WHOLE, 200, false, ""},
+         RESPONSE_COMPLETE, 200, false, ""},
         {"HTTP/1.0 that keeps it",
          "HTTP/1.0 200 OK\r\nConnection: keep-alive\r\ncontent-length: "
          "0\r\n\r\n",
-         ANSWER_WHOLE, 200, true, ""},
+         RESPONSE_COMPLETE, 200, true, ""},
     };
     (void)state;
     check(rows, sizeof rows / sizeof *rows);
@@ -129,13 +129,16 @@ static void test_lenience(void **state)
 {
     static const struct row rows[] = {
         {"line feeds alone", "HTTP/1.1 200 OK\ncontent-length: 1\n\na",
-         ANSWER_WHOLE, 200, true, "a"},
-        {"no reason", "HTTP/1.1 200\r\ncontent-length:1\r\n\r\na", ANSWER_WHOLE,
+         RESPONSE_COMPLETE, 200, true, "a"},
+        {"chunks with line feeds alone, and blanks after their sizes",
+         "HTTP/1.1 200 OK\ntransfer-encoding: chunked\n\n1 \na\n2 x\r\nbc\r\n0\n\n",
+         RESPONSE_COMPLETE, 200, true, "abc"},
+        {"no reason", "HTTP/1.1 200\r\ncontent-length:1\r\n\r\na", RESPONSE_COMPLETE,
          200, true, "a"},
         {"odd headers",
          "HTTP/1.1 200 OK\r\nno colon\r\nx y: z\r\n: \r\n folded\r\n"
          "Content-Length:  1 \r\n\r\na",
-         ANSWER_WHOLE, 200, true, "a"},
+         RESPONSE_COMPLETE, 200, true, "a"},
     };
     (void)state;
     check(rows, sizeof rows / sizeof *rows);
@@ -153,19 +156,19 @@ static void test_invalid_responses(void **state)
     snprintf(too_long, sizeof too_long, "%s12345678123456781\r\n", chunked);
     snprintf(beyond, sizeof beyond, "%s1\r\nabc\r\n", chunked);
     const struct row rows[] = {
-        {"another protocol", "SSH-2.0", ANSWER_INVALID, 0, false, ""},
-        {"nothing", "\r\n", ANSWER_INVALID, 0, false, ""},
-        {"no status", "HTTP/1.1 OK\r\n", ANSWER_INVALID, 0, false, ""},
-        {"a status below 100", "HTTP/1.1 020 ?\r\n", ANSWER_INVALID, 0, false,
+        {"another protocol", "SSH-2.0", RESPONSE_INVALID, 0, false, ""},
+        {"nothing", "\r\n", RESPONSE_INVALID, 0, false, ""},
+        {"no status", "HTTP/1.1 OK\r\n", RESPONSE_INVALID, 0, false, ""},
+        {"a status below 100", "HTTP/1.1 020 ?\r\n", RESPONSE_INVALID, 0, false,
          ""},
         {"a negative length", "HTTP/1.1 200 OK\r\ncontent-length: -1\r\n",
-         ANSWER_INVALID, 200, false, ""},
+         RESPONSE_INVALID, 200, false, ""},
         {"a length beyond all",
          "HTTP/1.1 200 OK\r\ncontent-length: 18446744073709551616\r\n",
-         ANSWER_INVALID, 200, false, ""},
-        {"a chunk without a size", no_size, ANSWER_INVALID, 200, false, ""},
-        {"a chunk beyond all", too_long, ANSWER_INVALID, 200, false, ""},
-        {"a chunk beyond its size", beyond, ANSWER_INVALID, 200, false, "a"},
+         RESPONSE_INVALID, 200, false, ""},
+        {"a chunk without a size", no_size, RESPONSE_INVALID, 200, false, ""},
+        {"a chunk beyond all", too_long, RESPONSE_INVALID, 200, false, ""},
+        {"a chunk beyond its size", beyond, RESPONSE_INVALID, 200, false, "a"},
     };
     check(rows, sizeof rows / sizeof *rows);
 }
@@ -180,32 +183,32 @@ static size_t refuse(char *bytes, size_t size, size_t count, void *context)
 static void test_ends(void **state)
 {
     struct heard heard = {{0}, {0}};
-    struct http_answer answer = {0};
-    struct http_answer_port port = {
+    struct response_reader answer = {0};
+    struct response_port port = {
         .context = &heard, .header = on_header, .body = refuse};
     static const char head[] = "HTTP/1.1 200 OK\r\n";
     (void)state;
-    http_answer_begin(&answer, &port);
-    assert_int_equal(http_answer_close(&answer), ANSWER_INVALID);
-    http_answer_begin(&answer, &port);
-    assert_int_equal(http_answer_read(&answer, slice_text(head)),
-                     ANSWER_GOES_ON);
-    assert_int_equal(http_answer_close(&answer), ANSWER_INVALID);
-    http_answer_begin(&answer, &port);
-    assert_int_equal(http_answer_read(&answer, slice_text(head)),
-                     ANSWER_GOES_ON);
-    assert_int_equal(http_answer_read(&answer, slice_text("\r\n")),
-                     ANSWER_GOES_ON);
-    assert_int_equal(http_answer_close(&answer), ANSWER_WHOLE);
-    assert_int_equal(http_answer_read(&answer, slice_text("a")),
-                     ANSWER_REFUSED);
+    response_begin(&answer, &port);
+    assert_int_equal(response_close(&answer), RESPONSE_INVALID);
+    response_begin(&answer, &port);
+    assert_int_equal(response_read(&answer, slice_text(head)),
+                     RESPONSE_MORE);
+    assert_int_equal(response_close(&answer), RESPONSE_INVALID);
+    response_begin(&answer, &port);
+    assert_int_equal(response_read(&answer, slice_text(head)),
+                     RESPONSE_MORE);
+    assert_int_equal(response_read(&answer, slice_text("\r\n")),
+                     RESPONSE_MORE);
+    assert_int_equal(response_close(&answer), RESPONSE_COMPLETE);
+    assert_int_equal(response_read(&answer, slice_text("a")),
+                     RESPONSE_REFUSED);
     /* What stands behind a response spoils the connection. */
-    http_answer_begin(&answer, &port);
+    response_begin(&answer, &port);
     assert_int_equal(
-        http_answer_read(&answer, slice_text("HTTP/1.1 204 No\r\n\r\nmore")),
-        ANSWER_WHOLE);
+        response_read(&answer, slice_text("HTTP/1.1 204 No\r\n\r\nmore")),
+        RESPONSE_COMPLETE);
     assert_false(answer.keeps);
-    http_answer_free(&answer);
+    response_free(&answer);
     encoder_close(&heard.headers);
 }
 

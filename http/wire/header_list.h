@@ -1,0 +1,26 @@
+/* header_list.h - reads values of headers: lists (RFC 9110, section 5.6.1) and numbers.
+ * Thread: any. */
+#ifndef POSTOFFICE_HTTP_WIRE_HEADER_LIST_H
+#define POSTOFFICE_HTTP_WIRE_HEADER_LIST_H
+
+#include "base/slice.h"
+
+#include <stdbool.h>
+
+/* Takes what precedes the next comma off the list, without blanks around it.
+ * An element that holds a comma of its own comes in parts. */
+struct slice header_list_next(struct slice *list);
+
+/* Returns whether the list has this element, with or without parameters. */
+bool header_list_has(struct slice list, const char *word);
+
+/* Updates by a Connection header whether the connection stays open. */
+void header_connection(struct slice list, bool *persists);
+
+/* Removes the digits from the front of the text. Returns false if there are none, or too many. */
+bool header_number(struct slice *text, uint64_t *ret_number);
+
+/* Returns whether a client that sent this Accept-Encoding takes gzip. */
+bool header_accepts_gzip(struct slice accept_encoding);
+
+#endif
