@@ -71,6 +71,15 @@ void serialize_fixed(struct serializer *s, void *array, size_t size)
         memcpy(array, bytes.data, size);
 }
 
+void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity)
+{
+    uint8_t byte = (uint8_t)*count;
+    serialize_u8(s, &byte);
+    serialize_check(s, byte <= capacity);
+    if (s->in != NULL)
+        *count = byte <= capacity ? byte : 0;
+}
+
 void *serialize_items(struct serializer *s, const void *items, uint32_t count,
                       size_t item_size, size_t encoded_min)
 {
@@ -90,8 +99,12 @@ void *serialize_items(struct serializer *s, const void *items, uint32_t count,
 void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
                          uint32_t count)
 {
-    if (count == 0)
+    static const uint64_t none[1];
+    if (count == 0) {
+        if (s->in != NULL)
+            *numbers = none;
         return;
+    }
     uint64_t *items =
         serialize_items(s, *numbers, count, sizeof *items, sizeof *items);
     for (uint32_t i = 0; items != NULL && i < count; i++)

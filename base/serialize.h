@@ -127,12 +127,15 @@ void serialize_fixed(struct serializer *s, void *array, size_t size);
 
 /* ---- Arrays ---- */
 
+/* Takes one byte with the number of items in an array. More than `capacity` is malformed, and
+ * is read as 0. */
+void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
 /* Returns the `count` items that the caller is to describe next: `items` when writing, and
  * zeroed ones in the arena when reading. Returns NULL if the input is too short for items of
  * at least `encoded_min` bytes each, or after any other fault. */
 void *serialize_items(struct serializer *s, const void *items, uint32_t count,
                       size_t item_size, size_t encoded_min);
-/* Takes `count` numbers, without the count. */
+/* Takes `count` numbers, without the count. An array that was read is never NULL. */
 void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
                          uint32_t count);
 

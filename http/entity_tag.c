@@ -1,6 +1,5 @@
 #include "http/entity_tag.h"
 
-#include "http/publisher_secrets.h"
 #include "http/request.h"
 #include "storage/model/command.h"
 
@@ -27,18 +26,10 @@ void entity_tag_topic(const struct topic *topic, char tag[ENTITY_TAG_SIZE])
 void entity_tag_publisher(const struct publisher *publisher,
                           char tag[ENTITY_TAG_SIZE])
 {
-    static const struct slice none = {0};
     struct encoder content = {0};
     struct arena arena = {0};
     struct publisher_options options = publisher->options;
-    options.headers = publisher_headers_masked(options.headers, &arena);
-    options.secret = none;
-    options.previous_secret = none;
-    options.older_secret = none;
-    options.basic_auth = none;
-    options.bearer_token = none;
-    options.client_key = none;
-    options.oauth_client_secret = none;
+    publisher_options_mask(&options, slice_of(NULL, 0), &arena);
     encoder_u32(&content, publisher->id);
     encoder_u64(&content, publisher->updated_ms);
     encoder_u8(&content, publisher->paused);

@@ -3,6 +3,8 @@
 #include "http/publisher_options.h"
 #include "http/request_body.h"
 
+#include <assert.h>
+
 static void read_type(struct body_fields *fields, enum publisher_type *ret_type)
 {
     struct slice type = {0};
@@ -23,8 +25,14 @@ static void tell_conflict(const struct publisher_options *options,
         problem_field(problem, field, text);
 }
 
-static const char *const names[] = {
-    "topic", "type", "active", "from_now", PUBLISHER_OPTION_NAMES, NULL};
+static const char *const names[] = {"topic", "type", "active", "from_now",
+                                    PUBLISHER_OPTION_NAMES};
+static_assert(sizeof names / sizeof *names - 1 <= BODY_FIELDS_MAX,
+              "a body can hold all options");
+static_assert(sizeof(const char *[]){PUBLISHER_OPTION_NAMES} / sizeof *names -
+                      1 <=
+                  8 * sizeof((struct backend_publisher_change *)NULL)->given,
+              "each option has a bit");
 
 void request_body_publisher(struct slice body, struct arena *arena,
                             struct problem *problem,

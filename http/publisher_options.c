@@ -1,6 +1,4 @@
-/* Each row of the table has its reader and its writer; most are of a few
- * kinds. Enums are read and written by the index of their word, which is
- * their value. */
+/* Each type of option has a function that reads it from a body and one that writes it. */
 #include "http/publisher_options.h"
 
 #include "base/bounds.h"
@@ -9,39 +7,25 @@
 #include "http/publisher_secrets.h"
 #include "http/target.h"
 
-#include <assert.h>
 #include <stdio.h>
-
-enum {
-    DAY_SECONDS = 24 * 3600,
-    /* Longer waits than these are mistakes of a unit. */
-    TIMEOUT_SECONDS_MAX = 3600,
-    RETRY_SECONDS_MAX = 30 * DAY_SECONDS,
-    EXPIRE_SECONDS_MAX = 3650 * DAY_SECONDS,
-    ATTEMPTS_MAX = 1000000,
-    RATE_MAX = 1000000,
-    CHUNK_MAX = 1000,
-};
-
-struct option {
-    const char *name;
-    size_t offset; /* In struct publisher_options. */
-    size_t size;
-    /* A value that is there, blank or not. */
-    void (*read)(struct body_fields *fields, const struct option *option,
-                 void *member);
-    void (*write)(struct json_writer *json, const struct option *option,
-                  const void *member);
-    uint32_t standard; /* Of numbers and words. */
-    uint32_t lowest;
-    uint32_t highest;
-    const char *const *words;
-};
 
 /* ---- Numbers and words ---- */
 
-static void read_number(struct body_fields *fields, const struct option *option,
-                        void *member)
+static void read_boolean(struct body_fields *fields,
+                         const struct option_info *option, void *member)
+{
+    *(bool *)member = false;
+    body_fields_boolean(fields, option->name, BODY_OPTIONAL, member);
+}
+
+static void write_boolean(struct json_writer *json,
+                          const struct option_info *option, const void *member)
+{
+    json_member_boolean(json, option->name, *(const bool *)member);
+}
+
+static void read_number(struct body_fields *fields,
+                        const struct option_info *option, void *member)
 {
     uint32_t *number = member;
     *number = option->standard;
@@ -49,43 +33,26 @@ static void read_number(struct body_fields *fields, const struct option *option,
                         number);
 }
 
-static void write_number(struct json_writer *json, const struct option *option,
-                         const void *member)
+static void write_number(struct json_writer *json,
+                         const struct option_info *option, const void *member)
 {
-    json_member_u64(json, option->name, *(const uint32_t *)member);
+    uint32_t number = *(const uint32_t *)member;
+    if (option->standard == 0)
+        json_member_u64_or_null(json, option->name, number);
+    else
+        json_member_u64(json, option->name, number);
 }
 
-/* Where 0 stands for none. */
-static void write_number_or_null(struct json_writer *json,
-                                 const struct option *option,
-                                 const void *member)
-{
-    json_member_u64_or_null(json, option->name, *(const uint32_t *)member);
-}
-
-static const char *const orderings[] = {"none", "key", "strict", NULL};
-static const char *const poisons[] = {"dead_letter", "block", NULL};
-static const char *const guarantees[] = {"at_least_once", "at_most_once", NULL};
-static const char *const auth_methods[] = {"client_secret_basic",
-                                           "client_secret_post", NULL};
-static const char *const formats[] = {"payload", "payload_with_attributes",
-                                      "cloudevents", "envelope", NULL};
-static_assert(ORDERING_STRICT == 2 && POISON_BLOCK == 1 && AT_MOST_ONCE == 1 &&
-                  BODY_ENVELOPE == 3 && CLIENT_SECRET_POST == 1,
-              "words stand in the order of their enums");
-static_assert(sizeof(enum ordering) == sizeof(uint32_t),
-              "enums are read as numbers");
-
-static void read_word(struct body_fields *fields, const struct option *option,
-                      void *member)
+static void read_word(struct body_fields *fields,
+                      const struct option_info *option, void *member)
 {
     uint32_t index = option->standard;
     body_fields_choice(fields, option->name, option->words, &index);
     memcpy(member, &index, sizeof index);
 }
 
-static void write_word(struct json_writer *json, const struct option *option,
-                       const void *member)
+static void write_word(struct json_writer *json,
+                       const struct option_info *option, const void *member)
 {
     uint32_t index;
     memcpy(&index, member, sizeof index);
@@ -94,8 +61,8 @@ static void write_word(struct json_writer *json, const struct option *option,
 
 /* ---- Texts ---- */
 
-static void read_text(struct body_fields *fields, const struct option *option,
-                      void *member)
+static void read_text(struct body_fields *fields,
+                      const struct option_info *option, void *member)
 {
     struct slice *text = member;
     *text = slice_of(NULL, 0);
@@ -103,21 +70,16 @@ static void read_text(struct body_fields *fields, const struct option *option,
                      text);
 }
 
-static void write_text(struct json_writer *json, const struct option *option,
-                       const void *member)
+static void write_text(struct json_writer *json,
+                       const struct option_info *option, const void *member)
 {
-    json_member_text_or_null(json, option->name, *(const struct slice *)member);
+    const struct slice *text = member;
+    bool masked = (option->traits & OPTION_SECRET) != 0 && text->length > 0;
+    json_member_text_or_null(json, option->name,
+                             masked ? slice_text(SECRET_MASK) : *text);
 }
 
-static void write_masked(struct json_writer *json, const struct option *option,
-                         const void *member)
-{
-    const struct slice *secret = member;
-    json_member_string(json, option->name,
-                       secret->length > 0 ? SECRET_MASK : NULL);
-}
-
-/* `fault` stands behind "is invalid: ". */
+/* Reports the field as "is invalid: " and the fault. */
 static void tell_invalid(struct body_fields *fields, const char *name,
                          const char *fault)
 {
@@ -127,7 +89,7 @@ static void tell_invalid(struct body_fields *fields, const char *name,
     problem_field(fields->problem, name, (const char *)kept.data);
 }
 
-/* A change does not say of which type the publisher is. */
+/* A change does not name the publisher's type, so its target must show it. */
 static bool is_pubsub_name(struct slice text)
 {
     static const char prefix[] = "projects/";
@@ -135,21 +97,21 @@ static bool is_pubsub_name(struct slice text)
            memcmp(text.data, prefix, sizeof prefix - 1) == 0;
 }
 
-/* Credentials in the URL are those of basic_auth. */
-static void read_target(struct body_fields *fields, const struct option *option,
-                        void *member)
+/* Credentials in the URL become basic_auth. */
+static void read_target(struct body_fields *fields,
+                        const struct option_info *option, void *member)
 {
     struct publisher_options *options =
         (struct publisher_options *)((char *)member - option->offset);
     struct slice text;
     struct target target;
-    if (!body_fields_text(fields, option->name, BODY_REQUIRED, 2 * BOUND_TARGET,
+    if (!body_fields_text(fields, option->name, BODY_REQUIRED, option->highest,
                           &text))
         return;
     if (is_pubsub_name(text))
         options->type = PUBLISHER_PUBSUB;
     if (options->type == PUBLISHER_PUBSUB) {
-        options->target = text; /* Checked behind the port. */
+        options->target = text; /* The backend checks it. */
         return;
     }
     const char *fault = target_read(text, fields->arena, &target);
@@ -161,9 +123,9 @@ static void read_target(struct body_fields *fields, const struct option *option,
     tell_invalid(fields, option->name, fault);
 }
 
-/* Read behind the target: what is blank leaves its credentials. */
+/* The target is read first. A blank value keeps the credentials of its URL. */
 static void read_basic_auth(struct body_fields *fields,
-                            const struct option *option, void *member)
+                            const struct option_info *option, void *member)
 {
     if (body_fields_filled(fields, option->name) != NULL)
         read_text(fields, option, member);
@@ -172,7 +134,7 @@ static void read_basic_auth(struct body_fields *fields,
 /* ---- Client certificates and OAuth ---- */
 
 static void read_certificate(struct body_fields *fields,
-                             const struct option *option, void *member)
+                             const struct option_info *option, void *member)
 {
     struct slice text = {0};
     read_text(fields, option, &text);
@@ -185,7 +147,8 @@ static void read_certificate(struct body_fields *fields,
 }
 
 static void write_certificate(struct json_writer *json,
-                              const struct option *option, const void *member)
+                              const struct option_info *option,
+                              const void *member)
 {
     struct client_certificate certificate;
     json_write_name(json, option->name);
@@ -202,7 +165,7 @@ static void write_certificate(struct json_writer *json,
 }
 
 static void read_client_key(struct body_fields *fields,
-                            const struct option *option, void *member)
+                            const struct option_info *option, void *member)
 {
     struct slice text = {0};
     read_text(fields, option, &text);
@@ -212,8 +175,8 @@ static void read_client_key(struct body_fields *fields,
         tell_invalid(fields, option->name, fault);
 }
 
-static void read_token_url(struct body_fields *fields,
-                           const struct option *option, void *member)
+static void read_url(struct body_fields *fields,
+                     const struct option_info *option, void *member)
 {
     struct slice text = {0};
     struct target url;
@@ -232,16 +195,16 @@ static void read_token_url(struct body_fields *fields,
 
 /* ---- Filter and headers ---- */
 
-static void read_filter(struct body_fields *fields, const struct option *option,
-                        void *member)
+static void read_filter(struct body_fields *fields,
+                        const struct option_info *option, void *member)
 {
     struct slice *filter = member;
     *filter = slice_of(NULL, 0);
     body_fields_filter(fields, option->name, filter);
 }
 
-static void write_filter(struct json_writer *json, const struct option *option,
-                         const void *member)
+static void write_filter(struct json_writer *json,
+                         const struct option_info *option, const void *member)
 {
     const struct slice *filter = member;
     json_write_name(json, option->name);
@@ -251,8 +214,7 @@ static void write_filter(struct json_writer *json, const struct option *option,
         json_write_null(json);
 }
 
-/* NULL, or what is wrong with it. What may be in a header is decided where
- * requests are made (backend.h). */
+/* Returns NULL, or what is wrong with the header. The backend checks its characters. */
 static const char *add_header(struct encoder *list, struct slice name,
                               const struct json_value *value,
                               struct arena *arena)
@@ -272,7 +234,7 @@ static const char *add_header(struct encoder *list, struct slice name,
 }
 
 static void read_headers(struct body_fields *fields,
-                         const struct option *option, void *member)
+                         const struct option_info *option, void *member)
 {
     struct slice *headers = member;
     struct encoder list = {0};
@@ -305,8 +267,8 @@ static void read_headers(struct body_fields *fields,
     encoder_close(&list);
 }
 
-static void write_headers(struct json_writer *json, const struct option *option,
-                          const void *member)
+static void write_headers(struct json_writer *json,
+                          const struct option_info *option, const void *member)
 {
     struct slice list = *(const struct slice *)member;
     struct slice name, value;
@@ -320,132 +282,78 @@ static void write_headers(struct json_writer *json, const struct option *option,
     json_write_end(json, '}');
 }
 
-/* ---- The table ---- */
+/* ---- All options ---- */
 
-#define OPTION(text, member, reader, writer)                                   \
-    .name = (text), .offset = offsetof(struct publisher_options, member),      \
-    .size = sizeof((struct publisher_options *)NULL)->member,                  \
-    .read = (reader), .write = (writer)
-#define NUMBER(text, member, first, least, most)                               \
-    {                                                                          \
-        OPTION(text, member, read_number, write_number),                       \
-            .standard = (first), .lowest = (least), .highest = (most)          \
-    }
-/* None unless it is given. */
-#define LIMIT(text, member, most)                                              \
-    {                                                                          \
-        OPTION(text, member, read_number, write_number_or_null),               \
-            .lowest = 1, .highest = (most)                                     \
-    }
-#define WORD(text, member, list)                                               \
-    {                                                                          \
-        OPTION(text, member, read_word, write_word), .words = (list)           \
-    }
-#define TEXT(text, member, writer, most)                                       \
-    {                                                                          \
-        OPTION(text, member, read_text, writer), .highest = (most)             \
-    }
-
-/* In the order of PUBLISHER_OPTION_NAMES. */
-static const struct option options_table[] = {
-    {OPTION("target", target, read_target, write_text)},
-    NUMBER("seconds_timeout", timeout_seconds, 30, 1, TIMEOUT_SECONDS_MAX),
-    NUMBER("seconds_retry", retry_seconds, 30, 1, RETRY_SECONDS_MAX),
-    NUMBER("retry_max_seconds", retry_seconds_max, 3600, 1, RETRY_SECONDS_MAX),
-    NUMBER("chunk_size", chunk_size, 100, 1, CHUNK_MAX),
-    NUMBER("max_in_flight", max_in_flight, 16, 1, BOUND_OPEN_POSITIONS),
-    NUMBER("max_attempts", max_attempts, 100, 1, ATTEMPTS_MAX),
-    WORD("guarantee", guarantee, guarantees),
-    TEXT("description", description, write_text, BOUND_DESCRIPTION),
-    LIMIT("expire_after_seconds", expire_after_seconds, EXPIRE_SECONDS_MAX),
-    LIMIT("rate_limit_per_second", rate_limit_per_second, RATE_MAX),
-    WORD("ordering", ordering, orderings),
-    WORD("on_poison", on_poison, poisons),
-    WORD("body_format", body_format, formats),
-    {OPTION("filter", filter, read_filter, write_filter)},
-    {OPTION("headers", headers, read_headers, write_headers)},
-    TEXT("secret", secret, write_masked, BOUND_HEADER_VALUE),
-    {OPTION("basic_auth", basic_auth, read_basic_auth, write_masked),
-     .highest = BOUND_HEADER_VALUE},
-    TEXT("bearer_token", bearer_token, write_masked, BOUND_BEARER_TOKEN),
-    {OPTION("client_certificate", client_certificate, read_certificate,
-            write_certificate),
-     .highest = BOUND_CLIENT_CERTIFICATE},
-    {OPTION("client_key", client_key, read_client_key, write_masked),
-     .highest = BOUND_CLIENT_KEY},
-    {OPTION("oauth_token_url", oauth_token_url, read_token_url, write_text),
-     .highest = 2 * BOUND_TARGET},
-    TEXT("oauth_client_id", oauth_client_id, write_text, BOUND_OAUTH_TEXT),
-    TEXT("oauth_client_secret", oauth_client_secret, write_masked,
-         BOUND_OAUTH_TEXT),
-    TEXT("oauth_scope", oauth_scope, write_text, BOUND_OAUTH_TEXT),
-    TEXT("oauth_audience", oauth_audience, write_text, BOUND_OAUTH_TEXT),
-    WORD("oauth_auth_method", oauth_auth_method, auth_methods),
+static const struct {
+    /* Reads a value that is in the body, blank or not. */
+    void (*read)(struct body_fields *fields, const struct option_info *option,
+                 void *member);
+    void (*write)(struct json_writer *json, const struct option_info *option,
+                  const void *member);
+} types[] = {
+    [OPTION_BOOLEAN] = {read_boolean, write_boolean},
+    [OPTION_CHOICE] = {read_word, write_word},
+    [OPTION_NUMBER] = {read_number, write_number},
+    [OPTION_TEXT] = {read_text, write_text},
+    [OPTION_HEADERS] = {read_headers, write_headers},
+    [OPTION_FILTER] = {read_filter, write_filter},
+    [OPTION_TARGET] = {read_target, write_text},
+    [OPTION_URL] = {read_url, write_text},
+    [OPTION_BASIC_AUTH] = {read_basic_auth, write_text},
+    [OPTION_CERTIFICATE] = {read_certificate, write_certificate},
+    [OPTION_PRIVATE_KEY] = {read_client_key, write_text},
 };
-enum { OPTIONS = sizeof options_table / sizeof *options_table };
 
-static void *member_of(struct publisher_options *options,
-                       const struct option *option)
+/* Only options with a name have a bit. */
+static uint32_t bit_of(const struct option_info *option)
 {
-    return (char *)options + option->offset;
+    uint32_t bit = option->name != NULL;
+    for (const struct option_info *each = publisher_option_table.begin;
+         each < option; each++)
+        bit <<= each->name != NULL;
+    return bit;
 }
 
-void publisher_options_init(struct publisher_options *options)
+bool publisher_options_gives(uint32_t given, const struct option_info *option)
 {
-    *options = (struct publisher_options){.type = PUBLISHER_HTTP};
-    for (unsigned i = 0; i < OPTIONS; i++)
-        if (options_table[i].read == read_number)
-            memcpy(member_of(options, &options_table[i]),
-                   &options_table[i].standard, sizeof(uint32_t));
-}
-
-bool publisher_options_gives(uint32_t given, const char *name)
-{
-    for (unsigned i = 0; i < OPTIONS; i++)
-        if (strcmp(options_table[i].name, name) == 0)
-            return (given & 1u << i) != 0;
-    return false;
-}
-
-/* Returns whether the option ends together with the one that it belongs to: the
- * key with its certificate, the rest of OAuth with the token URL. */
-static bool goes_along(uint32_t given, const char *name,
-                       const struct publisher_options *options)
-{
-    static const char oauth[] = "oauth_";
-    if (strcmp(name, "client_key") == 0)
-        return publisher_options_gives(given, "client_certificate") &&
-               options->client_certificate.length == 0;
-    return strncmp(name, oauth, sizeof oauth - 1) == 0 &&
-           publisher_options_gives(given, "oauth_token_url") &&
-           options->oauth_token_url.length == 0;
+    return (given & bit_of(option)) != 0;
 }
 
 /* Returns whether a change sends back the mask that an answer had for this secret. */
-static bool is_mask(const struct option *option, const struct json_value *value)
+static bool is_mask(const struct option_info *option,
+                    const struct json_value *value)
 {
-    return option->write == write_masked && value->kind == KIND_STRING &&
-           json_value_is(value, SECRET_MASK);
+    return (option->traits & OPTION_SECRET) != 0 &&
+           value->kind == KIND_STRING && json_value_is(value, SECRET_MASK);
+}
+
+/* Returns whether the body gives the option without naming it: as credentials in the target, or
+ * by removing the option that it is a part of. */
+static bool is_implied(const struct option_info *option, uint32_t given,
+                       const struct publisher_options *options)
+{
+    const struct option_info *owner = option_owner(option);
+    if (option->type == OPTION_BASIC_AUTH)
+        return option_is_set(option, options);
+    return owner != NULL && publisher_options_gives(given, owner) &&
+           !option_is_set(owner, options);
 }
 
 uint32_t publisher_options_read(struct body_fields *fields, bool change,
                                 struct publisher_options *options)
 {
     uint32_t given = 0;
-    for (unsigned i = 0; i < OPTIONS; i++) {
-        const struct option *option = &options_table[i];
+    OPTIONS_FOREACH (option, publisher_option_table) {
         const struct json_value *value =
-            body_fields_value(fields, option->name);
-        if (value == NULL || (change && is_mask(option, value)))
-            continue;
-        option->read(fields, option, member_of(options, option));
-        given |= 1u << i;
+            option->name == NULL ? NULL
+                                 : body_fields_value(fields, option->name);
+        bool named = value != NULL && !(change && is_mask(option, value));
+        if (named)
+            types[option->type].read(fields, option,
+                                     option_member(option, options));
+        if (named || is_implied(option, given, options))
+            given |= bit_of(option);
     }
-    for (unsigned i = 0; i < OPTIONS; i++)
-        if ((options_table[i].read == read_basic_auth &&
-             options->basic_auth.length > 0) ||
-            goes_along(given, options_table[i].name, options))
-            given |= 1u << i;
     return given;
 }
 
@@ -453,25 +361,20 @@ void publisher_options_merge(struct publisher_options *options,
                              const struct publisher_options *from,
                              uint32_t given)
 {
-    for (unsigned i = 0; i < OPTIONS; i++) {
-        const struct option *option = &options_table[i];
-        if (given & 1u << i)
-            memcpy(member_of(options, option),
-                   (const char *)from + option->offset, option->size);
-    }
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if (publisher_options_gives(given, option))
+            memcpy(option_member(option, options), option_member(option, from),
+                   option->size);
 }
 
 /* Returns the first option that is only for publishers of type http. */
 static const char *http_option(const struct publisher_options *options)
 {
-    return options->headers.length > 0              ? "headers"
-           : options->secret.length > 0             ? "secret"
-           : options->basic_auth.length > 0         ? "basic_auth"
-           : options->bearer_token.length > 0       ? "bearer_token"
-           : options->client_certificate.length > 0 ? "client_certificate"
-           : options->client_key.length > 0         ? "client_key"
-           : options->oauth_token_url.length > 0    ? "oauth_token_url"
-                                                    : NULL;
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if ((option->traits & OPTION_HTTP_ONLY) != 0 &&
+            option_is_set(option, options))
+            return option->name;
+    return NULL;
 }
 
 static const char *
@@ -548,13 +451,13 @@ const char *publisher_options_gap(const struct publisher_options *options,
                    : NULL;
     }
     *ret_text = "is missing beside other options of OAuth";
-    return options->oauth_client_id.length > 0 ||
-                   options->oauth_client_secret.length > 0 ||
-                   options->oauth_scope.length > 0 ||
-                   options->oauth_audience.length > 0 ||
-                   options->oauth_auth_method != CLIENT_SECRET_BASIC
-               ? "oauth_token_url"
-               : NULL;
+    OPTIONS_FOREACH (option, publisher_option_table) {
+        const struct option_info *owner = option_owner(option);
+        if (owner != NULL && owner->type == OPTION_URL &&
+            option_is_set(option, options))
+            return owner->name;
+    }
+    return NULL;
 }
 
 void publisher_options_tell_gap(const struct publisher_options *options,
@@ -572,13 +475,12 @@ void publisher_options_write(struct json_writer *json,
                              bool clear)
 {
     json_member_string(json, "type", publisher_type_text(options->type));
-    for (unsigned i = 0; i < OPTIONS; i++) {
-        const struct option *option = &options_table[i];
-        const void *member = (const char *)options + option->offset;
+    OPTIONS_FOREACH (option, publisher_option_table) {
+        const void *member = option_member(option, options);
         if (clear && member == &options->secret)
-            write_text(json, option, member);
-        else
-            option->write(json, option, member);
+            json_member_text_or_null(json, option->name, options->secret);
+        else if (option->name != NULL)
+            types[option->type].write(json, option, member);
     }
 }
 

@@ -33,18 +33,6 @@ static struct slice list_keep(struct encoder *list, struct arena *arena)
     return kept;
 }
 
-struct slice publisher_headers_masked(struct slice headers, struct arena *arena)
-{
-    struct encoder list = {0};
-    struct slice name, value;
-    while (text_list_next(&headers, &name) == 0 &&
-           text_list_next(&headers, &value) == 0) {
-        text_list_add(&list, name);
-        text_list_add(&list, slice_text(SECRET_MASK));
-    }
-    return list_keep(&list, arena);
-}
-
 static bool has_mask(struct slice headers)
 {
     struct slice name, value;
@@ -85,10 +73,12 @@ void publisher_secrets_tell_mask(const struct publisher_options *options,
 {
     if (has_mask(options->headers))
         problem_field(problem, "headers", only_mask);
-    if (slice_is(options->bearer_token, SECRET_MASK))
-        problem_field(problem, "bearer_token", only_mask);
-    if (slice_is(options->oauth_client_secret, SECRET_MASK))
-        problem_field(problem, "oauth_client_secret", only_mask);
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if ((option->traits & OPTION_SENT) != 0 &&
+            option->type == OPTION_TEXT &&
+            slice_is(*(const struct slice *)option_member(option, options),
+                     SECRET_MASK))
+            problem_field(problem, option->name, only_mask);
 }
 
 /* ---- Changes ---- */
@@ -103,9 +93,11 @@ static bool same_origin(struct slice a, struct slice b)
             endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
 }
 
-static bool is_kept(struct slice value, uint32_t given, const char *name)
+static bool is_kept(const struct publisher_options *options, uint32_t given,
+                    const struct option_info *option)
 {
-    return value.length > 0 && !publisher_options_gives(given, name);
+    return option_is_set(option, options) &&
+           !publisher_options_gives(given, option);
 }
 
 /* Returns a stored credential that the target would get. With OAuth the target gets a
@@ -114,13 +106,11 @@ static bool is_kept(struct slice value, uint32_t given, const char *name)
 static const char *kept_credential(const struct publisher_options *options,
                                    uint32_t given)
 {
-    if (is_kept(options->basic_auth, given, "basic_auth"))
-        return "basic_auth";
-    if (is_kept(options->bearer_token, given, "bearer_token"))
-        return "bearer_token";
-    if (is_kept(options->oauth_client_secret, given, "oauth_client_secret"))
-        return "oauth_client_secret";
-    if (is_kept(options->headers, given, "headers") ||
+    OPTIONS_FOREACH (option, publisher_option_table)
+        if ((option->traits & OPTION_SENT) != 0 &&
+            is_kept(options, given, option))
+            return option->name;
+    if (is_kept(options, given, publisher_option_find("headers")) ||
         has_mask(options->headers))
         return "headers";
     return NULL;
@@ -138,7 +128,7 @@ const char *publisher_secrets_keep(struct publisher_options *options,
                     "another scheme, host or port";
         return kept;
     }
-    if (is_kept(options->oauth_client_secret, given, "oauth_client_secret") &&
+    if (is_kept(options, given, publisher_option_find("oauth_client_secret")) &&
         !same_origin(options->oauth_token_url, stored->oauth_token_url)) {
         *ret_text = "must be given again, because oauth_token_url gets another "
                     "scheme, host or port";

@@ -14,9 +14,6 @@
 /* Finds a header by its name, in any case. `ret_value` may be NULL. */
 bool publisher_header_find(struct slice headers, struct slice name,
                            struct slice *ret_value);
-/* Returns the headers with the mask for each value, in the arena. */
-struct slice publisher_headers_masked(struct slice headers,
-                                      struct arena *arena);
 
 /* Reports a new publisher's credential that is only the mask, copied from an answer. */
 void publisher_secrets_tell_mask(const struct publisher_options *options,

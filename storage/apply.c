@@ -1,6 +1,8 @@
 /* Dispatches commands to their functions. */
 #include "storage/apply.h"
 
+#include "storage/change_log.h"
+
 static apply_function *find(uint8_t type)
 {
     /* No default: the compiler reports a missing type. */
@@ -84,7 +86,9 @@ int apply_command(struct store *store, const struct command *command,
                          "the log has a command of type %u, which this version "
                          "(%s) does not know: start a newer one",
                          command->type, POSTOFFICE_VERSION);
-    return command->author.who.length == 0
-               ? function(store, command, result, error)
-               : audit_apply(store, command, function, result, error);
+    /* These come by the thousand, and neither view shows them. */
+    if (function == apply_messages || function == apply_grant ||
+        function == apply_outcomes)
+        return function(store, command, result, error);
+    return change_apply(store, command, function, result, error);
 }

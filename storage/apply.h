@@ -21,48 +21,35 @@ int apply_command(struct store *store, const struct command *command,
 typedef int apply_function(struct store *store, const struct command *command,
                            struct command_result *result, struct error *error);
 
-apply_function apply_init;             /* apply_topic.c */
-apply_function apply_topic_create;     /* apply_topic.c */
-apply_function apply_publisher_create; /* apply_publisher.c */
-apply_function apply_publisher_delete; /* apply_publisher.c */
-apply_function apply_publisher_pause;  /* apply_publisher.c */
-apply_function apply_purge;            /* apply_purge.c */
-apply_function apply_messages;         /* apply_message.c */
-apply_function apply_grant;            /* apply_delivery.c */
-apply_function apply_intent;           /* apply_delivery.c */
-apply_function apply_withdraw;         /* apply_delivery.c */
-apply_function apply_takeover;         /* apply_delivery.c */
-apply_function apply_outcomes;         /* apply_outcome.c */
-apply_function apply_unpark;           /* apply_order.c */
-apply_function apply_retry;            /* apply_decision.c */
-apply_function apply_discard;          /* apply_decision.c */
-apply_function apply_retry_step;       /* apply_decision.c */
-apply_function apply_discard_step;     /* apply_decision.c */
-apply_function apply_circuit;          /* apply_publisher.c */
-apply_function apply_publisher_update; /* apply_publisher.c */
-apply_function apply_topic_update;     /* apply_topic.c */
-apply_function apply_topic_delete;     /* apply_topic.c */
-apply_function apply_topic_purge;      /* apply_purge.c */
-apply_function apply_release;          /* apply_release.c */
-apply_function apply_expire;           /* apply_expire.c */
-apply_function apply_replay_start;     /* apply_replay.c */
-apply_function apply_replay_step;      /* apply_replay.c */
-apply_function apply_replay_cancel;    /* apply_replay.c */
-
-apply_function apply_token_create;    /* apply_token.c */
-apply_function apply_token_revoke;    /* apply_token.c */
-apply_function apply_transfer;        /* apply_token.c */
-apply_function apply_level;           /* meta.c */
-apply_function apply_recovery_forget; /* apply_idempotency.c */
-
-/* Applies a signed command and writes its audit row: apply_audit.c. */
-int audit_apply(struct store *store, const struct command *command,
-                apply_function *function, struct command_result *result,
-                struct error *error);
-/* Adds the messages that retention removed from a topic to its audit row:
- * apply_audit.c. */
-int audit_expired(struct store *store, struct topic_state *topic,
-                  uint32_t count, struct error *error);
+/* apply_cluster.c */
+apply_function apply_init, apply_transfer, apply_level;
+/* apply_topic.c */
+apply_function apply_topic_create, apply_topic_update, apply_topic_delete;
+/* apply_publisher.c */
+apply_function apply_publisher_create, apply_publisher_delete,
+    apply_publisher_pause, apply_circuit, apply_publisher_update;
+/* apply_purge.c */
+apply_function apply_purge, apply_topic_purge;
+/* apply_message.c */
+apply_function apply_messages;
+/* apply_delivery.c */
+apply_function apply_grant, apply_intent, apply_withdraw, apply_takeover;
+/* apply_outcome.c */
+apply_function apply_outcomes;
+/* apply_order.c */
+apply_function apply_unpark;
+/* apply_decision.c */
+apply_function apply_retry, apply_discard, apply_retry_step, apply_discard_step;
+/* apply_release.c */
+apply_function apply_release;
+/* apply_expire.c */
+apply_function apply_expire;
+/* apply_replay.c */
+apply_function apply_replay_start, apply_replay_step, apply_replay_cancel;
+/* apply_token.c */
+apply_function apply_token_create, apply_token_revoke;
+/* apply_idempotency.c */
+apply_function apply_recovery_forget;
 
 /* Gives the topic's next position to a message. */
 void topic_place(struct store *store, struct topic_state *topic,
@@ -135,6 +122,10 @@ int messages_remove(struct store *store, uint64_t *ids, uint32_t count,
  * settlement_sweep.c. */
 int settlements_sweep(struct store *store, struct error *error);
 
+/* Reads the row of a publisher that exists. Its texts are in the command's arena, so that they
+ * outlast the next write: apply_publisher.c. */
+int publisher_row_get(struct store *store, uint32_t id,
+                      struct publisher_row *ret_row, struct error *error);
 /* Deletes a publisher, except its rows by position and its replays:
  * apply_publisher.c. */
 int publisher_drop(struct store *store, struct publisher_state *publisher,

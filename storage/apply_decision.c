@@ -55,6 +55,20 @@ static int row_take(struct store *store, const struct subject *subject,
     return rc;
 }
 
+/* Reads the row of a delivery that is to be retried or discarded. *ret_code refuses one that is
+ * open or delivered. */
+static int row_to_change(struct store *store, const struct subject *subject,
+                         struct exception_row *ret_row, int *ret_code,
+                         struct error *error)
+{
+    bool open = hot_find(&subject->publisher->hot, subject->position) != NULL;
+    int rc = open ? 0 : row_take(store, subject, ret_row, error);
+    *ret_code = open                                              ? ERR_BUSY
+                : rc == 0 && ret_row->state == DELIVERY_DELIVERED ? ERR_CONFLICT
+                                                                  : 0;
+    return rc;
+}
+
 /* From the state that the row has to another: rows, counters, order. */
 static int change(struct store *store, const struct subject *subject,
                   struct exception_row *row, enum delivery_state state,
@@ -105,13 +119,10 @@ static int retry(struct store *store, const struct subject *subject,
 {
     struct publisher_state *publisher = subject->publisher;
     struct exception_row row;
-    *ret_code = 0;
-    if (hot_find(&publisher->hot, subject->position) != NULL) {
-        *ret_code = ERR_BUSY;
+    int rc = row_to_change(store, subject, &row, ret_code, error);
+    if (*ret_code != 0)
         return 0;
-    }
-    int rc = row_take(store, subject, &row, error);
-    if (rc == ERR_NOT_FOUND || (rc == 0 && row.state == DELIVERY_DELIVERED)) {
+    if (rc == ERR_NOT_FOUND) {
         *ret_code = ERR_CONFLICT;
         return 0;
     }
@@ -174,20 +185,15 @@ static int discard(struct store *store, const struct subject *subject,
 {
     struct publisher_state *publisher = subject->publisher;
     struct exception_row row;
-    *ret_code = 0;
-    if (hot_find(&publisher->hot, subject->position) != NULL) {
-        *ret_code = ERR_BUSY;
+    int rc = row_to_change(store, subject, &row, ret_code, error);
+    if (*ret_code != 0)
         return 0;
-    }
-    int rc = row_take(store, subject, &row, error);
     if (rc == ERR_NOT_FOUND && subject->position >= publisher->hot.next) {
         publisher->hot.ahead++;
         return discard_new(store, subject, error);
     }
     if (rc == ERR_NOT_FOUND)
         return discard_parked(store, subject, ret_code, error);
-    if (rc == 0 && row.state == DELIVERY_DELIVERED)
-        *ret_code = ERR_CONFLICT;
     if (rc == 0 && row.state == DELIVERY_DISCARDED)
         *ret_code = ERR_EXISTS;
     if (rc != 0 || *ret_code != 0)
@@ -337,10 +343,8 @@ static int collect(struct store *store,
     struct key from = key_of_state(step->publisher_id, step->state, step->from);
     uint32_t count = 0;
     key_u8(&prefix, (uint8_t)step->state);
-    int rc = cursor_open(&store->transaction, DATABASE_EXCEPTION_STATE, &cursor,
-                         error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_EXCEPTION_STATE,
+                            key_slice(&from), &cursor, error);
     while (rc == 0 && count < rows &&
            cursor_within(&cursor, key_slice(&prefix))) {
         if (cursor.key.length != from.length) {

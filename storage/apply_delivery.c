@@ -7,8 +7,8 @@
  *                             +----withdraw---> retrying, due at once
  */
 #include "storage/apply.h"
+#include "storage/change_log.h"
 #include "storage/exception.h"
-#include "storage/history.h"
 #include "storage/log_walk.h"
 
 /* ---- Grant ---- */
@@ -439,11 +439,11 @@ int apply_takeover(struct store *store, const struct command *command,
     if (rc != 0)
         return command_error(error, rc, "takeover");
     result->id = node_id;
-    rc = history_note(store,
-                      &(struct history_row){.type = HISTORY_LEADER,
-                                            .action = HISTORY_ELECTED,
-                                            .node_id = node_id},
-                      error);
+    rc = change_add_history(store,
+                            (struct history_row){.type = HISTORY_LEADER,
+                                                 .action = HISTORY_ELECTED,
+                                                 .node_id = node_id},
+                            error);
     struct publisher_state *publisher;
     for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(
                                           store, 0, &id)) != NULL;) {

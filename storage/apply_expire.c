@@ -1,6 +1,7 @@
 /* Retention: what nobody needs any more goes, with all that is known of it.
  * Counters stay: what was delivered was delivered. */
 #include "storage/apply.h"
+#include "storage/change_log.h"
 #include "storage/exception.h"
 #include "storage/expiry.h"
 #include "storage/log_walk.h"
@@ -217,7 +218,7 @@ int apply_expire(struct store *store, const struct command *command,
     if (rc == 0 && expiry.count > 0)
         rc = expire(store, topic, &expiry, error);
     if (rc == 0 && expiry.count > 0)
-        rc = audit_expired(store, topic, expiry.count, error);
+        rc = change_add_expired(store, topic, expiry.count, error);
     result->id = topic->id;
     result->count = expiry.count;
     result->position = expiry.next;

@@ -41,10 +41,8 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key,
 {
     struct key from = key_of_u64(from_ms);
     struct cursor cursor = {0};
-    int rc = cursor_open(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
-                         &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
+                            key_slice(&from), &cursor, error);
     if (rc == 0 && cursor.key.length > sizeof ret_key->bytes)
         rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY_TIME,
                           cursor.key);

@@ -33,7 +33,7 @@ static int exception_record(struct store *store,
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
-    history_add(&row.history, attempt);
+    attempt_history_add(&row.history, attempt);
     row.state = outcome->state;
     row.doubt |= outcome->state == DELIVERY_AMBIGUOUS;
     row.attempts = open->attempt - (counts(outcome) ? 0 : 1);

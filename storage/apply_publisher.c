@@ -1,19 +1,6 @@
 /* Publishers come, pause and go. */
 #include "storage/apply.h"
 #include "storage/failure.h"
-#include "storage/history.h"
-
-static int publisher_note(struct store *store, const struct command *command,
-                          const struct publisher_state *publisher,
-                          enum history_action action, struct slice detail,
-                          struct error *error)
-{
-    return history_note_publisher(
-        store, publisher,
-        (struct history_row){
-            .action = action, .who = command->author.who, .detail = detail},
-        error);
-}
 
 enum { PAUSE_REASON_MAX = 255 };
 
@@ -68,7 +55,7 @@ static int publisher_insert(struct store *store,
                            key_slice(&pair), slice_of(NULL, 0), error);
     if (rc != 0)
         return rc;
-    id_row_encode(machine_scratch(store), publisher->id);
+    encoder_u32(machine_scratch(store), publisher->id);
     rc = record_insert(transaction, DATABASE_TRIPLE, key_slice(&triple),
                        encoder_slice(&store->scratch), error);
     return rc == 0 ? machine_put_hot(store, publisher, error) : rc;
@@ -99,10 +86,7 @@ static int create(struct store *store, const struct command *command,
     machine_touch_topic(store, topic);
     result->id = publisher->id;
     result->position = publisher->hot.start;
-    int rc = publisher_insert(store, publisher, &row, triple, error);
-    return rc == 0 ? publisher_note(store, command, publisher, HISTORY_CREATED,
-                                    create->options.target, error)
-                   : rc;
+    return publisher_insert(store, publisher, &row, triple, error);
 }
 
 int apply_publisher_create(struct store *store, const struct command *command,
@@ -137,9 +121,8 @@ int apply_publisher_create(struct store *store, const struct command *command,
 
 /* ---- Pause ---- */
 
-/* The row outlasts the store's next put: its bytes are copied to the arena. */
-static int row_get(struct store *store, uint32_t id,
-                   struct publisher_row *ret_row, struct error *error)
+int publisher_row_get(struct store *store, uint32_t id,
+                      struct publisher_row *ret_row, struct error *error)
 {
     struct key key = key_of_u32(id);
     struct slice content;
@@ -205,16 +188,10 @@ int apply_publisher_pause(struct store *store, const struct command *command,
         result->code = publisher == NULL ? ERR_NOT_FOUND : ERR_INVALID;
         return 0;
     }
-    rc = row_get(store, publisher->id, &row, error);
+    rc = publisher_row_get(store, publisher->id, &row, error);
     if (rc != 0)
         return rc;
     result->id = publisher->id;
-    if (pause.paused || row.paused)
-        rc = publisher_note(store, command, publisher,
-                            pause.paused ? HISTORY_PAUSED : HISTORY_RESUMED,
-                            pause_reason(&row, &pause), error);
-    if (rc != 0)
-        return rc;
     publisher->paused = pause.paused;
     row_pause(&row, &pause, command->author.who, store->global.clock_ms);
     return row_put(store, publisher->id, &row, error);
@@ -229,30 +206,9 @@ static int triple_move(struct store *store, uint32_t id, struct key from,
                            key_slice(&from), error);
     if (rc != 0)
         return rc;
-    id_row_encode(machine_scratch(store), id);
+    encoder_u32(machine_scratch(store), id);
     return record_insert(&store->transaction, DATABASE_TRIPLE, key_slice(&to),
                          encoder_slice(&store->scratch), error);
-}
-
-/* A circuit that lets messages through again step by step is not open. */
-static int circuit_note(struct store *store,
-                        const struct publisher_state *publisher,
-                        enum circuit_state state, const struct attempt *cause,
-                        struct error *error)
-{
-    bool was_open = publisher->hot.circuit.state == CIRCUIT_OPEN;
-    bool opens = state == CIRCUIT_OPEN;
-    struct history_row row = {.type = HISTORY_CIRCUIT,
-                              .action =
-                                  opens ? HISTORY_OPENED : HISTORY_CLOSED};
-    if (opens == was_open)
-        return 0;
-    if (opens) {
-        row.class = cause->class;
-        row.status = cause->status;
-        row.detail = cause->response;
-    }
-    return history_note_publisher(store, publisher, row, error);
 }
 
 /* What is known of an outage is known of the old target. */
@@ -263,22 +219,7 @@ static void circuit_forget(struct hot *hot)
     hot->throttled_until_ms = 0;
 }
 
-static int note_changes(struct store *store, const struct command *command,
-                        const struct publisher_state *publisher,
-                        const struct publisher_options *old,
-                        const struct publisher_options *new,
-                        struct error *error)
-{
-    struct encoder changes = {0};
-    history_publisher_changes(&changes, old, new);
-    int rc = publisher_note(store, command, publisher, HISTORY_CHANGED,
-                            encoder_slice(&changes), error);
-    encoder_close(&changes);
-    return rc;
-}
-
-static int update(struct store *store, const struct command *command,
-                  struct publisher_state *publisher,
+static int update(struct store *store, struct publisher_state *publisher,
                   struct command_publisher_update *update,
                   struct publisher_row *row, struct command_result *result,
                   struct error *error)
@@ -297,11 +238,7 @@ static int update(struct store *store, const struct command *command,
     if (update->rotate)
         publisher_secret_rotate(&update->options, &row->options,
                                 store->global.clock_ms);
-    rc = note_changes(store, command, publisher, &row->options,
-                      &update->options, error);
-    if (rc == 0 && moves)
-        rc = circuit_note(store, publisher, CIRCUIT_CLOSED, NULL, error);
-    if (rc == 0 && moves) {
+    if (moves) {
         result->count = publisher->hot.circuit.state == CIRCUIT_OPEN;
         circuit_forget(&publisher->hot);
         machine_touch_publisher(store, publisher);
@@ -327,7 +264,7 @@ int apply_publisher_update(struct store *store, const struct command *command,
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    rc = row_get(store, publisher->id, &row, error);
+    rc = publisher_row_get(store, publisher->id, &row, error);
     if (rc != 0)
         return rc;
     if (!options_valid(&decoded.options) ||
@@ -336,7 +273,7 @@ int apply_publisher_update(struct store *store, const struct command *command,
         return 0;
     }
     result->id = publisher->id;
-    return update(store, command, publisher, &decoded, &row, result, error);
+    return update(store, publisher, &decoded, &row, result, error);
 }
 
 /* ---- Circuit ---- */
@@ -356,8 +293,6 @@ int apply_circuit(struct store *store, const struct command *command,
     }
     result->count = (circuit.circuit.state == CIRCUIT_OPEN) !=
                     (publisher->hot.circuit.state == CIRCUIT_OPEN);
-    rc = circuit_note(store, publisher, circuit.circuit.state,
-                      &circuit.circuit.error, error);
     uint64_t latest = store->global.clock_ms + THROTTLE_MS_MAX;
     hot_set_circuit(&publisher->hot, &circuit.circuit);
     publisher->hot.throttled_until_ms = circuit.throttled_until_ms < latest
@@ -365,7 +300,7 @@ int apply_circuit(struct store *store, const struct command *command,
                                             : latest;
     machine_touch_publisher(store, publisher);
     result->id = publisher->id;
-    return rc;
+    return 0;
 }
 
 /* ---- Delete ---- */
@@ -401,7 +336,7 @@ int publisher_drop(struct store *store, struct publisher_state *publisher,
 {
     struct publisher_row row = {0};
     uint32_t id = publisher->id;
-    int rc = row_get(store, id, &row, error);
+    int rc = publisher_row_get(store, id, &row, error);
     if (rc != 0)
         return rc;
     struct topic_state *topic = machine_topic(store, publisher->topic_id);
@@ -431,9 +366,6 @@ int apply_publisher_delete(struct store *store, const struct command *command,
         return 0;
     }
     result->id = id;
-    rc = publisher_note(store, command, publisher, HISTORY_DELETED,
-                        slice_of(NULL, 0), error);
-    if (rc == 0)
-        rc = publisher_drop(store, publisher, error);
+    rc = publisher_drop(store, publisher, error);
     return rc == 0 ? replays_cancel(store, error) : rc;
 }

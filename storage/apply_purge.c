@@ -28,9 +28,8 @@ static int purge_database(struct store *store, enum database database,
 {
     struct cursor cursor = {0};
     uint32_t gone = 0;
-    int rc = cursor_open(&store->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&store->transaction, database, key_slice(&prefix),
+                            &cursor, error);
     while (rc == 0 && gone < rows &&
            cursor_within(&cursor, key_slice(&prefix))) {
         settlements_undo(&store->settlements, settled_in(database, &cursor));
@@ -125,9 +124,8 @@ static int first_run(struct store *store, uint32_t topic_id,
     struct log_run run;
     uint32_t owner;
     uint64_t first;
-    int rc = cursor_open(&store->transaction, DATABASE_LOG, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_LOG,
+                            key_slice(&prefix), &cursor, error);
     if (rc == 0 && !cursor_within(&cursor, key_slice(&prefix)))
         rc = ERR_END;
     if (rc == 0) {
@@ -208,10 +206,8 @@ static int purge_scheduled(struct store *store, uint32_t topic_id,
     uint32_t gone = 0;
     if (rows > RUN_POSITIONS_MAX)
         rows = RUN_POSITIONS_MAX;
-    int rc =
-        cursor_open(&store->transaction, DATABASE_SCHEDULE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_SCHEDULE,
+                            key_slice(&prefix), &cursor, error);
     while (rc == 0 && gone < rows &&
            cursor_within(&cursor, key_slice(&prefix))) {
         rc = key_read_due(cursor.key, &due_ms, &ids[gone]);

@@ -15,10 +15,8 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(topic_id);
     uint32_t count = 0;
-    int rc =
-        cursor_open(&store->transaction, DATABASE_SCHEDULE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_SCHEDULE,
+                            key_slice(&prefix), &cursor, error);
     while (rc == 0 && count < count_max &&
            cursor_within(&cursor, key_slice(&prefix))) {
         struct due *due = &list[count];
@@ -70,7 +68,7 @@ static int release_one(struct store *store, struct topic_state *topic,
                            key_slice(&schedule), error);
     if (rc != 0)
         return rc;
-    number_row_encode(machine_scratch(store), position);
+    encoder_u64(machine_scratch(store), position);
     rc = record_insert(transaction, DATABASE_RELEASED, key_slice(&id),
                        encoder_slice(&store->scratch), error);
     struct key index = key_of_key_index(topic->id, hash, position);

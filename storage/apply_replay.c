@@ -127,9 +127,8 @@ static int trim(struct store *store, struct error *error)
     if (rc != 0 || count <= BOUND_REPLAYS ||
         store->level < FEATURE_LEVEL_CHUNKS)
         return rc;
-    rc = cursor_open(&store->transaction, DATABASE_REPLAY, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    rc = cursor_open_at(&store->transaction, DATABASE_REPLAY, slice_of(NULL, 0),
+                        &cursor, error);
     for (int i = 0; rc == 0 && count > BOUND_REPLAYS && i < TRIM_MAX; i++) {
         struct replay job;
         if (replay_row_decode(0, cursor.content, &job) != 0)
@@ -214,9 +213,8 @@ static int next_orphan(struct store *store, uint32_t id, struct replay *ret_job,
 {
     struct cursor cursor = {0};
     struct key from = key_of_u32(id + 1);
-    int rc = cursor_open(&store->transaction, DATABASE_REPLAY, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_REPLAY,
+                            key_slice(&from), &cursor, error);
     while (rc == 0) {
         rc = key_read_u32(cursor.key, &id);
         if (rc == 0)
@@ -277,7 +275,7 @@ static struct exception_row row_of_settled(const struct settled *item)
     struct exception_row row = {.attempts = item->attempts,
                                 .doubt = item->maybe_duplicate};
     struct attempt attempt = settled_attempt(item);
-    history_add(&row.history, &attempt);
+    attempt_history_add(&row.history, &attempt);
     return row;
 }
 

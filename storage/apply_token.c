@@ -15,9 +15,8 @@ static int take_census(struct store *store, struct slice name, uint32_t id,
 {
     struct cursor cursor = {0};
     *ret = (struct token_census){0};
-    int rc = cursor_open(&store->transaction, DATABASE_TOKEN, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_TOKEN,
+                            slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
         struct token token;
         uint32_t each = 0;
@@ -94,16 +93,4 @@ int apply_token_revoke(struct store *store, const struct command *command,
     struct key key = key_of_u32(id);
     return record_delete(&store->transaction, DATABASE_TOKEN, key_slice(&key),
                          error);
-}
-
-int apply_transfer(struct store *store, const struct command *command,
-                   struct command_result *result, struct error *error)
-{
-    struct command_transfer transfer;
-    int rc = command_transfer_decode(command->body, &transfer);
-    (void)store;
-    if (rc != 0)
-        return command_error(error, rc, "transfer");
-    result->id = transfer.to != 0 ? transfer.to : transfer.from;
-    return 0;
 }

@@ -1,39 +1,5 @@
-/* The cluster's identity, and topics. */
+/* Creates, changes and deletes topics. */
 #include "storage/apply.h"
-#include "storage/history.h"
-
-static int topic_note(struct store *store, const struct command *command,
-                      enum history_action action, struct slice name,
-                      struct slice detail, struct error *error)
-{
-    return history_note(store,
-                        &(struct history_row){.type = HISTORY_TOPIC,
-                                              .action = action,
-                                              .topic = name,
-                                              .who = command->author.who,
-                                              .detail = detail},
-                        error);
-}
-
-/* The first one counts: a second leader may not have seen the first one's
- * when it proposed its own. */
-int apply_init(struct store *store, const struct command *command,
-               struct command_result *result, struct error *error)
-{
-    struct command_init init;
-    int rc = command_init_decode(command->body, &init);
-    if (rc != 0)
-        return command_error(error, rc, "init");
-    if (init.id_space == 0) {
-        result->code = ERR_INVALID;
-        return 0;
-    }
-    if (store->global.id_space != 0)
-        return 0;
-    memcpy(store->global.cluster_id, init.cluster_id, sizeof init.cluster_id);
-    store->global.id_space = init.id_space;
-    return 0;
-}
 
 static int name_taken(struct store *store, struct slice name, bool *ret_taken,
                       struct error *error)
@@ -52,7 +18,7 @@ static int topic_insert(struct store *store, uint32_t id, struct slice name,
     int rc = machine_put_topic(store, topic, error);
     if (rc != 0)
         return rc;
-    id_row_encode(machine_scratch(store), id);
+    encoder_u32(machine_scratch(store), id);
     return record_insert(&store->transaction, DATABASE_TOPIC_NAME, name,
                          encoder_slice(&store->scratch), error);
 }
@@ -84,10 +50,7 @@ int apply_topic_create(struct store *store, const struct command *command,
     };
     uint32_t id = store->global.next_topic_id++;
     result->id = id;
-    rc = topic_insert(store, id, options.name, &row, error);
-    return rc == 0 ? topic_note(store, command, HISTORY_CREATED, options.name,
-                                slice_of(NULL, 0), error)
-                   : rc;
+    return topic_insert(store, id, options.name, &row, error);
 }
 
 /* ---- Update ---- */
@@ -113,16 +76,11 @@ int apply_topic_update(struct store *store, const struct command *command,
         result->code = ERR_INVALID;
         return 0;
     }
-    struct encoder changes = {0};
-    history_topic_changes(&changes, &stored, &update.options);
-    rc = topic_note(store, command, HISTORY_CHANGED, update.options.name,
-                    encoder_slice(&changes), error);
-    encoder_close(&changes);
     topic_options_encode(machine_scratch(store), &update.options);
     machine_set_options(topic, encoder_slice(&store->scratch));
     atomic_store(&store->topics_index, store->entry_index);
     machine_touch_topic(store, topic);
-    return rc;
+    return 0;
 }
 
 /* ---- Delete ---- */
@@ -140,8 +98,8 @@ static int publishers_drop(struct store *store, uint32_t topic_id,
 
 /* What the entry has published so far is written first, so that the purge
  * finds it. */
-static int topic_drop(struct store *store, const struct command *command,
-                      struct topic_state *topic, struct error *error)
+static int topic_drop(struct store *store, struct topic_state *topic,
+                      struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     struct topic_options options;
@@ -159,9 +117,6 @@ static int topic_drop(struct store *store, const struct command *command,
     if (rc == 0)
         rc = record_insert(transaction, DATABASE_TOPIC_PURGE, key_slice(&key),
                            slice_of(NULL, 0), error);
-    if (rc == 0)
-        rc = topic_note(store, command, HISTORY_DELETED, options.name,
-                        slice_of(NULL, 0), error);
     machine_drop_topic(store, topic);
     return rc;
 }
@@ -185,5 +140,5 @@ int apply_topic_delete(struct store *store, const struct command *command,
     }
     result->id = topic->id;
     result->count = topic->row.publishers;
-    return topic_drop(store, command, topic, error);
+    return topic_drop(store, topic, error);
 }

@@ -33,7 +33,7 @@ static int first_move(struct transaction *transaction, struct encoder *scratch,
         return rc;
     at = key_of_position(publisher_id, new_first);
     scratch->length = 0;
-    number_row_encode(scratch, key);
+    encoder_u64(scratch, key);
     return record_insert(transaction, DATABASE_BLOCKED_FIRST, key_slice(&at),
                          encoder_slice(scratch), error);
 }
@@ -63,9 +63,8 @@ int blocked_first(struct transaction *transaction, uint32_t publisher_id,
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(publisher_id);
     uint32_t owner;
-    int rc = cursor_open(transaction, DATABASE_BLOCKED_FIRST, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(transaction, DATABASE_BLOCKED_FIRST,
+                            key_slice(&prefix), &cursor, error);
     if (rc == 0 && !cursor_within(&cursor, key_slice(&prefix)))
         rc = ERR_END;
     if (rc == 0 && (key_read_position(cursor.key, &owner, ret_position) != 0 ||
@@ -86,9 +85,8 @@ int key_index_next(struct transaction *transaction, uint32_t topic_id,
     struct key prefix = key_of_position(topic_id, key);
     struct key at = key_of_key_index(topic_id, key, from);
     uint64_t hash;
-    int rc = cursor_open(transaction, DATABASE_KEY_INDEX, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&at), error);
+    int rc = cursor_open_at(transaction, DATABASE_KEY_INDEX, key_slice(&at),
+                            &cursor, error);
     if (rc == 0 && !cursor_within(&cursor, key_slice(&prefix)))
         rc = ERR_END;
     if (rc == 0 && key_read_due(cursor.key, &hash, ret_position) != 0)

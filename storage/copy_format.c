@@ -51,18 +51,24 @@ bool copy_frame_sound(const uint8_t header[COPY_FRAME_HEADER_SIZE],
 
 /* ---- The head ---- */
 
-void copy_head_encode(struct encoder *out, const struct copy_head *head)
+static void copy_head_serialize(struct serializer *s, struct copy_head *head)
 {
-    encoder_u32(out, COPY_FORMAT);
-    encoder_string(out, head->version);
-    encoder_u64(out, head->applied);
-    encoder_u64(out, head->hash.low);
-    encoder_u64(out, head->hash.high);
-    encoder_u32(out, head->level);
-    encoder_u64(out, head->created_ms);
-    encoder_u64(out, head->bytes);
-    encoder_string(out, head->origin);
+    uint32_t format = COPY_FORMAT;
+    serialize_u32(s, &format);
+    serialize_string(s, &head->version);
+    serialize_check(s, format != 0);
+    serialize_check_known(s, format <= COPY_FORMAT);
+    serialize_u64(s, &head->applied);
+    serialize_u64(s, &head->hash.low);
+    serialize_u64(s, &head->hash.high);
+    serialize_u32(s, &head->level);
+    serialize_check(s, head->level >= FEATURE_LEVEL_FIRST);
+    serialize_check_known(s, head->level <= FEATURE_LEVEL_KNOWN);
+    serialize_u64(s, &head->created_ms);
+    serialize_u64(s, &head->bytes);
+    serialize_string(s, &head->origin);
 }
+DEFINE_ENCODER(copy_head_encode, struct copy_head, copy_head_serialize)
 
 static int refuse_newer(struct slice version, struct error *error)
 {
@@ -77,21 +83,14 @@ int copy_head_decode(struct slice payload, struct copy_head *ret_head,
                      struct error *error)
 {
     struct decoder in = decoder_of(payload);
-    uint32_t format = decoder_u32(&in);
-    struct copy_head head = {.version = decoder_string(&in)};
-    if (!in.failed && format > COPY_FORMAT)
+    struct serializer s = {.in = &in};
+    struct copy_head head = {0};
+    copy_head_serialize(&s, &head);
+    int rc = serializer_end(&s);
+    if (rc == ERR_VERSION)
         return refuse_newer(head.version, error);
-    head.applied = decoder_u64(&in);
-    head.hash.low = decoder_u64(&in);
-    head.hash.high = decoder_u64(&in);
-    head.level = decoder_u32(&in);
-    head.created_ms = decoder_u64(&in);
-    head.bytes = decoder_u64(&in);
-    head.origin = decoder_string(&in);
-    if (!decoder_done(&in) || format == 0 || head.level < FEATURE_LEVEL_FIRST)
-        return error_set(error, ERR_CORRUPT, "its head is malformed");
-    if (head.level > FEATURE_LEVEL_KNOWN)
-        return refuse_newer(head.version, error);
+    if (rc != 0)
+        return error_set(error, rc, "its head is malformed");
     *ret_head = head;
     return 0;
 }

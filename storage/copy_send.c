@@ -21,9 +21,8 @@ static int send_database(struct copy_writer *writer, struct view *view,
                          enum database database, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(&view->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    int rc = cursor_open_at(&view->transaction, database, slice_of(NULL, 0),
+                            &cursor, error);
     while (rc == 0) {
         rc = copy_writer_add(writer, database, cursor.key,
                              cursor_value(&cursor), error);

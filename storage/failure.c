@@ -1,6 +1,6 @@
 #include "storage/failure.h"
 
-enum { HOUR_MS = 3600 * 1000, KEY_SIZE = 9, HOUR_SIZE = 16 };
+enum { HOUR_MS = 3600 * 1000, KEY_SIZE = 9 };
 
 /* ---- Rows ---- */
 
@@ -23,36 +23,24 @@ int key_read_failure(struct slice key, enum attempt_class *ret_class,
     return 0;
 }
 
-void failure_row_encode(struct encoder *out, const struct failure_row *row)
+static void failure_row_serialize(struct serializer *s, struct failure_row *row)
 {
-    encoder_u64(out, row->last_ms);
-    encoder_string(out, row->text);
-    for (uint32_t i = 0; i < row->hour_count; i++) {
-        encoder_u32(out, row->hours[i].hour);
-        encoder_u32(out, row->hours[i].first_ms);
-        encoder_u32(out, row->hours[i].attempts);
-        encoder_u32(out, row->hours[i].dead);
+    serialize_u64(s, &row->last_ms);
+    serialize_string(s, &row->text);
+    for (uint32_t i = 0;
+         i <= FAILURE_HOURS && serialize_has_more(s, i < row->hour_count);
+         i++) {
+        serialize_u32(s, &row->hours[i].hour);
+        serialize_u32(s, &row->hours[i].first_ms);
+        serialize_u32(s, &row->hours[i].attempts);
+        serialize_u32(s, &row->hours[i].dead);
+        if (s->in != NULL)
+            row->hour_count++;
     }
+    serialize_check(s, row->hour_count > 0);
 }
-
-int failure_row_decode(struct slice content, struct failure_row *ret_row)
-{
-    struct decoder in = decoder_of(content);
-    *ret_row = (struct failure_row){.last_ms = decoder_u64(&in)};
-    ret_row->text = decoder_string(&in);
-    size_t count = decoder_left(&in) / HOUR_SIZE;
-    if (count == 0 || count > FAILURE_HOURS + 1)
-        return ERR_CORRUPT;
-    for (size_t i = 0; i < count; i++) {
-        struct failure_hour *hour = &ret_row->hours[i];
-        hour->hour = decoder_u32(&in);
-        hour->first_ms = decoder_u32(&in);
-        hour->attempts = decoder_u32(&in);
-        hour->dead = decoder_u32(&in);
-    }
-    ret_row->hour_count = (uint32_t)count;
-    return decoder_end(&in);
-}
+DEFINE_ENCODER(failure_row_encode, struct failure_row, failure_row_serialize)
+DEFINE_DECODER(failure_row_decode, struct failure_row, failure_row_serialize)
 
 /* ---- Gathering ---- */
 
@@ -126,9 +114,8 @@ static int make_room(struct transaction *transaction, uint32_t publisher_id,
     struct cursor cursor = {0};
     uint64_t oldest_ms = UINT64_MAX;
     uint32_t count = 0;
-    int rc = cursor_open(transaction, DATABASE_FAILURE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(transaction, DATABASE_FAILURE, key_slice(&prefix),
+                            &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         struct failure_row row;
         if (failure_row_decode(cursor.content, &row) != 0 ||
@@ -192,9 +179,8 @@ int failures_remove(struct transaction *transaction, uint32_t publisher_id,
 {
     struct key prefix = key_of_u32(publisher_id);
     struct cursor cursor = {0};
-    int rc = cursor_open(transaction, DATABASE_FAILURE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(transaction, DATABASE_FAILURE, key_slice(&prefix),
+                            &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         rc = cursor_delete(&cursor, error);
         if (rc == 0)

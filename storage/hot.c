@@ -9,14 +9,20 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { OPEN_SIZE_MIN = 8 + 4 + 1 };
-enum open_flag {
-    OPEN_DOUBT = 1,
-    OPEN_ORDERED = 2,
-    OPEN_RECORDED = 4,
-    OPEN_KEY = 8, /* It follows. */
-    OPEN_FLAGS = 15,
-};
+/* Copies the start of the attempt's response into *text, where it may be already, and drops
+ * its headers. */
+static void own_response(struct attempt *attempt, uint8_t **text)
+{
+    size_t length = attempt->response.length;
+    if (length > BOUND_RESPONSE_KEPT_OLD)
+        length = BOUND_RESPONSE_KEPT_OLD;
+    if (length > 0 && *text == NULL)
+        *text = memory_new(BOUND_RESPONSE_KEPT_OLD);
+    if (length > 0)
+        memmove(*text, attempt->response.data, length);
+    attempt->response = length > 0 ? slice_of(*text, length) : slice_of("", 0);
+    attempt->headers = slice_of(NULL, 0);
+}
 
 void hot_close(struct hot *hot)
 {
@@ -26,103 +32,74 @@ void hot_close(struct hot *hot)
     *hot = (struct hot){0};
 }
 
-/* One order for writing and reading the numbers. */
-#define HOT_NUMBERS(X)                                                         \
-    X(start)                                                                   \
-    X(start_count)                                                             \
-    X(next)                                                                    \
-    X(passed)                                                                  \
-    X(ahead)                                                                   \
-    X(delivered)                                                               \
-    X(filtered)                                                                \
-    X(dead)                                                                    \
-    X(discarded)                                                               \
-    X(ambiguous)                                                               \
-    X(retrying)                                                                \
-    X(parked)                                                                  \
-    X(ordered_waits)                                                           \
-    X(ordered_stuck)                                                           \
-    X(throttled_until_ms)                                                      \
-    X(last_delivered_ms)                                                       \
-    X(last_error_ms)
-
-static void open_encode(struct encoder *out, const struct open_position *open)
+static void open_position_serialize(struct serializer *s,
+                                    struct open_position *open)
 {
-    encoder_u64(out, open->position);
-    encoder_u32(out, open->attempt);
-    encoder_u8(out, (uint8_t)((open->doubt ? OPEN_DOUBT : 0) |
-                              (open->ordered ? OPEN_ORDERED : 0) |
-                              (open->recorded ? OPEN_RECORDED : 0) |
-                              (open->key != 0 ? OPEN_KEY : 0)));
-    if (open->key != 0)
-        encoder_u64(out, open->key);
+    bool has_key = open->key != 0;
+    serialize_u64(s, &open->position);
+    serialize_u32(s, &open->attempt);
+    SERIALIZE_FLAGS(s, &open->doubt, &open->ordered, &open->recorded, &has_key);
+    if (has_key)
+        serialize_u64(s, &open->key);
 }
 
-void hot_encode(struct encoder *out, const struct hot *hot)
+static void open_set_serialize(struct serializer *s, struct hot *hot)
 {
-#define HOT_WRITE(name) encoder_u64(out, hot->name);
-    HOT_NUMBERS(HOT_WRITE)
-#undef HOT_WRITE
-    if (hot->last_error_ms != 0)
-        attempt_encode(out, &hot->last_error);
-    circuit_encode(out, &hot->circuit);
-    encoder_u32(out, hot->open_count);
-    for (uint32_t i = 0; i < hot->open_count; i++)
-        open_encode(out, &hot->open[i]);
-}
-
-static int open_decode(struct decoder *in, struct hot *hot)
-{
-    uint32_t count = decoder_u32(in);
-    if (in->failed || count > BOUND_OPEN_POSITIONS ||
-        decoder_left(in) < (size_t)count * OPEN_SIZE_MIN)
-        return ERR_CORRUPT;
-    if (count > 0)
-        hot->open = memory_new(count * sizeof *hot->open);
-    hot->open_capacity = count;
-    hot->open_count = count;
-    for (uint32_t i = 0; i < count; i++) {
-        struct open_position *open = &hot->open[i];
-        open->position = decoder_u64(in);
-        open->attempt = decoder_u32(in);
-        uint8_t flags = decoder_u8(in);
-        open->key = (flags & OPEN_KEY) != 0 ? decoder_u64(in) : 0;
-        if (in->failed || (i > 0 && open[-1].position >= open->position))
-            return ERR_CORRUPT;
-        if ((flags & ~OPEN_FLAGS) != 0)
-            return ERR_VERSION;
-        open->doubt = (flags & OPEN_DOUBT) != 0;
-        open->ordered = (flags & OPEN_ORDERED) != 0;
-        open->recorded = (flags & OPEN_RECORDED) != 0;
+    serialize_u32(s, &hot->open_count);
+    if (s->in != NULL && hot->open_count > 0) {
+        serialize_check(s, hot->open_count <= BOUND_OPEN_POSITIONS);
+        if (serializer_result(s) != 0)
+            return;
+        hot->open = memory_new_zeroed(hot->open_count, sizeof *hot->open);
+        hot->open_capacity = hot->open_count;
     }
-    return decoder_done(in) ? 0 : ERR_CORRUPT;
+    for (uint32_t i = 0; i < hot->open_count; i++) {
+        open_position_serialize(s, &hot->open[i]);
+        serialize_check(s, i == 0 || hot->open[i - 1].position <
+                                         hot->open[i].position);
+    }
 }
+
+static void hot_serialize(struct serializer *s, struct hot *hot)
+{
+    serialize_u64(s, &hot->start);
+    serialize_u64(s, &hot->start_count);
+    serialize_u64(s, &hot->next);
+    serialize_u64(s, &hot->passed);
+    serialize_u64(s, &hot->ahead);
+    serialize_u64(s, &hot->delivered);
+    serialize_u64(s, &hot->filtered);
+    serialize_u64(s, &hot->dead);
+    serialize_u64(s, &hot->discarded);
+    serialize_u64(s, &hot->ambiguous);
+    serialize_u64(s, &hot->retrying);
+    serialize_u64(s, &hot->parked);
+    serialize_u64(s, &hot->ordered_waits);
+    serialize_u64(s, &hot->ordered_stuck);
+    serialize_u64(s, &hot->throttled_until_ms);
+    serialize_u64(s, &hot->last_delivered_ms);
+    serialize_u64(s, &hot->last_error_ms);
+    if (hot->last_error_ms != 0)
+        attempt_serialize(s, &hot->last_error);
+    circuit_serialize(s, &hot->circuit);
+    open_set_serialize(s, hot);
+}
+DEFINE_ENCODER(hot_encode, struct hot, hot_serialize)
 
 int hot_decode(struct slice content, struct hot *ret_hot)
 {
-    struct hot *hot = ret_hot;
-    *hot = (struct hot){0};
     struct decoder in = decoder_of(content);
-    int rc = 0;
-#define HOT_READ(name) hot->name = decoder_u64(&in);
-    HOT_NUMBERS(HOT_READ)
-#undef HOT_READ
-    if (hot->last_error_ms != 0) {
-        struct attempt attempt;
-        rc = attempt_decode(&in, &attempt);
-        if (rc == 0)
-            hot_set_error(hot, hot->last_error_ms, &attempt);
+    struct serializer s = {.in = &in};
+    *ret_hot = (struct hot){0};
+    hot_serialize(&s, ret_hot);
+    int rc = serializer_end(&s);
+    if (rc != 0) {
+        hot_close(ret_hot);
+        return rc;
     }
-    struct circuit circuit;
-    if (rc == 0)
-        rc = circuit_decode(&in, &circuit);
-    if (rc == 0) {
-        hot_set_circuit(hot, &circuit);
-        rc = open_decode(&in, hot);
-    }
-    if (rc != 0)
-        hot_close(hot);
-    return rc;
+    own_response(&ret_hot->last_error, &ret_hot->last_error_text);
+    own_response(&ret_hot->circuit.error, &ret_hot->circuit_text);
+    return 0;
 }
 
 uint64_t hot_entered(const struct hot *hot, uint64_t topic_messages)
@@ -181,32 +158,16 @@ void hot_shut(struct hot *hot, struct open_position *open)
     hot->open_count--;
 }
 
-/* What is set may be what was there: the texts may overlap. */
-static void take_response(struct attempt *attempt, uint8_t **text,
-                          struct slice response)
-{
-    size_t length = response.length;
-    if (length > BOUND_RESPONSE_KEPT_OLD)
-        length = BOUND_RESPONSE_KEPT_OLD;
-    if (length > 0 && *text == NULL)
-        *text = memory_new(BOUND_RESPONSE_KEPT_OLD);
-    if (length > 0)
-        memmove(*text, response.data, length);
-    attempt->response = length > 0 ? slice_of(*text, length) : slice_of("", 0);
-    attempt->headers = slice_of(NULL, 0);
-}
-
 void hot_set_error(struct hot *hot, uint64_t time_ms,
                    const struct attempt *attempt)
 {
     hot->last_error = *attempt;
-    take_response(&hot->last_error, &hot->last_error_text, attempt->response);
+    own_response(&hot->last_error, &hot->last_error_text);
     hot->last_error_ms = time_ms;
 }
 
 void hot_set_circuit(struct hot *hot, const struct circuit *circuit)
 {
     hot->circuit = *circuit;
-    take_response(&hot->circuit.error, &hot->circuit_text,
-                  circuit->error.response);
+    own_response(&hot->circuit.error, &hot->circuit_text);
 }

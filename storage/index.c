@@ -158,25 +158,28 @@ uint64_t index_upto(const struct index *index)
 
 /* ---- Its state ---- */
 
+static void index_state_serialize(struct serializer *s,
+                                  struct index_state *state)
+{
+    uint32_t format = INDEX_FORMAT;
+    serialize_u32(s, &format);
+    serialize_check(s, format == INDEX_FORMAT);
+    serialize_fixed(s, state->cluster_id, sizeof state->cluster_id);
+    serialize_u64(s, &state->applied_index);
+    serialize_u64(s, &state->upto);
+}
+static DEFINE_ENCODER(index_state_encode, struct index_state,
+                      index_state_serialize)
+static DEFINE_DECODER(index_state_decode, struct index_state,
+                      index_state_serialize)
+
 int index_state_get(struct transaction *transaction,
                     struct index_state *ret_state, struct error *error)
 {
     struct slice content;
-    struct index_state state = {0};
     int rc = record_get(transaction, INDEX_META, slice_text(STATE_KEY),
                         &content, error);
-    if (rc != 0)
-        return rc;
-    struct decoder in = decoder_of(content);
-    uint32_t format = decoder_u32(&in);
-    struct slice cluster = decoder_bytes(&in, sizeof state.cluster_id);
-    state.applied_index = decoder_u64(&in);
-    state.upto = decoder_u64(&in);
-    if (!decoder_done(&in) || format != INDEX_FORMAT)
-        return ERR_CORRUPT;
-    memcpy(state.cluster_id, cluster.data, sizeof state.cluster_id);
-    *ret_state = state;
-    return 0;
+    return rc != 0 ? rc : index_state_decode(content, ret_state);
 }
 
 int index_state_put(struct index *index, struct transaction *transaction,
@@ -184,10 +187,7 @@ int index_state_put(struct index *index, struct transaction *transaction,
 {
     struct encoder *out = &index->scratch;
     out->length = 0;
-    encoder_u32(out, INDEX_FORMAT);
-    encoder_bytes(out, slice_of(state->cluster_id, sizeof state->cluster_id));
-    encoder_u64(out, state->applied_index);
-    encoder_u64(out, state->upto);
+    index_state_encode(out, state);
     return record_put(transaction, INDEX_META, slice_text(STATE_KEY),
                       encoder_slice(out), error);
 }

@@ -43,9 +43,8 @@ static int next_number(struct view *view, enum database database,
     struct cursor cursor = {0};
     struct key key = prefix;
     key_u64(&key, from);
-    int rc = cursor_open(&view->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&key), error);
+    int rc = cursor_open_at(&view->transaction, database, key_slice(&key),
+                            &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         cursor.key.length == key.length) {
         uint64_t number = get_key_u64(cursor.key.data + prefix.length);
@@ -116,9 +115,8 @@ static int sweep(struct index *index, struct view *view,
     uint32_t runs = 0;
     bool stale = false;
     bool from_begin = index->sweep_from.length == 0;
-    int rc = cursor_open(transaction, INDEX_TERM, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&index->sweep_from), error);
+    int rc = cursor_open_at(transaction, INDEX_TERM,
+                            key_slice(&index->sweep_from), &cursor, error);
     for (; rc == 0 && looks < SWEEP_LOOKS; runs++) {
         rc = check(view, &cursor, &seen, &looks, &stale, error);
         if (rc == 0 && stale)

@@ -219,9 +219,8 @@ static int load_each(struct store *store, enum database database,
                      struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(&store->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    int rc = cursor_open_at(&store->transaction, database, slice_of(NULL, 0),
+                            &cursor, error);
     while (rc == 0) {
         rc = load(store, &cursor);
         if (rc != 0)

@@ -1,19 +1,13 @@
 #include "storage/meta.h"
 
-#include "storage/apply.h"
-
 /* ---- The level ---- */
-
-static int put(struct store *store, const char *key, struct error *error)
-{
-    return record_put(&store->transaction, DATABASE_META, slice_text(key),
-                      encoder_slice(&store->scratch), error);
-}
 
 int meta_put_level(struct store *store, uint32_t level, struct error *error)
 {
     encoder_u32(machine_scratch(store), FEATURE_LEVEL_FORMAT_BASE + level);
-    int rc = put(store, META_KEY_FORMAT, error);
+    int rc = record_put(&store->transaction, DATABASE_META,
+                        slice_text(META_KEY_FORMAT),
+                        encoder_slice(&store->scratch), error);
     if (rc == 0)
         store->level = level;
     return rc;
@@ -44,9 +38,8 @@ int meta_get_level(struct transaction *transaction, uint32_t *ret_level,
     int rc = record_get(transaction, DATABASE_META, key, &content, error);
     if (rc != 0)
         return rc;
-    struct decoder in = decoder_of(content);
-    uint32_t format = decoder_u32(&in);
-    if (!decoder_done(&in) || format == 0)
+    uint32_t format;
+    if (id_row_decode(content, &format) != 0 || format == 0)
         return record_error(error, ERR_CORRUPT, DATABASE_META, key);
     if (format > SCHEMA_FORMAT_NEWEST)
         return refuse_newer(transaction, format, error);
@@ -60,30 +53,12 @@ int meta_get_level(struct transaction *transaction, uint32_t *ret_level,
     return 0;
 }
 
-int apply_level(struct store *store, const struct command *command,
-                struct command_result *result, struct error *error)
+int meta_raise_level(struct store *store, uint32_t level, struct slice version,
+                     struct error *error)
 {
-    struct command_level level;
-    int rc = command_level_decode(command->body, &level);
-    if (rc != 0)
-        return command_error(error, rc, "level");
-    if (level.level > FEATURE_LEVEL_KNOWN)
-        return error_set(
-            error, ERR_VERSION,
-            "the cluster was raised to feature level %u by version "
-            "%.*s; this is version %s, which knows level %d: start "
-            "the newer one",
-            level.level, (int)level.version.length,
-            (const char *)level.version.data, POSTOFFICE_VERSION,
-            FEATURE_LEVEL_KNOWN);
-    result->id = level.level;
-    if (level.level <= store->level) {
-        result->code = ERR_STALE;
-        return 0;
-    }
-    encoder_bytes(machine_scratch(store), level.version);
-    rc = put(store, META_KEY_VERSION, error);
-    return rc == 0 ? meta_put_level(store, level.level, error) : rc;
+    int rc = record_put(&store->transaction, DATABASE_META,
+                        slice_text(META_KEY_VERSION), version, error);
+    return rc == 0 ? meta_put_level(store, level, error) : rc;
 }
 
 /* ---- What is applied ---- */

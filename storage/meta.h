@@ -8,6 +8,9 @@
 
 /* Writes the format of this level. */
 int meta_put_level(struct store *store, uint32_t level, struct error *error);
+/* Also writes the version of the program that has raised it. */
+int meta_raise_level(struct store *store, uint32_t level, struct slice version,
+                     struct error *error);
 /* ERR_NOT_FOUND in a store that was never filled; ERR_VERSION, with words that
  * name both versions, in one of a level that this program does not know. */
 int meta_get_level(struct transaction *transaction, uint32_t *ret_level,

@@ -20,13 +20,15 @@ static int run_here(const struct cursor *cursor, uint32_t publisher_id,
     return 0;
 }
 
-/* The run that begins closest at or before the position. */
-static int run_before(struct cursor *cursor, uint32_t publisher_id,
-                      uint64_t position, struct outcome_run *ret_run,
-                      struct error *error)
+/* Opens the cursor at the last run that begins at or before the position. */
+static int run_before(struct transaction *transaction, struct cursor *cursor,
+                      uint32_t publisher_id, uint64_t position,
+                      struct outcome_run *ret_run, struct error *error)
 {
     struct key key = key_of_position(publisher_id, position);
-    int rc = cursor_seek_back(cursor, key_slice(&key), error);
+    int rc = cursor_open(transaction, DATABASE_OUT, cursor, error);
+    if (rc == 0)
+        rc = cursor_seek_back(cursor, key_slice(&key), error);
     if (rc == ERR_END)
         return ERR_NOT_FOUND;
     return rc != 0 ? rc : run_here(cursor, publisher_id, ret_run, error);
@@ -37,10 +39,8 @@ static int run_to_join(struct transaction *transaction, uint32_t publisher_id,
                        struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(transaction, DATABASE_OUT, &cursor, error);
-    if (rc != 0)
-        return rc;
-    rc = run_before(&cursor, publisher_id, position, ret_run, error);
+    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run,
+                        error);
     /* A second outcome would put another one's run away. */
     if (rc == 0 && outcome_run_find(ret_run, position) != NULL)
         rc = error_set(error, ERR_CORRUPT,
@@ -112,10 +112,8 @@ static int run_of(struct transaction *transaction, uint32_t publisher_id,
                   struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(transaction, DATABASE_OUT, &cursor, error);
-    if (rc != 0)
-        return rc;
-    rc = run_before(&cursor, publisher_id, position, ret_run, error);
+    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run,
+                        error);
     while (rc == 0 && outcome_run_find(ret_run, position) == NULL) {
         if (position - ret_run->first_position >= RUN_OUTCOMES_SPAN)
             rc = ERR_NOT_FOUND;

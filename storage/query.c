@@ -41,9 +41,8 @@ static int ids_collect(struct view *view, enum database database,
     if (after_id == UINT32_MAX || limit == 0)
         return 0;
     key_u32(&key, after_id + 1);
-    int rc = cursor_open(&view->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&key), error);
+    int rc = cursor_open_at(&view->transaction, database, key_slice(&key),
+                            &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         if (cursor.key.length != key.length)
             rc = record_error(error, ERR_CORRUPT, database, cursor.key);
@@ -140,10 +139,8 @@ static int first_in_state(struct view *view, uint32_t publisher_id,
     struct key prefix = key_of_u32(publisher_id);
     key_u8(&prefix, (uint8_t)state);
     *ret_position = 0;
-    int rc = cursor_open(&view->transaction, DATABASE_EXCEPTION_STATE, &cursor,
-                         error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&view->transaction, DATABASE_EXCEPTION_STATE,
+                            key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         cursor.key.length == prefix.length + 8)
         *ret_position = get_key_u64(cursor.key.data + prefix.length);

@@ -18,9 +18,8 @@ static int first_schedule(struct view *view, uint32_t topic_id,
     struct key prefix = key_of_u32(topic_id);
     uint64_t id;
     *ret_due_ms = 0;
-    int rc = cursor_open(&view->transaction, DATABASE_SCHEDULE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&view->transaction, DATABASE_SCHEDULE,
+                            key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         key_read_due(cursor.key, ret_due_ms, &id) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_SCHEDULE, cursor.key);
@@ -174,9 +173,8 @@ static int add_all(struct view *view, uint32_t topic_id,
     if (rc != ERR_END || size->rows == size->rows_max ||
         size->bytes >= size->bytes_max)
         return rc;
-    rc = cursor_open(&view->transaction, DATABASE_SCHEDULED_ID, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    rc = cursor_open_at(&view->transaction, DATABASE_SCHEDULED_ID,
+                        key_slice(&prefix), &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         uint32_t topic;
         uint64_t id;
@@ -219,10 +217,8 @@ int query_recovered(struct view *view, const uint8_t origin[8],
     size_t skipped = prefix.length - request.key.length;
     struct cursor cursor = {0};
     struct encoder keys = {0};
-    int rc =
-        cursor_open(&view->transaction, DATABASE_IDEMPOTENCY, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&view->transaction, DATABASE_IDEMPOTENCY,
+                            key_slice(&prefix), &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         if (cursor.key.length != skipped + sizeof **ret_keys) {
             rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY,

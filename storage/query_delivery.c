@@ -101,11 +101,11 @@ static void item_know(struct feed_item *item, const struct exception_row *row)
     item->holds = row->holds;
     item->replay_id = row->replay_id;
     item->due_ms = row->due_ms;
-    item->doubt = row->doubt || history_leaves_doubt(&row->history, 0);
+    item->doubt = row->doubt || attempt_history_leaves_doubt(&row->history, 0);
     bool decided = row->budget_from > 0 || row->replay_id != 0;
     item->undecided =
         decided
-            ? history_leaves_doubt(
+            ? attempt_history_leaves_doubt(
                   &row->history,
                   row->attempts - budget_used(row->attempts, row->budget_from))
             : item->doubt;
@@ -115,7 +115,7 @@ static void item_know(struct feed_item *item, const struct exception_row *row)
 static bool was_tried(const struct exception_row *row,
                       const struct due_range *range)
 {
-    const struct history *history = &row->history;
+    const struct attempt_history *history = &row->history;
     if (range->now_ms == 0 || history->count == 0)
         return false;
     uint64_t tried_ms = history->attempts[history->count - 1].started_ms;
@@ -164,10 +164,8 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
         return error_set(error, rc, "publisher %u: %s", publisher_id,
                          error_text(rc));
     if (rc == 0)
-        rc =
-            cursor_open(&view->transaction, DATABASE_RETRY_DUE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+        rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE,
+                            key_slice(&from), &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         uint64_t due;
         uint64_t position;
@@ -368,9 +366,8 @@ int query_blocked(struct view *view, uint32_t publisher_id, uint64_t after_key,
     uint32_t count = 0;
     int rc = after_key == UINT64_MAX ? ERR_END : 0;
     if (rc == 0)
-        rc = cursor_open(&view->transaction, DATABASE_BLOCKED, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+        rc = cursor_open_at(&view->transaction, DATABASE_BLOCKED,
+                            key_slice(&from), &cursor, error);
     while (rc == 0 && count < limit &&
            cursor_within(&cursor, key_slice(&prefix))) {
         struct blocked_row row;

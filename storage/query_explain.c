@@ -161,10 +161,9 @@ static int first_ordered(const struct inquiry *inquiry,
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(id);
     key_u8(&prefix, (uint8_t)state);
-    int rc = cursor_open(&inquiry->view->transaction, DATABASE_EXCEPTION_STATE,
-                         &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc =
+        cursor_open_at(&inquiry->view->transaction, DATABASE_EXCEPTION_STATE,
+                       key_slice(&prefix), &cursor, error);
     for (int looks = 0; rc == 0 && looks < BOUND_READ_RECORDS &&
                         cursor_within(&cursor, key_slice(&prefix));
          looks++) {

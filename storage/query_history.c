@@ -1,5 +1,5 @@
 /* What has happened, newest first. */
-#include "storage/history.h"
+#include "storage/query.h"
 #include "storage/view.h"
 
 /* One of the two tables; at its end the cursor stands nowhere. */

@@ -11,7 +11,8 @@
 #include "storage/view.h"
 
 static void take_history(struct delivery *delivery,
-                         const struct history *history, struct arena *arena)
+                         const struct attempt_history *history,
+                         struct arena *arena)
 {
     delivery->history_count = history->count;
     for (uint32_t i = 0; i < history->count; i++) {
@@ -31,7 +32,7 @@ static void take_exception(struct delivery *delivery,
     delivery->ordered = row->ordered;
     delivery->since_ms = row->since_ms;
     delivery->maybe_duplicate =
-        row->doubt || history_leaves_doubt(&row->history, 0);
+        row->doubt || attempt_history_leaves_doubt(&row->history, 0);
     if (row->state == DELIVERY_RETRYING)
         delivery->next_attempt_ms = row->due_ms;
     else

@@ -219,9 +219,8 @@ static int walk_named(struct listing *listing, struct slice name,
                         &content, error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    struct decoder in = decoder_of(content);
-    uint32_t id = decoder_u32(&in);
-    return decoder_done(&in) && id != 0
+    uint32_t id;
+    return id_row_decode(content, &id) == 0 && id != 0
                ? walk(listing, id, error)
                : record_error(error, ERR_CORRUPT, DATABASE_TOPIC_NAME, name);
 }

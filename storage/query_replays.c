@@ -42,9 +42,8 @@ int query_replays(struct view *view, bool running, uint32_t after_id,
     uint32_t count = 0;
     int rc = after_id == UINT32_MAX ? ERR_END : 0;
     if (rc == 0)
-        rc = cursor_open(&view->transaction, DATABASE_REPLAY, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+        rc = cursor_open_at(&view->transaction, DATABASE_REPLAY,
+                            key_slice(&from), &cursor, error);
     while (rc == 0 && count < limit) {
         struct replay *replay = &list[count];
         rc = replay_take(&cursor, arena, replay, error);

@@ -317,30 +317,34 @@ int record_clear(struct transaction *transaction, enum database database,
     return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
 }
 
-int record_count(struct transaction *transaction, enum database database,
-                 uint64_t *ret_count, struct error *error)
+static int database_stat(struct transaction *transaction,
+                         enum database database, MDB_stat *ret_stat,
+                         struct error *error)
 {
-    MDB_stat stat;
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
-    rc = mdb_stat(transaction->txn, transaction->databases[database], &stat);
-    if (rc != 0)
-        return lmdb_error(error, rc, database, slice_of(NULL, 0));
-    *ret_count = stat.ms_entries;
-    return 0;
+    rc = mdb_stat(transaction->txn, transaction->databases[database], ret_stat);
+    return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
+}
+
+int record_count(struct transaction *transaction, enum database database,
+                 uint64_t *ret_count, struct error *error)
+{
+    MDB_stat stat = {0};
+    int rc = database_stat(transaction, database, &stat, error);
+    if (rc == 0)
+        *ret_count = stat.ms_entries;
+    return rc;
 }
 
 int record_space(struct transaction *transaction, enum database database,
                  uint64_t *ret_bytes, struct error *error)
 {
-    MDB_stat stat;
-    int rc = open_for_reads(transaction, error);
+    MDB_stat stat = {0};
+    int rc = database_stat(transaction, database, &stat, error);
     if (rc != 0)
         return rc;
-    rc = mdb_stat(transaction->txn, transaction->databases[database], &stat);
-    if (rc != 0)
-        return lmdb_error(error, rc, database, slice_of(NULL, 0));
     *ret_bytes = (stat.ms_leaf_pages + stat.ms_overflow_pages) * stat.ms_psize;
     return 0;
 }
@@ -418,6 +422,13 @@ int cursor_seek_back(struct cursor *cursor, struct slice key,
     if (rc != 0 && rc != MDB_NOTFOUND)
         return lmdb_error(error, rc, cursor->database, key);
     return move(cursor, rc == 0 ? MDB_PREV : MDB_LAST, error);
+}
+
+int cursor_open_at(struct transaction *transaction, enum database database,
+                   struct slice key, struct cursor *cursor, struct error *error)
+{
+    int rc = cursor_open(transaction, database, cursor, error);
+    return rc == 0 ? cursor_seek(cursor, key, error) : rc;
 }
 
 int cursor_next(struct cursor *cursor, struct error *error)

@@ -106,6 +106,10 @@ void cursor_close(struct cursor *cursor); /* A zeroed one is fine. */
 int cursor_seek(struct cursor *cursor, struct slice key, struct error *error);
 int cursor_seek_back(struct cursor *cursor, struct slice key,
                      struct error *error);
+/* Opens the cursor and seeks to the first record at or after the key. Close it also on failure. */
+int cursor_open_at(struct transaction *transaction, enum database database,
+                   struct slice key, struct cursor *cursor,
+                   struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
 /* Deletes the record it stands on; cursor_next() then goes to the one behind

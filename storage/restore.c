@@ -62,9 +62,8 @@ static int oldest_message(struct store *store, uint64_t *ret_id,
                           struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(&store->transaction, DATABASE_MESSAGE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_MESSAGE,
+                            slice_of(NULL, 0), &cursor, error);
     *ret_id =
         rc == 0 ? get_key_u64(cursor.key.data) : store->global.next_message_id;
     cursor_close(&cursor);
@@ -118,7 +117,7 @@ static int clock_put(struct store *store, uint64_t now_ms, struct error *error)
 {
     store->global.clock_ms = now_ms;
     store->clock_set_ms = now_ms;
-    number_row_encode(machine_scratch(store), now_ms);
+    encoder_u64(machine_scratch(store), now_ms);
     int rc = record_put(&store->transaction, DATABASE_GLOBAL,
                         slice_text(GLOBAL_KEY_CLOCK),
                         encoder_slice(&store->scratch), error);

@@ -193,7 +193,7 @@ static int settled_decode(struct decoder *in, uint64_t first_position,
     item->processed_ms = decoder_u64(in);
     if (in->failed)
         return ERR_CORRUPT;
-    if (state > DELIVERY_FILTERED || !attempt_class_known(class) ||
+    if (state > DELIVERY_FILTERED || class > ATTEMPT_CLASS_LAST ||
         (flags & ~SETTLED_MAYBE_DUPLICATE) != 0)
         return ERR_VERSION;
     item->state = (enum delivery_state)state;

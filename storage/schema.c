@@ -202,306 +202,157 @@ int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms,
 
 /* ---- Rows ---- */
 
-void global_row_encode(struct encoder *out, const struct global_row *row)
+static void global_row_serialize(struct serializer *s, struct global_row *row)
 {
-    encoder_bytes(out, slice_of(row->cluster_id, sizeof row->cluster_id));
-    encoder_u64(out, row->id_space);
-    encoder_u64(out, row->clock_ms);
-    encoder_u64(out, row->next_message_id);
-    encoder_u64(out, row->next_replay_id);
-    encoder_u32(out, row->next_topic_id);
-    encoder_u32(out, row->next_publisher_id);
-    encoder_u64(out, row->next_token_id);
-    encoder_u64(out, row->next_audit_id);
+    serialize_fixed(s, row->cluster_id, sizeof row->cluster_id);
+    serialize_u64(s, &row->id_space);
+    serialize_u64(s, &row->clock_ms);
+    serialize_u64(s, &row->next_message_id);
+    serialize_u64(s, &row->next_replay_id);
+    serialize_u32(s, &row->next_topic_id);
+    serialize_u32(s, &row->next_publisher_id);
+    serialize_u64(s, &row->next_token_id);
+    serialize_u64(s, &row->next_audit_id);
 }
+DEFINE_ENCODER(global_row_encode, struct global_row, global_row_serialize)
+DEFINE_DECODER(global_row_decode, struct global_row, global_row_serialize)
 
-int global_row_decode(struct slice content, struct global_row *ret_row)
+static void applied_row_serialize(struct serializer *s, struct applied_row *row)
 {
-    struct decoder in = decoder_of(content);
-    struct global_row row = {0};
-    struct slice id = decoder_bytes(&in, sizeof row.cluster_id);
-    row.id_space = decoder_u64(&in);
-    row.clock_ms = decoder_u64(&in);
-    row.next_message_id = decoder_u64(&in);
-    row.next_replay_id = decoder_u64(&in);
-    row.next_topic_id = decoder_u32(&in);
-    row.next_publisher_id = decoder_u32(&in);
-    row.next_token_id = decoder_u64(&in);
-    row.next_audit_id = decoder_u64(&in);
-    int rc = decoder_end(&in);
-    if (rc != 0)
-        return rc;
-    memcpy(row.cluster_id, id.data, id.length);
-    *ret_row = row;
-    return 0;
+    serialize_u64(s, &row->index);
+    serialize_u64(s, &row->hash_low);
+    serialize_u64(s, &row->hash_high);
 }
+DEFINE_ENCODER(applied_row_encode, struct applied_row, applied_row_serialize)
+DEFINE_DECODER(applied_row_decode, struct applied_row, applied_row_serialize)
 
-void applied_row_encode(struct encoder *out, const struct applied_row *row)
+static void topic_row_serialize(struct serializer *s, struct topic_row *row)
 {
-    encoder_u64(out, row->index);
-    encoder_u64(out, row->hash_low);
-    encoder_u64(out, row->hash_high);
+    serialize_u64(s, &row->created_ms);
+    serialize_u64(s, &row->messages);
+    serialize_u64(s, &row->gone);
+    serialize_u64(s, &row->first_position);
+    serialize_u64(s, &row->last_position);
+    serialize_u64(s, &row->scheduled);
+    serialize_u64(s, &row->bytes);
+    serialize_u64(s, &row->audit_id);
+    serialize_u32(s, &row->publishers);
+    serialize_rest(s, &row->options);
 }
+DEFINE_ENCODER(topic_row_encode, struct topic_row, topic_row_serialize)
+DEFINE_DECODER(topic_row_decode, struct topic_row, topic_row_serialize)
 
-int applied_row_decode(struct slice content, struct applied_row *ret_row)
+static void publisher_row_serialize(struct serializer *s,
+                                    struct publisher_row *row)
 {
-    struct decoder in = decoder_of(content);
-    ret_row->index = decoder_u64(&in);
-    ret_row->hash_low = decoder_u64(&in);
-    ret_row->hash_high = decoder_u64(&in);
-    return decoder_end(&in);
+    serialize_u32(s, &row->topic_id);
+    serialize_u64(s, &row->created_ms);
+    serialize_u64(s, &row->updated_ms);
+    serialize_bool(s, &row->paused);
+    serialize_u64(s, &row->paused_ms);
+    serialize_string(s, &row->paused_by);
+    serialize_string(s, &row->pause_reason);
+    publisher_options_serialize(s, &row->options);
 }
+DEFINE_ENCODER(publisher_row_encode, struct publisher_row,
+               publisher_row_serialize)
+DEFINE_DECODER(publisher_row_decode, struct publisher_row,
+               publisher_row_serialize)
 
-void topic_row_encode(struct encoder *out, const struct topic_row *row)
+static void idempotency_row_serialize(struct serializer *s,
+                                      struct idempotency_row *row)
 {
-    encoder_u64(out, row->created_ms);
-    encoder_u64(out, row->messages);
-    encoder_u64(out, row->gone);
-    encoder_u64(out, row->first_position);
-    encoder_u64(out, row->last_position);
-    encoder_u64(out, row->scheduled);
-    encoder_u64(out, row->bytes);
-    encoder_u64(out, row->audit_id);
-    encoder_u32(out, row->publishers);
-    encoder_bytes(out, row->options);
+    serialize_u64(s, &row->until_ms);
+    serialize_u64(s, &row->id);
+    serialize_u32(s, &row->count);
+    serialize_fixed(s, row->request_hash, sizeof row->request_hash);
+    if (serialize_has_more(s, row->topic_id != 0))
+        serialize_u32(s, &row->topic_id);
 }
+DEFINE_ENCODER(idempotency_row_encode, struct idempotency_row,
+               idempotency_row_serialize)
+DEFINE_DECODER(idempotency_row_decode, struct idempotency_row,
+               idempotency_row_serialize)
 
-int topic_row_decode(struct slice content, struct topic_row *ret_row)
+static void exception_row_serialize(struct serializer *s,
+                                    struct exception_row *row)
 {
-    struct decoder in = decoder_of(content);
-    ret_row->created_ms = decoder_u64(&in);
-    ret_row->messages = decoder_u64(&in);
-    ret_row->gone = decoder_u64(&in);
-    ret_row->first_position = decoder_u64(&in);
-    ret_row->last_position = decoder_u64(&in);
-    ret_row->scheduled = decoder_u64(&in);
-    ret_row->bytes = decoder_u64(&in);
-    ret_row->audit_id = decoder_u64(&in);
-    ret_row->publishers = decoder_u32(&in);
-    ret_row->options = decoder_bytes(&in, decoder_left(&in));
-    return decoder_end(&in);
+    serialize_enum(s, &row->state, DELIVERY_FILTERED);
+    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered);
+    serialize_u64(s, &row->key);
+    serialize_u32(s, &row->attempts);
+    serialize_u32(s, &row->budget_from);
+    serialize_u32(s, &row->holds);
+    serialize_u32(s, &row->replay_id);
+    serialize_u64(s, &row->since_ms);
+    serialize_u64(s, &row->due_ms);
+    attempt_history_serialize(s, &row->history);
 }
+DEFINE_ENCODER(exception_row_encode, struct exception_row,
+               exception_row_serialize)
+DEFINE_DECODER(exception_row_decode, struct exception_row,
+               exception_row_serialize)
 
-void publisher_row_encode(struct encoder *out, const struct publisher_row *row)
+static void blocked_row_serialize(struct serializer *s, struct blocked_row *row)
 {
-    encoder_u32(out, row->topic_id);
-    encoder_u64(out, row->created_ms);
-    encoder_u64(out, row->updated_ms);
-    encoder_u8(out, row->paused);
-    encoder_u64(out, row->paused_ms);
-    encoder_string(out, row->paused_by);
-    encoder_string(out, row->pause_reason);
-    publisher_options_encode(out, &row->options);
+    serialize_u64(s, &row->head);
+    serialize_u32(s, &row->waits);
+    serialize_u32(s, &row->stuck);
+    serialize_u64(s, &row->first_parked);
+    serialize_u64(s, &row->parked);
 }
+DEFINE_ENCODER(blocked_row_encode, struct blocked_row, blocked_row_serialize)
+DEFINE_DECODER(blocked_row_decode, struct blocked_row, blocked_row_serialize)
 
-int publisher_row_decode(struct slice content, struct publisher_row *ret_row)
+DEFINE_DECODER(id_row_decode, uint32_t, serialize_u32)
+DEFINE_DECODER(number_row_decode, uint64_t, serialize_u64)
+
+static void token_row_serialize(struct serializer *s, struct token *token)
 {
-    struct decoder in = decoder_of(content);
-    ret_row->topic_id = decoder_u32(&in);
-    ret_row->created_ms = decoder_u64(&in);
-    ret_row->updated_ms = decoder_u64(&in);
-    ret_row->paused = decoder_u8(&in) != 0;
-    ret_row->paused_ms = decoder_u64(&in);
-    ret_row->paused_by = decoder_string(&in);
-    ret_row->pause_reason = decoder_string(&in);
-    struct slice options = decoder_bytes(&in, decoder_left(&in));
-    return in.failed ? ERR_CORRUPT
-                     : publisher_options_decode(options, &ret_row->options);
+    token_serialize(s, token, true);
 }
-
-void id_row_encode(struct encoder *out, uint32_t id)
-{
-    encoder_u32(out, id);
-}
-
-void idempotency_row_encode(struct encoder *out,
-                            const struct idempotency_row *row)
-{
-    encoder_u64(out, row->until_ms);
-    encoder_u64(out, row->id);
-    encoder_u32(out, row->count);
-    encoder_bytes(out, slice_of(row->request_hash, sizeof row->request_hash));
-    if (row->topic_id != 0)
-        encoder_u32(out, row->topic_id);
-}
-
-int idempotency_row_decode(struct slice content,
-                           struct idempotency_row *ret_row)
-{
-    struct decoder in = decoder_of(content);
-    ret_row->until_ms = decoder_u64(&in);
-    ret_row->id = decoder_u64(&in);
-    ret_row->count = decoder_u32(&in);
-    struct slice hash = decoder_bytes(&in, sizeof ret_row->request_hash);
-    ret_row->topic_id = decoder_left(&in) > 0 ? decoder_u32(&in) : 0;
-    int rc = decoder_end(&in);
-    if (rc == 0)
-        memcpy(ret_row->request_hash, hash.data, hash.length);
-    return rc;
-}
-
-enum exception_flag {
-    EXCEPTION_DOUBT = 1,
-    EXCEPTION_ORDERED = 2,
-    EXCEPTION_FLAGS = 3,
-};
-
-void exception_row_encode(struct encoder *out, const struct exception_row *row)
-{
-    encoder_u8(out, (uint8_t)row->state);
-    encoder_u8(out, (uint8_t)((row->doubt ? EXCEPTION_DOUBT : 0) |
-                              (row->ordered ? EXCEPTION_ORDERED : 0)));
-    encoder_u64(out, row->key);
-    encoder_u32(out, row->attempts);
-    encoder_u32(out, row->budget_from);
-    encoder_u32(out, row->holds);
-    encoder_u32(out, row->replay_id);
-    encoder_u64(out, row->since_ms);
-    encoder_u64(out, row->due_ms);
-    history_encode(out, &row->history);
-}
-
-int exception_row_decode(struct slice content, struct exception_row *ret_row)
-{
-    struct decoder in = decoder_of(content);
-    uint8_t state = decoder_u8(&in);
-    uint8_t flags = decoder_u8(&in);
-    ret_row->key = decoder_u64(&in);
-    ret_row->attempts = decoder_u32(&in);
-    ret_row->budget_from = decoder_u32(&in);
-    ret_row->holds = decoder_u32(&in);
-    ret_row->replay_id = decoder_u32(&in);
-    ret_row->since_ms = decoder_u64(&in);
-    ret_row->due_ms = decoder_u64(&in);
-    if (in.failed)
-        return ERR_CORRUPT;
-    if (state > DELIVERY_FILTERED || (flags & ~EXCEPTION_FLAGS) != 0)
-        return ERR_VERSION;
-    ret_row->state = (enum delivery_state)state;
-    ret_row->doubt = (flags & EXCEPTION_DOUBT) != 0;
-    ret_row->ordered = (flags & EXCEPTION_ORDERED) != 0;
-    int rc = history_decode(&in, &ret_row->history);
-    return rc != 0 ? rc : decoder_end(&in);
-}
-
-void blocked_row_encode(struct encoder *out, const struct blocked_row *row)
-{
-    encoder_u64(out, row->head);
-    encoder_u32(out, row->waits);
-    encoder_u32(out, row->stuck);
-    encoder_u64(out, row->first_parked);
-    encoder_u64(out, row->parked);
-}
-
-int blocked_row_decode(struct slice content, struct blocked_row *ret_row)
-{
-    struct decoder in = decoder_of(content);
-    ret_row->head = decoder_u64(&in);
-    ret_row->waits = decoder_u32(&in);
-    ret_row->stuck = decoder_u32(&in);
-    ret_row->first_parked = decoder_u64(&in);
-    ret_row->parked = decoder_u64(&in);
-    return decoder_end(&in);
-}
-
-void number_row_encode(struct encoder *out, uint64_t number)
-{
-    encoder_u64(out, number);
-}
-
-int number_row_decode(struct slice content, uint64_t *ret_number)
-{
-    struct decoder in = decoder_of(content);
-    *ret_number = decoder_u64(&in);
-    return decoder_end(&in);
-}
-
-void token_row_encode(struct encoder *out, const struct token *token)
-{
-    encoder_u8(out, (uint8_t)token->role);
-    encoder_u64(out, token->created_ms);
-    encoder_bytes(out, slice_of(token->digest, sizeof token->digest));
-    encoder_string(out, token->name);
-    encoder_string(out, token->topics);
-}
+DEFINE_ENCODER(token_row_encode, struct token, token_row_serialize)
+static DEFINE_DECODER(token_decode, struct token, token_row_serialize)
 
 int token_row_decode(uint32_t id, struct slice content, struct token *ret_token)
 {
-    struct decoder in = decoder_of(content);
-    struct token token = {.id = id};
-    uint8_t role = decoder_u8(&in);
-    token.created_ms = decoder_u64(&in);
-    int rc = token_take_rest(&in, role, &token);
+    int rc = token_decode(content, ret_token);
     if (rc == 0)
-        *ret_token = token;
+        ret_token->id = id;
     return rc;
 }
 
-void replay_row_encode(struct encoder *out, const struct replay *replay)
+static void replay_row_serialize(struct serializer *s, struct replay *replay)
 {
-    encoder_u32(out, replay->publisher_id);
-    encoder_u8(out, (uint8_t)replay->state);
-    encoder_u8(out, replay->detailed ? REPLAY_DETAILED : replay->any_state);
-    encoder_u8(out, (uint8_t)replay->wanted);
-    encoder_u64(out, replay->from);
-    encoder_u64(out, replay->upto);
-    encoder_u64(out, replay->cursor);
-    encoder_u64(out, replay->matched);
-    encoder_u64(out, replay->done);
-    encoder_u64(out, replay->started_ms);
-    encoder_u64(out, replay->ended_ms);
-    encoder_string(out, replay->filter);
-    encoder_string(out, replay->asked_by);
+    serialize_u32(s, &replay->publisher_id);
+    serialize_enum(s, &replay->state, REPLAY_CANCELLED);
+    replay_selection_serialize(s, &replay->any_state, &replay->detailed);
+    serialize_enum(s, &replay->wanted, DELIVERY_FILTERED);
+    serialize_u64(s, &replay->from);
+    serialize_u64(s, &replay->upto);
+    serialize_u64(s, &replay->cursor);
+    serialize_u64(s, &replay->matched);
+    serialize_u64(s, &replay->done);
+    serialize_u64(s, &replay->started_ms);
+    serialize_u64(s, &replay->ended_ms);
+    serialize_string(s, &replay->filter);
+    serialize_string(s, &replay->asked_by);
     if (!replay->detailed)
         return;
-    replay_request_encode(out, &replay->request);
-    encoder_u64(out, replay->delivered);
-    encoder_u64(out, replay->dead);
-    encoder_u64(out, replay->ambiguous);
-    encoder_u64(out, replay->discarded);
+    replay_request_serialize(s, &replay->request);
+    serialize_u64(s, &replay->delivered);
+    serialize_u64(s, &replay->dead);
+    serialize_u64(s, &replay->ambiguous);
+    serialize_u64(s, &replay->discarded);
 }
-
-static int replay_take_details(struct decoder *in, struct replay *replay)
-{
-    if (!replay->detailed)
-        return 0;
-    int rc = replay_request_take(in, &replay->request);
-    replay->delivered = decoder_u64(in);
-    replay->dead = decoder_u64(in);
-    replay->ambiguous = decoder_u64(in);
-    replay->discarded = decoder_u64(in);
-    return rc;
-}
+DEFINE_ENCODER(replay_row_encode, struct replay, replay_row_serialize)
+static DEFINE_DECODER(replay_decode, struct replay, replay_row_serialize)
 
 int replay_row_decode(uint32_t id, struct slice content,
                       struct replay *ret_replay)
 {
-    struct decoder in = decoder_of(content);
-    struct replay replay = {.id = id, .publisher_id = decoder_u32(&in)};
-    uint8_t state = decoder_u8(&in);
-    uint8_t any_state = decoder_u8(&in);
-    uint8_t wanted = decoder_u8(&in);
-    replay.from = decoder_u64(&in);
-    replay.upto = decoder_u64(&in);
-    replay.cursor = decoder_u64(&in);
-    replay.matched = decoder_u64(&in);
-    replay.done = decoder_u64(&in);
-    replay.started_ms = decoder_u64(&in);
-    replay.ended_ms = decoder_u64(&in);
-    replay.filter = decoder_string(&in);
-    replay.asked_by = decoder_string(&in);
-    replay.any_state = any_state == 1;
-    replay.detailed = any_state == REPLAY_DETAILED;
-    int rc = replay_take_details(&in, &replay);
+    int rc = replay_decode(content, ret_replay);
     if (rc == 0)
-        rc = decoder_end(&in);
-    if (rc == 0 && (state > REPLAY_CANCELLED || any_state > REPLAY_DETAILED ||
-                    wanted > DELIVERY_FILTERED))
-        rc = ERR_VERSION;
-    if (rc != 0)
-        return rc;
-    replay.state = (enum replay_state)state;
-    replay.wanted = (enum delivery_state)wanted;
-    *ret_replay = replay;
-    return 0;
+        ret_replay->id = id;
+    return rc;
 }

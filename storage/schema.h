@@ -239,8 +239,8 @@ struct publisher_row {
 void publisher_row_encode(struct encoder *out, const struct publisher_row *row);
 int publisher_row_decode(struct slice content, struct publisher_row *ret_row);
 
-/* What a name or triple stands for. */
-void id_row_encode(struct encoder *out, uint32_t id);
+/* Decodes a row that is one u32: an id, or the store's format. */
+int id_row_decode(struct slice content, uint32_t *ret_id);
 
 /* What a request gave, for when it comes again. */
 struct idempotency_row {
@@ -269,7 +269,7 @@ struct exception_row {
     uint32_t replay_id;   /* 0: none. */
     uint64_t since_ms;    /* When it came into this state. */
     uint64_t due_ms;      /* RETRYING: its next attempt. */
-    struct history history;
+    struct attempt_history history;
 };
 void exception_row_encode(struct encoder *out, const struct exception_row *row);
 int exception_row_decode(struct slice content, struct exception_row *ret_row);
@@ -286,8 +286,7 @@ struct blocked_row {
 void blocked_row_encode(struct encoder *out, const struct blocked_row *row);
 int blocked_row_decode(struct slice content, struct blocked_row *ret_row);
 
-/* A hash or a position, alone. */
-void number_row_encode(struct encoder *out, uint64_t number);
+/* Decodes a row that is one u64: a hash or a position. */
 int number_row_decode(struct slice content, uint64_t *ret_number);
 
 /* The id is the key. The texts borrow. */

@@ -113,9 +113,8 @@ int settlements_set_clock(struct settlements *settlements,
 {
     struct key from = key_of_u64(now_ms + 1);
     struct cursor cursor = {0};
-    int rc = cursor_open(transaction, DATABASE_SETTLED, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&from), error);
+    int rc = cursor_open_at(transaction, DATABASE_SETTLED, key_slice(&from),
+                            &cursor, error);
     while (rc == 0) {
         rc = cursor_delete(&cursor, error);
         if (rc == 0)

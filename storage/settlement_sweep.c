@@ -99,9 +99,8 @@ static int run_sweep(struct sweep *sweep, struct error *error)
     struct settlement_run run;
     struct key key = {0};
     bool worth_it = false;
-    int rc = cursor_open(&store->transaction, DATABASE_SETTLED, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&store->sweep_from), error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_SETTLED,
+                            key_slice(&store->sweep_from), &cursor, error);
     if (rc == 0 && settlement_run_decode(cursor.key, cursor.content, &run) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_SETTLED, cursor.key);
     if (rc == 0) {

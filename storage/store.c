@@ -18,10 +18,8 @@ static int must_be_empty(struct store *store, struct error *error)
 {
     for (int i = 0; i < DATABASE_COUNT; i++) {
         struct cursor cursor = {0};
-        int rc =
-            cursor_open(&store->transaction, (enum database)i, &cursor, error);
-        if (rc == 0)
-            rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+        int rc = cursor_open_at(&store->transaction, (enum database)i,
+                                slice_of(NULL, 0), &cursor, error);
         cursor_close(&cursor);
         if (rc == 0)
             rc =

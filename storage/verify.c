@@ -8,9 +8,8 @@ static int verify_database(struct view *view, enum database database,
                            struct verify_report *report, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(&view->transaction, database, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, slice_of(NULL, 0), error);
+    int rc = cursor_open_at(&view->transaction, database, slice_of(NULL, 0),
+                            &cursor, error);
     while (rc == 0) {
         report->records++;
         report->bytes += cursor.key.length + cursor.content.length;

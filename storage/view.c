@@ -182,10 +182,8 @@ int view_first_due(struct view *view, uint32_t publisher_id,
     struct key prefix = key_of_u32(publisher_id);
     uint64_t position;
     *ret_due_ms = 0;
-    int rc =
-        cursor_open(&view->transaction, DATABASE_RETRY_DUE, &cursor, error);
-    if (rc == 0)
-        rc = cursor_seek(&cursor, key_slice(&prefix), error);
+    int rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE,
+                            key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         key_read_due(cursor.key, ret_due_ms, &position) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_RETRY_DUE, cursor.key);

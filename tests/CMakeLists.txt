@@ -66,6 +66,8 @@ unit_tests(src program_logic)
 unit_tests(events events)
 unit_tests(definitions definitions)
 unit_tests(cli cli)
+target_compile_definitions(cli_test_options PRIVATE
+    POSTOFFICE_FORM="${CMAKE_SOURCE_DIR}/ui/src/pages/options.ts")
 
 # The simulated world (tests/sim): the real cores on a simulated clock, network
 # and disk. leader/maintenance_steps and state/proposer are linked against the
@@ -103,7 +105,7 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         command_replay_step_encode replay_row_encode hot_backlog expiry_look
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
-        history_leaves_doubt pipeline_admit)
+        attempt_history_leaves_doubt pipeline_admit)
     target_link_options(sim PRIVATE -Wl,--wrap=${rule})
 endforeach()
 

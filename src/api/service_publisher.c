@@ -99,10 +99,6 @@ service_publisher_faults(void *context, const struct publisher_options *options,
 
 /* ---- Changes ---- */
 
-#define LEVEL_WORDS                                                            \
-    " needs feature level 3, which the cluster reaches when all members run "  \
-    "version 0.2.0 or later and nobody holds the level."
-
 int service_level_code(const struct service *service)
 {
     return level_raise_is_near(service->parts.catalog, service->parts.cluster)
@@ -116,17 +112,15 @@ const char *service_publisher_too_new(const struct service *service,
 {
     uint32_t level = catalog_identity(service->parts.catalog)->level;
     if (options->type == PUBLISHER_PUBSUB && level < FEATURE_LEVEL_PUBSUB) {
-        *ret_text = "Pub/Sub" LEVEL_WORDS;
+        *ret_text = FEATURE_LEVEL_NEEDED("Pub/Sub", 3, "0.2.0");
         return "type";
     }
-    if (level >= FEATURE_LEVEL_CLIENTS)
+    const struct option_info *option =
+        publisher_options_too_new(options, level);
+    if (option == NULL)
         return NULL;
-    *ret_text = options->client_certificate.length > 0
-                    ? "A client certificate" LEVEL_WORDS
-                    : "OAuth" LEVEL_WORDS;
-    return options->client_certificate.length > 0 ? "client_certificate"
-           : options->oauth_token_url.length > 0  ? "oauth_token_url"
-                                                  : NULL;
+    *ret_text = option->too_new;
+    return option->name;
 }
 
 /* Stores whole names, so that a target means the same on every node. */

@@ -40,7 +40,7 @@ static const struct flag flags[] = {
     {.name = NULL},
 };
 
-#define AUDIT_WORD(name, number, text) " " text
+#define AUDIT_WORD(name, number, text, ...) " " text
 const struct subcommand command_audit = {
     .name = "audit",
     .summary = "list who changed what, newest first",

@@ -20,19 +20,10 @@
 const char *const definition_topic_fields[] = {
     "origin_host",       "recovery_enabled", "retention_seconds",
     "max_backlog_bytes", "indexed_fields",   NULL};
-const char *const definition_publisher_fields[] = {PUBLISHER_OPTION_NAMES,
-                                                   NULL};
+const char *const definition_publisher_fields[] = {PUBLISHER_OPTION_NAMES};
 static const char *const topic_identity[] = {"name", NULL};
 static const char *const publisher_identity[] = {
     "topic", "type", "active", "from_now", "moved_from", NULL};
-
-static const char *const credentials[] = {"secret",
-                                          "basic_auth",
-                                          "bearer_token",
-                                          "client_certificate",
-                                          "client_key",
-                                          "oauth_client_secret",
-                                          NULL};
 
 static bool is_among(const char *name, const char *const *names)
 {
@@ -43,7 +34,9 @@ static bool is_among(const char *name, const char *const *names)
 
 bool definition_is_credential(const char *field)
 {
-    return is_among(field, credentials);
+    const struct option_info *option = publisher_option_find(field);
+    return option != NULL && ((option->traits & OPTION_SECRET) != 0 ||
+                              option->type == OPTION_CERTIFICATE);
 }
 
 bool definition_is_internal(const json_t *topic)
@@ -122,9 +115,8 @@ static bool is_blank(const json_t *value)
 static void leave_out(json_t *object, const char *name,
                       struct definition *definition)
 {
-    for (const char *const *each = credentials; *each != NULL; each++)
-        if (strcmp(*each, name) == 0)
-            definition->missing_field = *each;
+    if (definition_is_credential(name))
+        definition->missing_field = publisher_option_find(name)->name;
     json_object_del(object, name);
 }
 

@@ -261,23 +261,6 @@ static bool expires_earlier(const struct publisher_options *old,
                              seconds < old->expire_after_seconds));
 }
 
-/* Returns whether the target may now take what it has refused. */
-static bool has_new_credentials(const struct publisher_options *old,
-                                const struct publisher_options *new)
-{
-    return !slice_equal(old->headers, new->headers) ||
-           !slice_equal(old->basic_auth, new->basic_auth) ||
-           !slice_equal(old->bearer_token, new->bearer_token) ||
-           !slice_equal(old->client_certificate, new->client_certificate) ||
-           !slice_equal(old->client_key, new->client_key) ||
-           !slice_equal(old->oauth_token_url, new->oauth_token_url) ||
-           !slice_equal(old->oauth_client_id, new->oauth_client_id) ||
-           !slice_equal(old->oauth_client_secret, new->oauth_client_secret) ||
-           !slice_equal(old->oauth_scope, new->oauth_scope) ||
-           !slice_equal(old->oauth_audience, new->oauth_audience) ||
-           old->oauth_auth_method != new->oauth_auth_method;
-}
-
 static void set_target(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct slot *slot;
@@ -297,10 +280,12 @@ void pipeline_update(struct pipeline *pipeline,
     const struct publisher_options *old = &pipeline->options;
     bool new_target = !slice_equal(old->target, options->target);
     bool new_ordering = old->ordering != options->ordering;
-    bool new_plans = new_target || has_new_credentials(old, options) ||
-                     old->retry_seconds != options->retry_seconds ||
-                     old->retry_seconds_max != options->retry_seconds_max ||
-                     expires_earlier(old, options);
+    bool new_plans =
+        new_target ||
+        publisher_options_differ(old, options, OPTION_CREDENTIAL) ||
+        old->retry_seconds != options->retry_seconds ||
+        old->retry_seconds_max != options->retry_seconds_max ||
+        expires_earlier(old, options);
     set_options(pipeline, options);
     limit_rate(pipeline, now_ms);
     unpark_stop(pipeline);

@@ -1,153 +1,120 @@
 #include "peers.h"
 
+#include "base/serialize.h"
 #include "storage/model/feature_level.h"
 
 #include <stdlib.h>
 
 enum { CLOCKS_MIN = 3 }; /* With two, nothing tells which one is wrong. */
 
-static void copies_encode(struct encoder *out, const struct peer_report *report)
+/* ---- The format of a report ---- */
+
+static void copies_serialize(struct serializer *s, struct peer_report *report)
 {
-    encoder_u8(out, (uint8_t)report->copies_count);
+    serialize_count(s, &report->copies_count, PEERS_COPIES);
     for (uint32_t i = 0; i < report->copies_count; i++) {
-        encoder_u32(out, report->copies[i].node_id);
-        encoder_u64(out, report->copies[i].bytes);
-        encoder_u64(out, report->copies[i].about);
-        encoder_u64(out, report->copies[i].bytes_per_second);
+        serialize_u32(s, &report->copies[i].node_id);
+        serialize_u64(s, &report->copies[i].bytes);
+        serialize_u64(s, &report->copies[i].about);
+        serialize_u64(s, &report->copies[i].bytes_per_second);
     }
 }
 
-static void marks_encode(struct encoder *out, const struct state_marks *marks)
+/* A later version may send more marks; those are skipped. */
+static void marks_serialize(struct serializer *s, struct state_marks *marks)
 {
-    encoder_u8(out, STATE_MARKS);
-    for (uint32_t i = 0; i < STATE_MARKS; i++) {
-        encoder_u64(out, marks->marks[i].index);
-        encoder_u64(out, marks->marks[i].hash.low);
-        encoder_u64(out, marks->marks[i].hash.high);
-    }
-}
-
-static void figures_encode(struct encoder *out,
-                           const struct peer_report *report)
-{
-    const struct peer_figures *figures = &report->figures;
-    struct encoder fields = {0};
-    encoder_u64(&fields, figures->started_ms);
-    encoder_u64(&fields, figures->disk_free_bytes);
-    encoder_u64(&fields, figures->disk_total_bytes);
-    encoder_u64(&fields, figures->disk_reserve_bytes);
-    encoder_u64(&fields, figures->store_bytes);
-    encoder_u32(&fields, figures->sync_us);
-    copies_encode(&fields, report);
-    encoder_u64(&fields, figures->disk_room_bytes);
-    encoder_u8(&fields, figures->disk_full);
-    marks_encode(&fields, &report->marks);
-    encoder_u64(&fields, figures->api_certificate_expires_s);
-    encoder_u64(&fields, figures->cluster_certificate_expires_s);
-    encoder_string(out, encoder_slice(&fields));
-    encoder_close(&fields);
-}
-
-static bool take_copies(struct decoder *fields, struct peer_report *received)
-{
-    uint8_t count = decoder_left(fields) == 0 ? 0 : decoder_u8(fields);
-    if (count > PEERS_COPIES)
-        return false;
-    received->copies_count = count;
+    uint8_t count = STATE_MARKS;
+    serialize_u8(s, &count);
     for (uint8_t i = 0; i < count; i++) {
-        received->copies[i].node_id = decoder_u32(fields);
-        received->copies[i].bytes = decoder_u64(fields);
-        received->copies[i].about = decoder_u64(fields);
-        received->copies[i].bytes_per_second = decoder_u64(fields);
-    }
-    return true;
-}
-
-/* A later version may send more. */
-static void take_marks(struct decoder *fields, struct state_marks *marks)
-{
-    uint8_t count = decoder_left(fields) == 0 ? 0 : decoder_u8(fields);
-    for (uint8_t i = 0; i < count; i++) {
-        struct state_mark mark = {.index = decoder_u64(fields)};
-        mark.hash.low = decoder_u64(fields);
-        mark.hash.high = decoder_u64(fields);
-        if (i < STATE_MARKS)
-            marks->marks[i] = mark;
+        struct state_mark skipped = {0};
+        struct state_mark *mark = i < STATE_MARKS ? &marks->marks[i] : &skipped;
+        serialize_u64(s, &mark->index);
+        serialize_u64(s, &mark->hash.low);
+        serialize_u64(s, &mark->hash.high);
     }
 }
 
-/* Returns false if they are malformed. An older member sends none. */
-static bool take_figures(struct decoder *in, struct peer_report *received)
+/* An older member sends fewer figures, and a newer one may send more. */
+static void figures_serialize(struct serializer *s, struct peer_report *report)
 {
-    struct peer_figures *figures = &received->figures;
-    if (decoder_left(in) == 0)
-        return true;
-    struct decoder fields = decoder_of(decoder_string(in));
-    figures->started_ms = decoder_u64(&fields);
-    figures->disk_free_bytes = decoder_u64(&fields);
-    figures->disk_total_bytes = decoder_u64(&fields);
-    figures->disk_reserve_bytes = decoder_u64(&fields);
-    figures->store_bytes = decoder_u64(&fields);
-    figures->sync_us = decoder_u32(&fields);
-    if (!take_copies(&fields, received))
-        return false;
-    if (decoder_left(&fields) > 0) {
-        figures->disk_room_bytes = decoder_u64(&fields);
-        figures->disk_full = decoder_u8(&fields) == 1;
+    serialize_u64(s, &report->figures.started_ms);
+    serialize_u64(s, &report->figures.disk_free_bytes);
+    serialize_u64(s, &report->figures.disk_total_bytes);
+    serialize_u64(s, &report->figures.disk_reserve_bytes);
+    serialize_u64(s, &report->figures.store_bytes);
+    serialize_u32(s, &report->figures.sync_us);
+    if (serialize_has_more(s, true))
+        copies_serialize(s, report);
+    if (serialize_has_more(s, true)) {
+        serialize_u64(s, &report->figures.disk_room_bytes);
+        serialize_bool(s, &report->figures.disk_full);
     }
-    take_marks(&fields, &received->marks);
-    if (decoder_left(&fields) > 0) {
-        figures->api_certificate_expires_s = decoder_u64(&fields);
-        figures->cluster_certificate_expires_s = decoder_u64(&fields);
+    if (serialize_has_more(s, true))
+        marks_serialize(s, &report->marks);
+    if (serialize_has_more(s, true)) {
+        serialize_u64(s, &report->figures.api_certificate_expires_s);
+        serialize_u64(s, &report->figures.cluster_certificate_expires_s);
     }
-    return !fields.failed;
+}
+
+/* Accepts only printable ASCII without quotes, because the text is shown to users and put
+ * into JSON unescaped. */
+static void text_serialize(struct serializer *s, char *text, size_t size)
+{
+    struct slice bytes = slice_text(text);
+    serialize_string(s, &bytes);
+    serialize_check(s, bytes.length < size);
+    for (size_t i = 0; s->in != NULL && i < bytes.length && i < size - 1; i++) {
+        uint8_t byte = bytes.data[i];
+        serialize_check(s, byte > ' ' && byte < 127 && byte != '"' &&
+                               byte != '\\');
+        text[i] = (char)byte;
+    }
+}
+
+/* From FEATURE_LEVEL_FIGURES on, the figures follow as one string. */
+static void report_serialize(struct serializer *s, struct peer_report *report)
+{
+    serialize_u32(s, &report->node_id);
+    serialize_check(s, report->node_id != 0);
+    serialize_u64(s, &report->applied_index);
+    serialize_u64(s, &report->state_hash.low);
+    serialize_u64(s, &report->state_hash.high);
+    serialize_u64(s, &report->wall_ms);
+    serialize_bool(s, &report->writable);
+    text_serialize(s, report->url, sizeof report->url);
+    text_serialize(s, report->version, sizeof report->version);
+    serialize_count(s, &report->stranded_count, PEERS_MAX);
+    for (uint32_t i = 0; i < report->stranded_count; i++)
+        serialize_u32(s, &report->stranded[i]);
 }
 
 void peer_report_encode(struct encoder *out, const struct peer_report *report,
                         uint32_t level)
 {
-    encoder_u32(out, report->node_id);
-    encoder_u64(out, report->applied_index);
-    encoder_u64(out, report->state_hash.low);
-    encoder_u64(out, report->state_hash.high);
-    encoder_u64(out, report->wall_ms);
-    encoder_u8(out, report->writable);
-    encoder_string(out, slice_text(report->url));
-    encoder_string(out, slice_text(report->version));
-    encoder_u8(out, (uint8_t)report->stranded_count);
-    for (uint32_t i = 0; i < report->stranded_count; i++)
-        encoder_u32(out, report->stranded[i]);
-    if (level >= FEATURE_LEVEL_FIGURES)
-        figures_encode(out, report);
+    struct serializer measure = {0};
+    report_serialize(&(struct serializer){.out = out}, serialize_const(report));
+    if (level < FEATURE_LEVEL_FIGURES)
+        return;
+    figures_serialize(&measure, serialize_const(report));
+    encoder_u32(out, (uint32_t)measure.size);
+    figures_serialize(&(struct serializer){.out = out},
+                      serialize_const(report));
 }
 
-/* Accepts printable ASCII without quotes: it is shown to users and put into
- * JSON unescaped. */
-static bool take_text(struct slice text, char *to, size_t size)
+static bool report_decode(struct slice content, struct peer_report *report)
 {
-    if (text.length >= size)
-        return false;
-    for (size_t i = 0; i < text.length; i++) {
-        uint8_t byte = text.data[i];
-        if (byte <= ' ' || byte >= 127 || byte == '"' || byte == '\\')
-            return false;
+    struct decoder in = decoder_of(content);
+    struct decoder figures = {0};
+    report_serialize(&(struct serializer){.in = &in}, report);
+    if (decoder_left(&in) > 0) {
+        figures = decoder_of(decoder_string(&in));
+        figures_serialize(&(struct serializer){.in = &figures}, report);
     }
-    if (text.length > 0)
-        memcpy(to, text.data, text.length);
-    to[text.length] = '\0';
-    return true;
+    return decoder_done(&in) && !figures.failed;
 }
 
-static bool take_stranded(struct decoder *in, struct peer_report *received)
-{
-    uint8_t count = decoder_u8(in);
-    if (count > PEERS_MAX)
-        return false;
-    received->stranded_count = count;
-    for (uint8_t i = 0; i < count; i++)
-        received->stranded[i] = decoder_u32(in);
-    return true;
-}
+/* ---- The reports of all members ---- */
 
 static struct peer_report *slot_for(struct peers *peers, uint32_t node_id)
 {
@@ -164,22 +131,9 @@ bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms,
                    uint64_t wall_ms)
 {
     struct peer_report received = {.received_ms = now_ms};
-    struct decoder in = decoder_of(report);
-    received.node_id = decoder_u32(&in);
-    received.applied_index = decoder_u64(&in);
-    received.state_hash.low = decoder_u64(&in);
-    received.state_hash.high = decoder_u64(&in);
-    received.wall_ms = decoder_u64(&in);
-    uint8_t writable = decoder_u8(&in);
-    received.writable = writable == 1;
-    received.ahead_ms = (int64_t)(received.wall_ms - wall_ms);
-    struct slice url = decoder_string(&in);
-    struct slice version = decoder_string(&in);
-    if (!take_stranded(&in, &received) || !take_figures(&in, &received) ||
-        !decoder_done(&in) || received.node_id == 0 || writable > 1 ||
-        !take_text(url, received.url, sizeof received.url) ||
-        !take_text(version, received.version, sizeof received.version))
+    if (!report_decode(report, &received))
         return false;
+    received.ahead_ms = (int64_t)(received.wall_ms - wall_ms);
     struct peer_report *slot = slot_for(peers, received.node_id);
     if (slot != NULL)
         *slot = received;

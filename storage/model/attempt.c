@@ -5,54 +5,30 @@
 #include "base/error.h"
 #include "base/memory.h"
 
-enum { FLAG_MAYBE_DUPLICATE = 1, FLAG_HEADERS = 2 };
-
-bool attempt_class_known(uint8_t class)
+void attempt_serialize(struct serializer *s, struct attempt *attempt)
 {
-    static const bool known[UINT8_MAX + 1] = {
-#define KNOWN_ROW(name, number, text) [number] = true,
-        ATTEMPT_CLASSES(KNOWN_ROW)
-#undef KNOWN_ROW
-    };
-    return known[class];
+    bool has_headers = attempt->headers.length > 0; /* FEATURE_LEVEL_HEADERS */
+    serialize_u32(s, &attempt->number);
+    serialize_enum(s, &attempt->class, ATTEMPT_CLASS_LAST);
+    SERIALIZE_FLAGS(s, &attempt->maybe_duplicate, &has_headers);
+    serialize_u16(s, &attempt->status);
+    serialize_u64(s, &attempt->started_ms);
+    serialize_u32(s, &attempt->duration_ms);
+    serialize_string(s, &attempt->response);
+    if (has_headers) {
+        serialize_string(s, &attempt->headers);
+        serialize_check(s, attempt->headers.length > 0);
+    }
 }
 
-void attempt_encode(struct encoder *out, const struct attempt *attempt)
+void circuit_serialize(struct serializer *s, struct circuit *circuit)
 {
-    encoder_u32(out, attempt->number);
-    encoder_u8(out, (uint8_t)attempt->class);
-    encoder_u8(out,
-               (uint8_t)((attempt->maybe_duplicate ? FLAG_MAYBE_DUPLICATE : 0) |
-                         (attempt->headers.length > 0 ? FLAG_HEADERS : 0)));
-    encoder_u16(out, attempt->status);
-    encoder_u64(out, attempt->started_ms);
-    encoder_u32(out, attempt->duration_ms);
-    encoder_string(out, attempt->response);
-    if (attempt->headers.length > 0)
-        encoder_string(out, attempt->headers);
-}
-
-int attempt_decode(struct decoder *in, struct attempt *ret_attempt)
-{
-    struct attempt attempt = {.number = decoder_u32(in)};
-    uint8_t class = decoder_u8(in);
-    uint8_t flags = decoder_u8(in);
-    attempt.status = decoder_u16(in);
-    attempt.started_ms = decoder_u64(in);
-    attempt.duration_ms = decoder_u32(in);
-    attempt.response = decoder_string(in);
-    if ((flags & FLAG_HEADERS) != 0)
-        attempt.headers = decoder_string(in);
-    if (in->failed ||
-        ((flags & FLAG_HEADERS) != 0 && attempt.headers.length == 0))
-        return ERR_CORRUPT;
-    if (!attempt_class_known(class) ||
-        (flags & ~(FLAG_MAYBE_DUPLICATE | FLAG_HEADERS)) != 0)
-        return ERR_VERSION;
-    attempt.class = (enum attempt_class) class;
-    attempt.maybe_duplicate = (flags & FLAG_MAYBE_DUPLICATE) != 0;
-    *ret_attempt = attempt;
-    return 0;
+    serialize_enum(s, &circuit->state, CIRCUIT_RAMPING);
+    serialize_u64(s, &circuit->since_ms);
+    serialize_u32(s, &circuit->failures);
+    serialize_u32(s, &circuit->step);
+    serialize_u64(s, &circuit->next_probe_ms);
+    attempt_serialize(s, &circuit->error);
 }
 
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
@@ -73,7 +49,8 @@ static void cut(struct slice *bytes, size_t length)
         bytes->length = length;
 }
 
-void history_add(struct history *history, const struct attempt *attempt)
+void attempt_history_add(struct attempt_history *history,
+                         const struct attempt *attempt)
 {
     if (history->count == ATTEMPTS_KEPT) {
         memmove(&history->attempts[1], &history->attempts[2],
@@ -91,7 +68,8 @@ void history_add(struct history *history, const struct attempt *attempt)
         cut(&old->response, BOUND_RESPONSE_KEPT_OLD);
 }
 
-bool history_leaves_doubt(const struct history *history, uint32_t after)
+bool attempt_history_leaves_doubt(const struct attempt_history *history,
+                                  uint32_t after)
 {
     for (uint32_t i = 0; i < history->count; i++) {
         const struct attempt *attempt = &history->attempts[i];
@@ -102,23 +80,10 @@ bool history_leaves_doubt(const struct history *history, uint32_t after)
     return false;
 }
 
-void history_encode(struct encoder *out, const struct history *history)
+void attempt_history_serialize(struct serializer *s,
+                               struct attempt_history *history)
 {
-    encoder_u8(out, (uint8_t)history->count);
+    serialize_count(s, &history->count, ATTEMPTS_KEPT);
     for (uint32_t i = 0; i < history->count; i++)
-        attempt_encode(out, &history->attempts[i]);
-}
-
-int history_decode(struct decoder *in, struct history *ret_history)
-{
-    struct history history = {.count = decoder_u8(in)};
-    if (in->failed || history.count > ATTEMPTS_KEPT)
-        return ERR_CORRUPT;
-    for (uint32_t i = 0; i < history.count; i++) {
-        int rc = attempt_decode(in, &history.attempts[i]);
-        if (rc != 0)
-            return rc;
-    }
-    *ret_history = history;
-    return 0;
+        attempt_serialize(s, &history->attempts[i]);
 }

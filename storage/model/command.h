@@ -11,8 +11,7 @@
  * users: the author (struct author); apply then writes an audit row (audit.h).
  *
  * The proposer chooses times and random values, so that apply has the same
- * result on every node. Options are tagged fields {tag u16, length u32, bytes}:
- * readers skip none, and an unknown tag is an unknown version.
+ * result on every node. command_body.c has the layout of each body.
  *
  * Golden bytes in tests freeze the formats: to change one, add a version.
  * Encoders append to an encoder. Decoders borrow from their input and return
@@ -21,9 +20,9 @@
 #ifndef POSTOFFICE_STORAGE_MODEL_COMMAND_H
 #define POSTOFFICE_STORAGE_MODEL_COMMAND_H
 
-#include "base/codec.h"
-#include "base/error.h"
+#include "base/serialize.h"
 #include "model.h"
+#include "options.h"
 
 /* Version 1 was never released and is not supported. */
 enum { COMMAND_VERSION = 2, COMMAND_ENVELOPE_SIZE = 20 };
@@ -140,10 +139,6 @@ int command_init_decode(struct slice body, struct command_init *ret_init);
 
 void command_topic_create_encode(struct encoder *out, uint64_t time_ms,
                                  const struct topic_options *options);
-/* Borrows from `fields`. Rows of topics have the same format. */
-int topic_options_decode(struct slice fields, struct topic_options *ret);
-void topic_options_encode(struct encoder *out,
-                          const struct topic_options *options);
 
 /* The name cannot change: ERR_INVALID. */
 struct command_topic_update {
@@ -191,21 +186,6 @@ void command_publisher_create_encode(
     const struct command_publisher_create *create);
 int command_publisher_create_decode(struct slice body,
                                     struct command_publisher_create *ret);
-int publisher_options_decode(struct slice fields,
-                             struct publisher_options *ret);
-void publisher_options_encode(struct encoder *out,
-                              const struct publisher_options *options);
-/* Rotates to the new secret in `options`: the stored secret, and the one before
- * it, keep signing until their SECRET_OVERLAP_MS are over. After a third
- * rotation the oldest one stays: a user who gets no answer rotates again, and
- * receivers know none of the newer secrets. Borrows from both. */
-void publisher_secret_rotate(struct publisher_options *options,
-                             const struct publisher_options *stored,
-                             uint64_t now_ms);
-/* Copies all texts of the options to the arena. */
-struct arena;
-void publisher_options_copy(struct publisher_options *options,
-                            struct arena *arena);
 
 /* Changes everything except topic and type. Another type is ERR_INVALID, the
  * target of another publisher ERR_EXISTS. A new target closes the circuit.
@@ -254,9 +234,8 @@ int command_circuit_decode(struct slice body, struct command_circuit *ret);
  * there are BOUND_TOKENS. */
 void command_token_create_encode(struct encoder *out, uint64_t time_ms,
                                  const struct token *token);
-/* Reads digest and texts, which follow the role in the command and in the row.
- * Errors: ERR_VERSION for a role of a newer program. */
-int token_take_rest(struct decoder *in, uint8_t role, struct token *token);
+/* The layout of a token in this command, and in its row if `stored`. */
+void token_serialize(struct serializer *s, struct token *token, bool stored);
 /* Borrows from `body`; id and created_ms are 0. */
 int command_token_create_decode(struct slice body, struct token *ret);
 
@@ -507,7 +486,7 @@ int command_decision_step_decode(struct slice body,
 
 void command_purge_encode(struct encoder *out, uint64_t time_ms,
                           uint32_t publisher_id, uint32_t rows_max);
-int command_purge_decode(struct slice body, uint32_t *ret_publisher_id,
+int command_purge_decode(struct slice body, uint32_t *ret_id,
                          uint32_t *ret_rows_max);
 /* The same format for a topic. */
 void command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
@@ -537,13 +516,11 @@ struct command_replay_start {
     /* Only for the encoder, from FEATURE_LEVEL_KEYS on; NULL: it has no key. */
     const struct idempotency *idempotency;
 };
-/* Stands for any_state in commands and rows that have a request. */
-enum { REPLAY_DETAILED = 2 };
-/* Encodes it as a part of them. */
-void replay_request_encode(struct encoder *out,
-                           const struct replay_request *request);
-/* Borrows. ERR_VERSION: a value of a later version. */
-int replay_request_take(struct decoder *in, struct replay_request *ret);
+/* The command and the row of a replay share these layouts. */
+void replay_selection_serialize(struct serializer *s, bool *any_state,
+                                bool *detailed);
+void replay_request_serialize(struct serializer *s,
+                              struct replay_request *request);
 void command_replay_start_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_replay_start *start);
 int command_replay_start_decode(struct slice body,

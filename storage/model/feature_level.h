@@ -40,7 +40,6 @@ enum {
     FEATURE_LEVEL_FIGURES = 3,
     FEATURE_LEVEL_PUBSUB = 3,
     FEATURE_LEVEL_RECOVERY = 3,
-    FEATURE_LEVEL_CLIENTS = 3,
     FEATURE_LEVEL_CONDITIONS = 3,
     FEATURE_LEVEL_RESTORE = 3,
     FEATURE_LEVEL_MEMBERS = 3,
@@ -54,6 +53,12 @@ enum {
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,
 };
+
+/* The error for a request that needs a higher level, which came with this version. */
+#define FEATURE_LEVEL_NEEDED(what, level, version)                             \
+    what " needs feature level " #level                                        \
+         ", which the cluster reaches when all members run version " version   \
+         " or later and nobody holds the level."
 
 #define FEATURE_LEVEL_HOLD_TOPIC "postoffice.hold-level"
 

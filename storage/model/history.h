@@ -48,7 +48,6 @@ struct history_row {
     struct slice detail;
 };
 enum { HISTORY_DETAIL_MAX = 256 };
-/* Cuts the detail. */
 void history_row_encode(struct encoder *out, const struct history_row *row);
 /* Borrows. ERR_CORRUPT, or ERR_VERSION for a row of a newer program. */
 int history_row_decode(struct slice content, struct history_row *ret_row);

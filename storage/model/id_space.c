@@ -1,6 +1,6 @@
 #include "storage/model/id_space.h"
 
-#include "base/error.h"
+#include "base/serialize.h"
 
 enum { RANGE_BYTES = 16 };
 
@@ -45,33 +45,23 @@ bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space,
     return true;
 }
 
-void id_spaces_encode(struct encoder *out, const struct id_spaces *spaces)
+static void id_spaces_serialize(struct serializer *s, struct id_spaces *spaces)
 {
-    for (uint32_t i = 0; i < spaces->count; i++) {
-        encoder_u64(out, spaces->ranges[i].first_id);
-        encoder_u64(out, spaces->ranges[i].space);
+    if (s->in != NULL)
+        serialize_check_known(s, decoder_left(s->in) / RANGE_BYTES <=
+                                     BOUND_ID_SPACES);
+    for (uint32_t i = 0;
+         i < BOUND_ID_SPACES && serialize_has_more(s, i < spaces->count); i++) {
+        struct id_range *range = &spaces->ranges[i];
+        serialize_u64(s, &range->first_id);
+        serialize_u64(s, &range->space);
+        serialize_check(s,
+                        range->space != 0 &&
+                            (i == 0 || range->first_id > range[-1].first_id));
+        if (s->in != NULL)
+            spaces->count++;
     }
+    serialize_check(s, spaces->ranges[0].first_id == 1);
 }
-
-int id_spaces_decode(struct slice content, struct id_spaces *ret_spaces)
-{
-    struct decoder in = decoder_of(content);
-    struct id_spaces spaces = {0};
-    uint64_t before = 0;
-    if (content.length == 0 || content.length % RANGE_BYTES != 0)
-        return ERR_CORRUPT;
-    if (content.length / RANGE_BYTES > BOUND_ID_SPACES)
-        return ERR_VERSION;
-    while (decoder_left(&in) > 0) {
-        struct id_range *range = &spaces.ranges[spaces.count++];
-        range->first_id = decoder_u64(&in);
-        range->space = decoder_u64(&in);
-        if (range->first_id <= before || range->space == 0)
-            return ERR_CORRUPT;
-        before = range->first_id;
-    }
-    if (spaces.ranges[0].first_id != 1)
-        return ERR_CORRUPT;
-    *ret_spaces = spaces;
-    return 0;
-}
+DEFINE_ENCODER(id_spaces_encode, struct id_spaces, id_spaces_serialize)
+DEFINE_DECODER(id_spaces_decode, struct id_spaces, id_spaces_serialize)

@@ -137,6 +137,7 @@ struct publisher {
     X(ATTEMPT_HTTP_1XX, 10, "http_1xx")                                        \
     X(ATTEMPT_EXPIRED, 11, "expired") /* expire_after_seconds is over. */
 enum attempt_class { ATTEMPT_CLASSES(ENUM_VALUE) };
+enum { ATTEMPT_CLASS_LAST = ATTEMPT_EXPIRED };
 const char *attempt_class_text(enum attempt_class class);
 /* Finds the class of a failure by its text. Returns false if there is none. */
 bool attempt_class_find(struct slice text, enum attempt_class *ret_class);

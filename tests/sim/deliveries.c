@@ -139,12 +139,15 @@ bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
     return goes;
 }
 
-bool __real_history_leaves_doubt(const struct history *history, uint32_t after);
-bool __wrap_history_leaves_doubt(const struct history *history, uint32_t after);
-bool __wrap_history_leaves_doubt(const struct history *history, uint32_t after)
+bool __real_attempt_history_leaves_doubt(const struct attempt_history *history,
+                                 uint32_t after);
+bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
+                                 uint32_t after);
+bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
+                                 uint32_t after)
 {
     return mutant_now != MUTANT_DOUBT_UNREAD &&
-           __real_history_leaves_doubt(history, after);
+           __real_attempt_history_leaves_doubt(history, after);
 }
 
 void __real_command_outcomes_encode(struct encoder *out, uint64_t time_ms,

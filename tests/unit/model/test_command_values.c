@@ -218,7 +218,7 @@ static void test_deliveries_come_back(void **state)
 
 static void test_history_keeps_first_and_last_nine(void **state)
 {
-    struct history history = {0};
+    struct attempt_history history = {0};
     static uint8_t long_answer[6000];
     (void)state;
     for (uint32_t number = 1; number <= 25; number++) {
@@ -226,7 +226,7 @@ static void test_history_keeps_first_and_last_nine(void **state)
             .number = number,
             .class = number == 25 ? ATTEMPT_OK : ATTEMPT_TIMEOUT,
             .response = slice_of(long_answer, sizeof long_answer)};
-        history_add(&history, &attempt);
+        attempt_history_add(&history, &attempt);
     }
     assert_int_equal(history.count, 10);
     assert_int_equal(history.attempts[0].number, 1);
@@ -237,6 +237,9 @@ static void test_history_keeps_first_and_last_nine(void **state)
     assert_int_equal(history.attempts[8].response.length, 4096);
     assert_int_equal(history.attempts[9].response.length, 0);
 }
+
+static DEFINE_ENCODER(attempt_encode, struct attempt, attempt_serialize)
+static DEFINE_DECODER(attempt_decode, struct attempt, attempt_serialize)
 
 static void test_attempt_has_headers_behind_a_flag(void **state)
 {
@@ -251,17 +254,15 @@ static void test_attempt_has_headers_behind_a_flag(void **state)
                                     .status = 503,
                                     .headers = slice_of("\1\0a\1\0b", 6)};
     struct encoder out = {0};
-    struct attempt read;
+    struct attempt read = {0};
     (void)state;
     attempt_encode(&out, &attempt);
     assert_true(
         slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden - 1)));
-    struct decoder in = decoder_of(encoder_slice(&out));
-    assert_int_equal(attempt_decode(&in, &read), 0);
+    assert_int_equal(attempt_decode(encoder_slice(&out), &read), 0);
     assert_true(slice_equal(read.headers, attempt.headers));
     out.data[24] = 0; /* The flag is set, but there are no headers. */
-    in = decoder_of(encoder_slice(&out));
-    assert_int_equal(attempt_decode(&in, &read), ERR_CORRUPT);
+    assert_int_equal(attempt_decode(encoder_slice(&out), &read), ERR_CORRUPT);
     encoder_close(&out);
 }
 
@@ -272,8 +273,7 @@ static void test_every_value_has_its_word(void **state)
     assert_string_equal(attempt_class_text(ATTEMPT_OK), "ok");
     assert_string_equal(delivery_state_text(DELIVERY_SCHEDULED), "scheduled");
     assert_string_equal(delivery_state_text(DELIVERY_FILTERED), "filtered");
-    assert_true(attempt_class_known(ATTEMPT_HTTP_1XX));
-    assert_false(attempt_class_known(200));
+    assert_string_equal(attempt_class_text(ATTEMPT_CLASS_LAST + 1), "unknown");
 }
 
 int main(void)

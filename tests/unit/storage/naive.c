@@ -144,7 +144,8 @@ naive_publisher_update(struct naive *naive,
     }
     naive_happened(naive, HISTORY_PUBLISHER, HISTORY_CHANGED,
                    update->publisher_id);
-    if (moves && publisher->circuit == CIRCUIT_OPEN)
+    result.count = moves && publisher->circuit == CIRCUIT_OPEN;
+    if (result.count > 0)
         naive_happened(naive, HISTORY_CIRCUIT, HISTORY_CLOSED,
                        update->publisher_id);
     if (moves && naive->twist != TWIST_CIRCUIT_SURVIVES_MOVE) {
@@ -214,7 +215,8 @@ struct command_result naive_circuit(struct naive *naive,
         return naive_answer(naive, ERR_NOT_FOUND);
     uint64_t latest = naive->clock_ms + 3600 * 1000;
     bool opens = circuit->circuit.state == CIRCUIT_OPEN;
-    if (opens != (publisher->circuit == CIRCUIT_OPEN))
+    result.count = opens != (publisher->circuit == CIRCUIT_OPEN);
+    if (result.count > 0)
         naive_happened(naive, HISTORY_CIRCUIT,
                        opens ? HISTORY_OPENED : HISTORY_CLOSED,
                        circuit->publisher_id);

@@ -96,6 +96,13 @@ export const publisherOptions: Option[] = [
         usual: 'no limit',
     },
     {
+        name: 'chunk_size',
+        label: 'Messages per request',
+        hint: 'Only for Pub/Sub.',
+        kind: 'number',
+        usual: '100',
+    },
+    {
         name: 'ordering',
         label: 'Order',
         kind: 'choice',

@@ -1,0 +1,192 @@
+/* options.h - the options of topics and publishers, each described by one row of a table.
+ *
+ * The encoding, the history, the audit log, the API and definition files all walk these
+ * tables. Flags, the web admin's form and the OpenAPI description add words of their own;
+ * tests/unit/cli/test_options.c compares them with the table.
+ *
+ * Options are encoded as fields {tag u16, length u32, bytes}, in the order of their tags. The
+ * first ones are required, so that a truncated list is never taken for a complete one. Those
+ * that were added later are left out while they have their default. A reader skips no field:
+ * an unknown tag is ERR_VERSION. Thread: any. */
+#ifndef POSTOFFICE_STORAGE_MODEL_OPTIONS_H
+#define POSTOFFICE_STORAGE_MODEL_OPTIONS_H
+
+#include "base/serialize.h"
+#include "model.h"
+
+enum option_type {
+    OPTION_BOOLEAN,
+    OPTION_CHOICE, /* An enum whose values are the indexes of `words`. */
+    OPTION_NUMBER, /* A uint32_t. If `standard` is 0, that means "none". */
+    OPTION_U64,
+    /* The remaining ones are slices, and empty by default. */
+    OPTION_TEXT,
+    OPTION_LIST,    /* A text list. */
+    OPTION_HEADERS, /* A text list of names and values; the values are secret. */
+    OPTION_FILTER,
+    OPTION_TARGET,
+    OPTION_URL,
+    OPTION_BASIC_AUTH,
+    OPTION_CERTIFICATE,
+    OPTION_PRIVATE_KEY,
+};
+
+enum option_trait {
+    OPTION_SECRET = 1 << 0, /* It is masked wherever options are shown. */
+    OPTION_CREDENTIAL =
+        1 << 1, /* If it changes, a target that refused may now accept. */
+    OPTION_SENT =
+        1 << 2, /* It leaves the node, so another server must not inherit it. */
+    OPTION_HTTP_ONLY = 1 << 3, /* Publishers of Pub/Sub refuse it. */
+};
+
+struct option_info {
+    uint16_t tag; /* In the log and the store; it never changes. */
+    const char *
+        name; /* In the API. NULL: users cannot set or change it as an option. */
+    size_t offset; /* Of its member in the struct of options. */
+    size_t size;
+    enum option_type type;
+    uint32_t standard; /* The default of a number. */
+    uint32_t
+        lowest; /* The limits of a number or choice, or of a text's length. */
+    uint32_t highest;
+    const char *const *words; /* Of a choice; ends with NULL. */
+    unsigned traits;          /* enum option_trait */
+    uint16_t
+        part_of; /* The tag of an option with which it is stored and removed. */
+    uint32_t level;      /* The feature level that it needs; 0: any. */
+    const char *too_new; /* The error below that level. */
+};
+
+struct option_table {
+    const struct option_info *begin;
+    const struct option_info *end;
+    uint16_t last_required_tag;
+};
+extern const struct option_table topic_option_table;
+extern const struct option_table publisher_option_table;
+
+#define OPTIONS_FOREACH(option, table)                                         \
+    for (const struct option_info *(option) = (table).begin;                   \
+         (option) < (table).end; (option)++)
+
+/* A row has the tag, the member of struct publisher_options, the name in the API, the type,
+ * and further members of struct option_info. options.c defines the macros in the rows. */
+/* clang-format off */
+#define PUBLISHER_OPTIONS(OPTION, INTERNAL) \
+    OPTION(1, target, "target", OPTION_TARGET, .highest = 2 * BOUND_TARGET) \
+    INTERNAL(2, type, OPTION_CHOICE, .lowest = PUBLISHER_HTTP, .highest = PUBLISHER_PUBSUB) \
+    OPTION(3, timeout_seconds, "seconds_timeout", NUMBER(30, 1, 3600)) \
+    OPTION(4, retry_seconds, "seconds_retry", NUMBER(30, 1, DAYS(30))) \
+    OPTION(5, retry_seconds_max, "retry_max_seconds", NUMBER(3600, 1, DAYS(30))) \
+    OPTION(6, chunk_size, "chunk_size", NUMBER(100, 1, 1000)) \
+    OPTION(7, max_in_flight, "max_in_flight", NUMBER(16, 1, BOUND_OPEN_POSITIONS)) \
+    OPTION(8, max_attempts, "max_attempts", NUMBER(100, 1, 1000000)) \
+    OPTION(9, guarantee, "guarantee", CHOICE("at_least_once", "at_most_once")) \
+    OPTION(10, description, "description", TEXT(BOUND_DESCRIPTION)) \
+    OPTION(11, expire_after_seconds, "expire_after_seconds", NUMBER(0, 1, DAYS(3650))) \
+    OPTION(12, rate_limit_per_second, "rate_limit_per_second", NUMBER(0, 1, 1000000)) \
+    OPTION(13, ordering, "ordering", CHOICE("none", "key", "strict")) \
+    OPTION(14, on_poison, "on_poison", CHOICE("dead_letter", "block")) \
+    OPTION(15, body_format, "body_format", \
+           CHOICE("payload", "payload_with_attributes", "cloudevents", "envelope")) \
+    OPTION(16, filter, "filter", OPTION_FILTER) \
+    OPTION(17, headers, "headers", OPTION_HEADERS, \
+           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY) \
+    OPTION(18, secret, "secret", TEXT(BOUND_HEADER_VALUE), \
+           .traits = OPTION_SECRET | OPTION_HTTP_ONLY) \
+    INTERNAL(19, previous_secret, OPTION_TEXT, .traits = OPTION_SECRET) \
+    INTERNAL(20, previous_secret_until_ms, OPTION_U64) \
+    OPTION(21, basic_auth, "basic_auth", OPTION_BASIC_AUTH, .highest = BOUND_HEADER_VALUE, \
+           .traits = OPTION_SECRET | OPTION_CREDENTIAL | OPTION_SENT | OPTION_HTTP_ONLY) \
+    OPTION(22, bearer_token, "bearer_token", TEXT(BOUND_BEARER_TOKEN), \
+           .traits = OPTION_SECRET | OPTION_CREDENTIAL | OPTION_SENT | OPTION_HTTP_ONLY) \
+    INTERNAL(23, older_secret, OPTION_TEXT, .traits = OPTION_SECRET) \
+    INTERNAL(24, older_secret_until_ms, OPTION_U64, .part_of = 23) \
+    OPTION(25, client_certificate, "client_certificate", OPTION_CERTIFICATE, \
+           .highest = BOUND_CLIENT_CERTIFICATE, .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, \
+           LEVEL("A client certificate", 3, "0.2.0")) \
+    OPTION(26, client_key, "client_key", OPTION_PRIVATE_KEY, .highest = BOUND_CLIENT_KEY, \
+           .traits = OPTION_SECRET | OPTION_CREDENTIAL | OPTION_HTTP_ONLY, .part_of = 25) \
+    OPTION(27, oauth_token_url, "oauth_token_url", OPTION_URL, .highest = 2 * BOUND_TARGET, \
+           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("OAuth", 3, "0.2.0")) \
+    OPTION(28, oauth_client_id, "oauth_client_id", TEXT(BOUND_OAUTH_TEXT), \
+           .traits = OPTION_CREDENTIAL, .part_of = 27) \
+    OPTION(29, oauth_client_secret, "oauth_client_secret", TEXT(BOUND_OAUTH_TEXT), \
+           .traits = OPTION_SECRET | OPTION_CREDENTIAL | OPTION_SENT, .part_of = 27) \
+    OPTION(30, oauth_scope, "oauth_scope", TEXT(BOUND_OAUTH_TEXT), \
+           .traits = OPTION_CREDENTIAL, .part_of = 27) \
+    OPTION(31, oauth_audience, "oauth_audience", TEXT(BOUND_OAUTH_TEXT), \
+           .traits = OPTION_CREDENTIAL, .part_of = 27) \
+    OPTION(32, oauth_auth_method, "oauth_auth_method", \
+           CHOICE("client_secret_basic", "client_secret_post"), \
+           .traits = OPTION_CREDENTIAL, .part_of = 27)
+/* clang-format on */
+
+/* Expands to the names in the API and a final NULL. */
+#define PUBLISHER_OPTION_NAMES PUBLISHER_OPTIONS(OPTION_NAME, OPTION_SKIP) NULL
+#define OPTION_NAME(tag, member, name, ...) name,
+#define OPTION_SKIP(...)
+
+/* ---- One option. `options` is the struct that its table describes. ---- */
+
+/* Returns the option of publishers with this name, or NULL. */
+const struct option_info *publisher_option_find(const char *name);
+/* Returns the option that this one is a part of, or NULL. */
+const struct option_info *option_owner(const struct option_info *option);
+
+static inline void *option_member(const struct option_info *option,
+                                  const void *options)
+{
+    return (char *)serialize_const(options) + option->offset;
+}
+/* Returns whether the option has another value than its default. */
+bool option_is_set(const struct option_info *option, const void *options);
+
+/* ---- All options ---- */
+
+/* The fields reach to the end of the record. */
+void topic_options_serialize(struct serializer *s,
+                             struct topic_options *options);
+void topic_options_encode(struct encoder *out,
+                          const struct topic_options *options);
+int topic_options_decode(struct slice fields, struct topic_options *ret);
+void publisher_options_serialize(struct serializer *s,
+                                 struct publisher_options *options);
+void publisher_options_encode(struct encoder *out,
+                              const struct publisher_options *options);
+int publisher_options_decode(struct slice fields,
+                             struct publisher_options *ret);
+
+/* Appends the names of the options that differ, separated by commas. */
+void options_list_changes(struct encoder *out, const struct option_table *table,
+                          const void *old, const void *new);
+
+/* Sets the defaults of an HTTP publisher; its target is empty. */
+void publisher_options_init(struct publisher_options *options);
+/* Replaces all texts by copies in the arena. */
+void publisher_options_copy(struct publisher_options *options,
+                            struct arena *arena);
+/* Replaces each secret that is set by `mask`, and each header's value by SECRET_MASK. The new
+ * list of headers is in the arena. */
+void publisher_options_mask(struct publisher_options *options,
+                            struct slice mask, struct arena *arena);
+/* Returns whether an option with this trait differs. */
+bool publisher_options_differ(const struct publisher_options *old,
+                              const struct publisher_options *new,
+                              enum option_trait trait);
+/* Returns the first option that is set but needs a higher feature level, or NULL. */
+const struct option_info *
+publisher_options_too_new(const struct publisher_options *options,
+                          uint32_t level);
+
+/* Rotates to the new secret in `options`: the stored secret, and the one before
+ * it, keep signing until their SECRET_OVERLAP_MS are over. After a third
+ * rotation the oldest one stays: a user who gets no answer rotates again, and
+ * receivers know none of the newer secrets. Borrows from both. */
+void publisher_secret_rotate(struct publisher_options *options,
+                             const struct publisher_options *stored,
+                             uint64_t now_ms);
+
+#endif
