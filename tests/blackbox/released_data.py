@@ -42,7 +42,9 @@ def unpack(directory, version):
 def without_fleeting(value):
     if isinstance(value, dict):
         return {
-            name: dict.fromkeys(member, "***") if name == "headers" else without_fleeting(member)
+            name: dict.fromkeys(member, "***")
+        if name == "headers" and member
+        else without_fleeting(member)
             for name, member in value.items()
             if name not in FLEETING
         }
