@@ -23,7 +23,7 @@ struct log;
 
 struct log_options {
     int directory;               /* Borrowed until close, as the next one. */
-    struct vote_file *vote_file; /* NULL: log_vote() is not used. */
+    struct vote_file *vote_file; /* NULL if no write has a vote. */
     uint64_t log_id;
     uint64_t segment_bytes; /* A multiple of SEGMENT_BLOCK. */
     /* The store holds entries up to here durably. They may be damaged, or missing

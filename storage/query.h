@@ -124,8 +124,8 @@ int query_pipeline(struct view *view, uint32_t id, struct arena *arena,
 /* A message to deliver. */
 struct feed_item {
     uint64_t position;
-    /* State at the publisher; 0 and false from query_feed() and
-     * query_positions(), which know no publisher. */
+    /* The state at the publisher. It is 0 and false in the results of
+     * queries that take no publisher, such as query_feed(). */
     uint32_t attempts;    /* Attempts so far. */
     uint32_t budget_from; /* Those before the last manual retry, which do not
                            * count against max_attempts. */

@@ -1,6 +1,6 @@
 /* The rules of raft/guard, each of which can be taken out.
  *
- * The linker leads every call of guard_x() here (--wrap), so that the code
+ * The linker leads every call of a guard here (--wrap), so that the code
  * under test has no hooks. Without its mutant each does what it always does. */
 #include "mutants.h"
 
