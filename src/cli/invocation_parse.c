@@ -3,6 +3,7 @@
 #include "invocation.h"
 
 #include "base/quantity.h"
+#include "base/slice_parse.h"
 #include "flag_error.h"
 
 #include <argp.h>
@@ -53,17 +54,12 @@ static void make_entries(struct parse *parse)
 
 /* ---- Checking values ---- */
 
-static bool is_one_of(const char *text, const char *words)
+static bool is_one_of(const char *text, const char *choices)
 {
-    size_t length = strlen(text);
-    while (true) {
-        size_t word = strcspn(words, "|");
-        if (word == length && memcmp(words, text, length) == 0)
+    for (struct slice rest = slice_text(choices); rest.length > 0;)
+        if (slice_is(slice_take_until(&rest, '|'), text))
             return true;
-        if (words[word] == '\0')
-            return false;
-        words += word + 1;
-    }
+    return false;
 }
 
 static bool is_json(const char *text)
@@ -76,18 +72,18 @@ static bool is_json(const char *text)
 /* Turns "a|b|c" into "a, b or c". The result is valid until the next call. */
 static const char *describe_choices(const char *choices)
 {
-    static char words[256];
+    static char result[256];
     size_t length = 0;
-    for (; *choices != '\0' && length + 4 < sizeof words; choices++) {
+    for (; *choices != '\0' && length + 4 < sizeof result; choices++) {
         const char *between = strchr(choices + 1, '|') != NULL ? ", " : " or ";
         if (*choices != '|')
-            words[length++] = *choices;
+            result[length++] = *choices;
         else
-            length += (size_t)snprintf(words + length, sizeof words - length,
+            length += (size_t)snprintf(result + length, sizeof result - length,
                                        "%s", between);
     }
-    words[length] = '\0';
-    return words;
+    result[length] = '\0';
+    return result;
 }
 
 /* Refuses numbers that do not fit a JSON integer. */
@@ -100,27 +96,27 @@ static bool take_number(const struct flag *flag, const char *text,
 
 static const char *number_expectation(const struct flag *flag, const char *text)
 {
-    static char words[192];
+    static char result[192];
     const char *unit = quantity_words(quantity_unit_of(flag->value));
     uint64_t number;
     if (take_number(flag, text, &number))
         return NULL;
-    snprintf(words, sizeof words, "a whole number%s%s",
+    snprintf(result, sizeof result, "a whole number%s%s",
              unit[0] != '\0' ? ", " : "", unit);
-    return words;
+    return result;
 }
 
 /* Returns what was expected instead of the text, or NULL if it is valid. An empty value is
  * valid in a request body, where it means the default. */
 static const char *expected(const struct flag *flag, const char *text)
 {
-    const char *words;
+    const char *choices;
     if (text[0] == '\0' && flag->place == PLACE_BODY)
         return NULL;
     switch (flag->kind) {
     case FLAG_CHOICE:
-        words = flag->choices != NULL ? flag->choices : flag->value;
-        return is_one_of(text, words) ? NULL : describe_choices(words);
+        choices = flag->choices != NULL ? flag->choices : flag->value;
+        return is_one_of(text, choices) ? NULL : describe_choices(choices);
     case FLAG_BOOLEAN:
         return is_one_of(text, "true|false") ? NULL : "true or false";
     case FLAG_NUMBER:

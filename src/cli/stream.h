@@ -42,8 +42,8 @@ struct stream {
     struct batch_line batch[BATCH_LINES];
     unsigned count;
     bool contacted; /* A request was sent before. */
-    bool progress;
-    bool ids;
+    bool progress;  /* The progress line is shown. */
+    bool ids;       /* The ids of stored messages are printed. */
     uint64_t began_ms;
     uint64_t shown_ms;
     uint64_t before; /* Messages that earlier runs have stored. */
