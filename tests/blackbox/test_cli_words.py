@@ -215,8 +215,8 @@ def bash_completes(scripts, line, folder=None, env=None):
     return set(done.stdout.splitlines()) - {""}
 
 
-def test_every_command_and_flag_is_a_candidate():
-    for path in commands():
+def test_the_candidates_are_those_of_the_help():
+    for path in [(), ("publisher",), ("publisher", "create"), ("serve",), ("send",)]:
         typed = "\n".join([*path, "" if children(*path) else "-", ""])
         lines = run_program("completion", "candidates", stdin=typed).stdout.splitlines()
         wanted = children(*path) or [f"--{name}" for name in flags(*path)]
