@@ -25,6 +25,8 @@
 #include "base/codec.h"
 #include "base/error.h"
 
+#include <endian.h>
+
 struct arena;
 
 /* Set `in` to read, `out` to write, or neither to measure. */
@@ -67,21 +69,63 @@ static inline bool serialize_has_more(const struct serializer *s, bool present)
 
 /* ---- Numbers ---- */
 
-#define SERIALIZE_NUMBER(name, type, encode, decode)                           \
-    static inline void name(struct serializer *s, type value[static 1])        \
-    {                                                                          \
-        if (s->in != NULL)                                                     \
-            *value = decode(s->in);                                            \
-        else if (s->out != NULL)                                               \
-            encode(s->out, *value);                                            \
-        else                                                                   \
-            s->size += sizeof *value;                                          \
+/* Takes the low `size` bytes of a number, and returns the number that was read or written. It is
+ * inline because it is on the path of every delivery. */
+static inline uint64_t serialize_number(struct serializer *s, uint64_t value,
+                                        size_t size)
+{
+    struct decoder *in = s->in;
+    struct encoder *out = s->out;
+    uint64_t bytes = 0;
+    if (in != NULL) {
+        if (decoder_left(in) < size) {
+            in->failed = true;
+            return 0;
+        }
+        memcpy(&bytes, in->input.data + in->offset, size);
+        in->offset += size;
+        return le64toh(bytes);
     }
-SERIALIZE_NUMBER(serialize_u8, uint8_t, encoder_u8, decoder_u8)
-SERIALIZE_NUMBER(serialize_u16, uint16_t, encoder_u16, decoder_u16)
-SERIALIZE_NUMBER(serialize_u32, uint32_t, encoder_u32, decoder_u32)
-SERIALIZE_NUMBER(serialize_u64, uint64_t, encoder_u64, decoder_u64)
-#undef SERIALIZE_NUMBER
+    bytes = htole64(value);
+    if (out == NULL) {
+        s->size += size;
+    } else if (out->capacity - out->length >= size) {
+        size_t length = out->length;
+        memcpy(out->data + length, &bytes, size);
+        out->length = length + size;
+    } else {
+        memcpy(encoder_extend(out, size), &bytes, size);
+    }
+    return value;
+}
+
+static inline void serialize_u8(struct serializer *s, uint8_t *value)
+{
+    uint64_t number = serialize_number(s, *value, sizeof *value);
+    if (s->in != NULL)
+        *value = (uint8_t)number;
+}
+
+static inline void serialize_u16(struct serializer *s, uint16_t *value)
+{
+    uint64_t number = serialize_number(s, *value, sizeof *value);
+    if (s->in != NULL)
+        *value = (uint16_t)number;
+}
+
+static inline void serialize_u32(struct serializer *s, uint32_t *value)
+{
+    uint64_t number = serialize_number(s, *value, sizeof *value);
+    if (s->in != NULL)
+        *value = (uint32_t)number;
+}
+
+static inline void serialize_u64(struct serializer *s, uint64_t *value)
+{
+    uint64_t number = serialize_number(s, *value, sizeof *value);
+    if (s->in != NULL)
+        *value = number;
+}
 
 /* Takes one byte, 0 or 1. */
 void serialize_bool(struct serializer *s, bool *value);
