@@ -113,7 +113,7 @@ static void show_deliveries(struct client *client)
     print_count("dead letters", json_count_of(totals, "dead"),
                 "postoffice search --state dead");
     if (json_count_of(totals, "ambiguous") > 0)
-        print_count("in doubt", json_count_of(totals, "ambiguous"),
+        print_count("ambiguous", json_count_of(totals, "ambiguous"),
                     "postoffice search --state ambiguous");
     print_oldest(json_object_get(answer.json, "data"));
     show_definitions(client);

@@ -82,7 +82,7 @@ function NotHere() {
 function NotAllowed(props: { role: string }) {
     return (
         <>
-            <h1 tabIndex={-1}>This is not for you</h1>
+            <h1 tabIndex={-1}>Your role does not allow this</h1>
             <p>
                 This needs the role <b>{props.role}</b>; you have <b>{session.value?.role}</b>.
             </p>
@@ -110,9 +110,9 @@ class Guard extends Component<
         ].join('\n')
         return (
             <>
-                <h1 tabIndex={-1}>This page has a defect</h1>
+                <h1 tabIndex={-1}>This page has failed</h1>
                 <p>
-                    Postoffice itself goes on. Load the page anew; if it comes again, report it:{' '}
+                    Postoffice itself keeps running. Reload the page; if this happens again, report it:{' '}
                     <Copy text={report}>Copy report</Copy>
                 </p>
                 <pre class="said">{error.message}</pre>

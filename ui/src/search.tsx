@@ -41,7 +41,7 @@ async function publishers(part: string): Promise<Publisher[]> {
 }
 
 const moments: [string, string][] = [
-    ['12:00', 'the last time that it was so late'],
+    ['12:00', 'the last time the clock showed this'],
     ['yesterday 12:00', 'yesterday at that time'],
     ['yesterday', 'the whole day; weekdays too'],
     ['2026-12-15', 'any day, also with 12:00 after it'],
@@ -104,7 +104,7 @@ async function pointers(begun: string, text: string): Promise<Proposal[]> {
 function starts(): Proposal[] {
     return [
         { text: 'state:dead', means: 'dead letters' },
-        { text: 'state:ambiguous', means: 'in doubt' },
+        { text: 'state:ambiguous', means: 'may or may not have arrived' },
         { text: 'state:scheduled', means: 'to be sent later' },
         { text: 'last:1h', means: 'received in the last hour' },
         ...lastSearches().map((text) => ({ text, means: 'searched before', whole: true })),

@@ -426,7 +426,7 @@ test('a node falls behind when its lag has grown for a while', async () => {
 test('a publisher’s page begins with what is the matter', async () => {
     const { verdict } = await load('words/verdict.ts')
     const says = (changes) => verdict({ ...publisher, ...changes }, now, local)
-    assert.equal(says({}).title, 'It delivers as it should')
+    assert.equal(says({}).title, 'It delivers normally')
     assert.equal(says({ last_delivered_at: null }).title, 'It is ready')
     const paused = says({ state: 'paused', paused_by: 'maria', state_reason: 'CRM', backlog: 3 })
     assert.equal(paused.title, 'Paused by maria since 17:05:58')

@@ -89,7 +89,7 @@ export function Progress(props: { replay: Replay }) {
     const ended = [
         replay.delivered == null || replay.delivered === 0 ? '' : `${count(replay.delivered)} delivered`,
         replay.dead == null || replay.dead === 0 ? '' : `${count(replay.dead)} dead again`,
-        replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)} in doubt`,
+        replay.ambiguous == null || replay.ambiguous === 0 ? '' : `${count(replay.ambiguous)}  ambiguous`,
         replay.discarded == null || replay.discarded === 0 ? '' : `${count(replay.discarded)} discarded`,
     ].filter((one) => one !== '')
     return (
@@ -151,7 +151,7 @@ function Running(props: {
             <Progress replay={replay} />
             {replay.state !== 'cancelled' || replay.done === replay.matched ? null : (
                 <p class="soft">
-                    Those that wait already are still sent, unless somebody discards them.{' '}
+                    Messages that are queued already are still sent, unless you discard them.{' '}
                     <a
                         href={`messages${queryText({ publisher: props.publisher.id, state: ['pending', 'retrying'], order: 'oldest' })}`}
                     >
@@ -247,8 +247,8 @@ export function Bulk(props: {
                         </p>
                     ) : answered === '' ? null : (
                         <p>
-                            Each of them had failed with <b>{answered}</b>: it will do so again
-                            unless something has changed since.{' '}
+                            Each of them had failed with <b>{answered}</b>: they will fail again
+                            unless something has changed.{' '}
                             {first === undefined ? null : (
                                 <TryOne publisher={publisher} message={first} />
                             )}
@@ -257,10 +257,10 @@ export function Bulk(props: {
                     {tried === undefined ? (
                         problem === undefined ? <p class="soft">Counting…</p> : null
                     ) : tried.matched === 0 ? (
-                        <p>There are none any more.</p>
+                        <p>None are left.</p>
                     ) : (
                         <div>
-                            <h3>{tried.matched > samples ? 'Some of them' : 'These are they'}</h3>
+                            <h3>{tried.matched > samples ? 'Some of them' : 'The messages'}</h3>
                             <table class="one-line">
                                 <tbody>
                                     {tried.sample.slice(0, samples).map((message) => (
@@ -282,8 +282,8 @@ export function Bulk(props: {
                     )}
                     {discards ? null : (
                         <p class="soft">
-                            They go out beside new ones, under their old <code>webhook-id</code>.
-                            If it is stopped, those that wait already are still sent.
+                            They are sent along with new messages, under their old <code>webhook-id</code>.
+                            If you stop it, queued messages are still sent.
                         </p>
                     )}
                     {word.field}

@@ -77,7 +77,7 @@ export function Chosen(props: {
                     props.setChosen(new Set())
                 }}
             >
-                Choose none
+                Clear selection
             </button>
             <Trouble problem={problem} />
             {[...failed].slice(0, 3).map(([id, why]) => (

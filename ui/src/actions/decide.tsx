@@ -97,8 +97,8 @@ export function Decide(props: {
             {targets.size === 0 ? (
                 <p>
                     {discards
-                        ? 'None of the deliveries that this search means can be discarded.'
-                        : 'None of the deliveries that this search means has failed or was discarded. A replay sends delivered messages again.'}
+                        ? 'None of the deliveries that match this search can be discarded.'
+                        : 'None of the deliveries that match this search has failed or was discarded. A replay sends delivered messages again.'}
                 </p>
             ) : (
                 <>

@@ -78,8 +78,8 @@ export function Remove(props: Props & { member: Member }) {
                 {withoutIt(cluster, member.id)}
             </p>
             <p>
-                Stop node {member.id} afterwards. What it holds is of no more use: if you add it again,
-                it gets everything anew.
+                Stop node {member.id} afterwards. Its data is of no further use: if you add it again,
+                it gets a new copy.
             </p>
         </ActionDialog>
     )
@@ -115,7 +115,7 @@ export function Add(props: Props) {
                     <p>
                         <Copy text={command}>Copy the command</Copy>
                     </p>
-                    <h3>It runs already, and waits?</h3>
+                    <h3>Is it running already, and waiting?</h3>
                     <TextField
                         label="Address"
                         hint="Host and port on which the other nodes reach it."
@@ -152,12 +152,12 @@ export function Backup(props: { node: number; onClose: () => void }) {
         <Dialog title="Download a backup?" onClose={props.onClose}>
             <p>
                 One file with everything that node {props.node} holds: topics, publishers, messages,
-                tokens. Nothing waits for it.
+                tokens. Publishing and delivery go on meanwhile.
             </p>
             <p>
                 <b>Keep it secret:</b> it has the secrets of publishers and the credentials of
                 targets. Once it is there, <code>postoffice check FILE</code> says whether it is
-                whole, and <code>postoffice restore FILE</code> makes a new cluster of it.
+                complete, and <code>postoffice restore FILE</code> makes a new cluster of it.
             </p>
             <div class="actions">
                 <button type="button" onClick={props.onClose}>

@@ -35,7 +35,7 @@ export function Pause(props: { publisher: Publisher; onClose: () => void }) {
                 Nothing is lost. It stays paused until somebody resumes it.
             </p>
             <label>
-                Reason, for whoever wonders tonight
+                Reason, shown to others
                 <input
                     class="field"
                     autofocus

@@ -44,7 +44,7 @@ export function Test(props: { publisher: Publisher; onClose: () => void }) {
                         <p class="soft">
                             {good
                                 ? 'The target accepts requests.'
-                                : 'Messages would have the same answer now.'}{' '}
+                                : 'Messages would get the same answer now.'}{' '}
                             No message was used for it.
                         </p>
                     </>

@@ -114,7 +114,7 @@ export function AuditTable(props: {
                 page.data.length === 0 && cursor === null ? (
                     <p class="empty">
                         {Object.values(props.query).some((value) => value !== null)
-                            ? 'No recorded change fits.'
+                            ? 'No recorded change matches.'
                             : 'Nothing was changed.'}
                     </p>
                 ) : (

@@ -85,7 +85,7 @@ function Row(props: { member: Member; cluster: Cluster; onRemove: (() => void) |
             <td class="number" data-name="Synced write">
                 {missing || member.sync_ms == null ? null : duration(member.sync_ms)}
             </td>
-            <td class="number" data-name="Runs for">
+            <td class="number" data-name="Uptime">
                 <Age at={missing ? null : member.started_at} />
             </td>
             {props.onRemove === undefined ? null : (
@@ -215,7 +215,7 @@ export function ClusterPage() {
                                             <th scope="col" class="most">
                                                 Node
                                             </th>
-                                            {['Behind', 'Store', 'Disk', 'Synced write', 'Runs for'].map((name) => (
+                                            {['Behind', 'Store', 'Disk', 'Synced write', 'Uptime'].map((name) => (
                                                 <th scope="col" class="number" key={name}>
                                                     {name}
                                                 </th>
@@ -246,7 +246,7 @@ export function ClusterPage() {
                                 </table>
                                 <p class="soft">
                                     {hashes.size === 1 && cluster.members.length > 1
-                                        ? 'Equal states: what the nodes hold is the same, byte for byte. '
+                                        ? 'All nodes have the same state, byte for byte. '
                                         : ''}
                                     {versions.length === 1
                                         ? `All run ${versions[0] ?? ''}.`

@@ -1,4 +1,4 @@
-/* Dead letters, by publisher and cause; below, what is in doubt. */
+/* Dead letters, by publisher and cause; below, ambiguous deliveries. */
 import { useState } from 'preact/hooks'
 import { Bulk } from '../actions/bulk.tsx'
 import { queryText } from '../api/request.ts'
@@ -210,7 +210,7 @@ export function Dead() {
                                         kept until somebody decides.
                                     </p>
                                     <table class="stack">
-                                        <Head first="Publisher, and what it said last" />
+                                        <Head first="Publisher and last error" />
                                         <tbody>
                                             {dead.map((publisher) => (
                                                 <Causes
@@ -226,7 +226,7 @@ export function Dead() {
                             {doubtful.length === 0 ? null : (
                                 <section aria-labelledby="doubt">
                                     <div class="head">
-                                        <h2 id="doubt">In doubt</h2>
+                                        <h2 id="doubt">Ambiguous</h2>
                                     </div>
                                     <p>
                                         These went out, but nobody knows whether they arrived. Their

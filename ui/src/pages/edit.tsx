@@ -193,7 +193,7 @@ function Edit<T extends object>(props: {
                                 setMeanwhile(undefined)
                             }}
                         >
-                            start anew from theirs
+                            start again from theirs
                         </button>
                         .
                     </p>

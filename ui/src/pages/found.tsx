@@ -83,7 +83,7 @@ function Excludes(props: { pairs: Pairs }) {
     if (oldest !== undefined) {
         return (
             <p class="soft">
-                Nothing is kept of that time: the oldest message is of{' '}
+                No message from that time is kept: the oldest one is from{' '}
                 {moment(new Date(oldest), now.value, zone.value)}.
             </p>
         )

@@ -46,14 +46,14 @@ function Way(props: { message: Message }) {
                 {copies === null
                     ? 'on disk'
                     : `on ${copies.length === 1 ? 'node' : 'nodes'} ${list(copies)}`}
-                <small>{all ? 'all that there are' : 'on disk'}</small>
+                <small>{all ? 'all nodes of the cluster' : 'on disk'}</small>
             </li>
             <li>
                 <small>Delivered</small>
                 {wanted.length === 0
                     ? 'to nobody'
                     : `to ${done.length} of ${counted(wanted.length, 'publisher')}`}
-                <small>{message.deliveries.length === 0 ? 'no publisher wanted it' : ''}</small>
+                <small>{message.deliveries.length === 0 ? 'it has no publisher' : ''}</small>
             </li>
             {first === undefined ? null : (
                 <li>
@@ -161,7 +161,7 @@ function Body(props: { message: Message; payload: string }) {
                         setAsItCame(!asItCame)
                     }}
                 >
-                    {asItCame ? 'Formatted' : 'As it came'}
+                    {asItCame ? 'Formatted' : 'As published'}
                 </button>
                 ,{' '}
                 <button
@@ -277,7 +277,7 @@ export function MessagePage(props: { id: string }) {
                             </div>
                             {message.deliveries.length === 0 ? (
                                 <p class="soft">
-                                    No publisher of this topic was there when it came.{' '}
+                                    The topic had no publisher when this message arrived.{' '}
                                     <a href={topicPage(message.topic)}>The topic</a>
                                 </p>
                             ) : null}

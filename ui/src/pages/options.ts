@@ -78,7 +78,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'expire_after_seconds',
         label: 'Expires after, seconds',
-        hint: 'What is older is not sent any more.',
+        hint: 'Older messages are no longer sent.',
         kind: 'number',
         unit: 'seconds',
         usual: 'never',
@@ -133,7 +133,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'filter',
         label: 'Filter',
-        hint: 'Only messages that fit are sent.',
+        hint: 'Only matching messages are sent.',
         kind: 'json',
         usual: '{"attributes": {"kind": ["created", "paid"]}}',
     },
@@ -171,7 +171,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'client_certificate',
         label: 'Client certificate',
-        hint: 'For https targets that want to know who calls: PEM, with its chain.',
+        hint: 'For https targets that require a client certificate: PEM, with its chain.',
         kind: 'pem',
         usual: '-----BEGIN CERTIFICATE-----',
     },
@@ -209,7 +209,7 @@ export const publisherOptions: Option[] = [
     {
         name: 'oauth_audience',
         label: 'OAuth: audience',
-        hint: 'Some token servers want it.',
+        hint: 'Some token servers require it.',
         kind: 'text',
     },
     {
@@ -256,7 +256,7 @@ export const topicOptions: Option[] = [
     },
     {
         name: 'max_backlog_bytes',
-        label: 'Limit of all that is kept, bytes',
+        label: 'Size limit of stored messages, bytes',
         hint: 'Beyond it, new messages of this topic are refused.',
         kind: 'number',
         unit: 'bytes',

@@ -88,7 +88,7 @@ function Numbers(props: { page: PublisherPage }) {
                     remark: day === undefined ? '' : `${count(day.dead)} new ${day.during}`,
                 },
                 {
-                    name: 'In doubt',
+                    name: 'Ambiguous',
                     value:
                         totals.ambiguous === 0 ? (
                             '0'
@@ -228,7 +228,7 @@ export function Overview() {
             </h1>
             {leaderless.value ? (
                 <p class="soft">
-                    Below is what node {session.value?.node} knows. It is shown anew as soon as a node
+                    Below is what node {session.value?.node} knows. It is updated as soon as a node
                     leads.
                 </p>
             ) : null}

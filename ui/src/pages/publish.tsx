@@ -27,9 +27,9 @@ function wrongJson(text: string): string {
     } catch (thrown) {
         const message = thrown instanceof Error ? thrown.message : ''
         const position = /position (\d+)/.exec(message)?.[1]
-        if (position === undefined) return 'This is no JSON yet.'
+        if (position === undefined) return 'This is not valid JSON.'
         const before = text.slice(0, Number(position)).split('\n')
-        return `This is no JSON yet: look at line ${before.length}, character ${(before.at(-1)?.length ?? 0) + 1}.`
+        return `This is not valid JSON: look at line ${before.length}, character ${(before.at(-1)?.length ?? 0) + 1}.`
     }
 }
 
@@ -76,7 +76,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
     const publish = async (): Promise<void> => {
         const due = readNext(when, now.value, zone.value)
         if (when.trim() !== '' && due === undefined) {
-            throw new Error('Write a time to come, like 17:05 or 2026-12-31T17:05.')
+            throw new Error('Write a future time, like 17:05 or 2026-12-31T17:05.')
         }
         const members = [
             `"topic":${JSON.stringify(topic)}`,
@@ -121,7 +121,7 @@ function Form(props: { copy?: Copied | undefined; onClose: (() => void) | undefi
             </datalist>
             <TextField
                 label="Payload"
-                hint="Any JSON. It is sent exactly as it stands here."
+                hint="Any JSON. It is sent exactly as written here."
                 fault={wrong === '' ? faultOf(problem, '/payload') : wrong}
                 required
                 rows={8}

@@ -105,7 +105,7 @@ function HowItDelivers(props: { publisher: One }) {
         ],
         ['Order', orders[publisher.ordering]],
         [
-            'When in doubt',
+            'When ambiguous',
             publisher.guarantee === 'at_least_once' ? 'sends it again' : 'asks a person',
         ],
         ['Signs', publisher.secret === null ? 'nothing' : 'each request with its secret'],
@@ -154,7 +154,7 @@ function History(props: { happened: Happened[] }) {
     return (
         <section aria-labelledby="lately">
             <div class="head">
-                <h2 id="lately">Lately</h2>
+                <h2 id="lately">Recent changes</h2>
             </div>
             <table class="plain-rows">
                 <tbody>

@@ -173,7 +173,7 @@ function Numbers(props: { publisher: One }) {
                     ? []
                     : [
                           {
-                              name: 'In doubt',
+                              name: 'Ambiguous',
                               value: (
                                   <a
                                       href={`messages${queryText({ publisher: publisher.id, state: 'ambiguous' })}`}

@@ -89,7 +89,7 @@ export function Publishers() {
                     page.data.length === 0 ? (
                         filtered || asked.cursor !== null ? (
                             <p class="empty">
-                                {asked.cursor === null ? 'No publisher fits.' : 'There are no more.'}{' '}
+                                {asked.cursor === null ? 'No publisher matches.' : 'There are no more.'}{' '}
                                 <a href="publishers">Show all</a>
                             </p>
                         ) : (
@@ -136,7 +136,7 @@ export function Publishers() {
                             />
                             <p class="soft">
                                 {counted(page.totals.publishers, 'publisher')}
-                                {filtered ? ' that fit' : ''}
+                                {filtered ? ' found' : ''}
                                 {asked.sort === 'id' ? ', in the order of their numbers' : ', the longest wait first'}.{' '}
                                 {asked.cursor === null ? null : (
                                     <>

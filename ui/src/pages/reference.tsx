@@ -265,7 +265,7 @@ export function Reference() {
                                         ))}
                                 </section>
                             ))}
-                            {routes.length === 0 ? <p class="empty">No route fits.</p> : null}
+                            {routes.length === 0 ? <p class="empty">No route matches.</p> : null}
                         </>
                     )
                 }}

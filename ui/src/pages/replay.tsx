@@ -14,9 +14,9 @@ import { usePublisher } from './publisher.tsx'
 const states: [string, string][] = [
     ['delivered', 'delivered'],
     ['dead', 'dead'],
-    ['ambiguous', 'in doubt'],
+    ['ambiguous', 'ambiguous'],
     ['discarded', 'discarded'],
-    ['filtered', 'not wanted by its filter'],
+    ['filtered', 'filtered out'],
 ]
 const hourMs = 3_600_000
 
@@ -51,8 +51,8 @@ export function ReplayForm(props: { id: string }) {
                         </h1>
                     </div>
                     <p>
-                        It sends messages again that were settled already, beside new ones and under
-                        their old ids. You see how many they are before anything is sent.
+                        A replay sends settled messages again, along with new ones and under their
+                        old ids. You see how many there are before anything is sent.
                     </p>
                     <form
                         class="form"
@@ -83,7 +83,7 @@ export function ReplayForm(props: { id: string }) {
                             onChange={setTo}
                         />
                         <fieldset>
-                            <legend>What had been</legend>
+                            <legend>States</legend>
                             {states.map(([state, word]) => (
                                 <label key={state}>
                                     <input

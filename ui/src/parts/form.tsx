@@ -97,10 +97,10 @@ function read(option: Option, text: string): unknown {
                 JSON.parse(trimmed)
                 return new Raw(trimmed)
             } catch {
-                throw new Error('This is no JSON.')
+                throw new Error('This is not valid JSON.')
             }
         case 'password':
-            if (trimmed.startsWith(mask)) throw new Error('Empty the field, then type the whole of it.')
+            if (trimmed.startsWith(mask)) throw new Error('Empty the field, then type the whole value.')
             return trimmed
         default:
             return trimmed

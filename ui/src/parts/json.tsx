@@ -121,7 +121,7 @@ export function Payload(props: { text: string; topic: string; asItCame: boolean 
     )
     if (props.asItCame || root === undefined) {
         return (
-            <pre class="json" tabIndex={0} role="region" aria-label="Payload as it came">
+            <pre class="json" tabIndex={0} role="region" aria-label="Payload as published">
                 {props.text}
             </pre>
         )

@@ -52,9 +52,9 @@ export const deliveryMarks: Record<DeliveryState, [Shape, Tone, string]> = {
     retrying: ['dotted', 'hold', 'retrying'],
     scheduled: ['clock', 'soft', 'scheduled'],
     dead: ['square', 'bad', 'dead'],
-    ambiguous: ['diamond', 'doubt', 'in doubt'],
+    ambiguous: ['diamond', 'doubt', 'ambiguous'],
     discarded: ['dash', 'soft', 'discarded'],
-    filtered: ['dash', 'soft', 'not wanted'],
+    filtered: ['dash', 'soft', 'filtered out'],
 }
 
 /** Shows a delivery's state as its mark alone, for a row of them. */

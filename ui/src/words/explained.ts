@@ -60,7 +60,7 @@ export function explained(
         case 'in_flight':
             return `It is on its way to ${target}: the answer is still to come.`
         case 'filtered':
-            return `The publisher’s filter does not want it${details.clause == null ? '' : `: ${details.clause}`}.`
+            return `It was filtered out${details.clause == null ? '' : `: ${details.clause}`}.`
         case 'waiting_for_order':
         case 'waiting_for_key': {
             const key = details.key === undefined ? '' : ` of key ${details.key}`

@@ -70,7 +70,7 @@ function slow(publisher: Publisher): string {
     if (publisher.retrying > 0) {
         return `${counted(publisher.retrying, 'message')} failed and will be tried again.`
     }
-    return `Sends less than comes: ${flow}.`
+    return `Sends less than arrives: ${flow}.`
 }
 
 /** Says how a publisher stands. */

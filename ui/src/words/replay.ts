@@ -5,9 +5,9 @@ import { count } from './number.ts'
 import { list } from './sentence.ts'
 
 const words: Record<string, string> = {
-    ambiguous: 'in doubt',
+    ambiguous: 'ambiguous',
     pending: 'waiting',
-    filtered: 'not wanted',
+    filtered: 'filtered out',
 }
 
 function end(value: string | number | null | undefined, now: Date, zone: Zone): string {

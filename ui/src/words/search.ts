@@ -30,14 +30,14 @@ export interface Parsed {
 
 export const states: Record<string, string> = {
     dead: 'given up, kept until somebody decides',
-    ambiguous: 'in doubt: it may have arrived',
+    ambiguous: 'may or may not have arrived',
     pending: 'waits for its first attempt',
     retrying: 'failed and is tried again',
     undelivered: 'waits or failed, not decided',
     scheduled: 'is to be sent later',
     delivered: 'got through',
-    discarded: 'called off by a person',
-    filtered: 'not wanted by its publisher',
+    discarded: 'discarded by a person',
+    filtered: 'filtered out by its publisher',
 }
 
 /** What `undelivered` stands for. */
@@ -161,7 +161,7 @@ export function parse(text: string, now: Date, zone: Zone): Parsed {
             continue
         }
         if (seen.has(name) && !repeatable.has(name)) {
-            fault(`${name} is there twice.`)
+            fault(`${name} is given twice.`)
             continue
         }
         seen.add(name)

@@ -84,7 +84,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
     if (stands.held) {
         return {
             ...base,
-            title: stands.word === 'Catches up' ? 'It catches up' : 'It is too slow for what comes',
+            title: stands.word === 'Catches up' ? 'It catches up' : 'It is slower than messages arrive',
             text: stands.why,
             remedy: undefined,
         }
@@ -112,7 +112,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
     return {
         mark: 'disc',
         tone: 'good',
-        title: 'It delivers as it should',
+        title: 'It delivers normally',
         text: `${publisher.backlog === 0 ? 'Nothing waits.' : `${counted(publisher.backlog, 'message')} on the way.`}${
             last?.status == null || publisher.retrying === 0
                 ? ''

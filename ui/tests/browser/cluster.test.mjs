@@ -137,7 +137,7 @@ test('the audit shows what differs', async (t) => {
     await page.getByRole('row', { name: 'max_attempts 100 7', exact: true }).waitFor()
     await page.getByLabel('Who').fill('nobody')
     await page.keyboard.press('Enter')
-    await says(page, 'No recorded change fits.')
+    await says(page, 'No recorded change matches.')
 })
 
 test('the API is described, with requests that work here', async (t) => {

@@ -66,7 +66,7 @@ test('a stuck publisher is found and helped by keys alone', async (t) => {
     await says(page, '1 of 1: 1 delivered')
     await reach(page, 'Tab', /^Close$/)
     await page.keyboard.press('Enter')
-    await says(page, 'It delivers as it should')
+    await says(page, 'It delivers normally')
     assert.equal((await state()).dead, 0)
 })
 

@@ -58,7 +58,7 @@ test('a message is published at a time to come', async (t) => {
     await page.getByLabel('Key').fill('')
     await page.getByLabel('Send at').fill('2020-01-01')
     await press(page, 'Publish')
-    await says(page, /Write a time to come/)
+    await says(page, /Write a future time/)
     await page.getByLabel('Send at').fill('2099-01-01')
     await press(page, 'Publish')
     await says(page, /Published as message/)
@@ -140,7 +140,7 @@ test('a number that is no message’s id is found in payloads', async (t) => {
     assert.equal(await field.inputValue(), '"7300211"')
     await field.fill('until:2020-01-01')
     await press(page, 'Find')
-    await says(page, /Nothing is kept of that time: the oldest message is of/)
+    await says(page, /No message from that time is kept: the oldest one is from/)
 })
 
 test('a search that finds something asks for nothing else', async (t) => {

@@ -91,7 +91,7 @@ for (const [role, pages] of Object.entries(roles)) {
         for (const [index, name] of pages.entries()) {
             await links.nth(index).click()
             await settled(page)
-            assert.equal(await page.getByText('This is not for you').count(), 0, name)
+            assert.equal(await page.getByText('Your role does not allow this').count(), 0, name)
         }
     })
 }

@@ -76,7 +76,7 @@ test('a list of 10,000 publishers is usable', async (t) => {
     const filter = 'shop-777'
     const typed = await work(page, async () => {
         await page.getByRole('searchbox').pressSequentially(filter)
-        await says(page, /11 publishers that fit/)
+        await says(page, /11 publishers found/)
     })
     assert.equal(await rows.count(), 11)
     assert.ok(typed.changes < 1000, `a word changed ${typed.changes} nodes`)

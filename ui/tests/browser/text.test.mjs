@@ -48,7 +48,7 @@ test('strange texts are shown as they are, on every page', async (t) => {
     await says(page, `<script>alert(1)</script>${markup}`)
     await says(page, digits)
     await says(page, rightToLeft)
-    await press(page, 'As it came')
+    await press(page, 'As published')
     await says(page, `"order":${digits},`)
 
     await page.goto(`publishers/${publisher.id}`)
