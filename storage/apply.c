@@ -86,7 +86,7 @@ int apply_command(struct store *store, const struct command *command,
                          "the log has a command of type %u, which this version "
                          "(%s) does not know: start a newer one",
                          command->type, POSTOFFICE_VERSION);
-    /* These come by the thousand, and neither view shows them. */
+    /* These are the most frequent commands, and the change log does not record them. */
     if (function == apply_messages || function == apply_grant ||
         function == apply_outcomes)
         return function(store, command, result, error);

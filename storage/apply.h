@@ -59,9 +59,9 @@ void topic_place(struct store *store, struct topic_state *topic,
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position,
                   struct error *error);
 
-/* Applies a command with `function`, unless its idempotency key is known: then the result
- * is that of the first time. The key ends with the topic that `function` names in its
- * result: apply_idempotency.c. */
+/* Applies a command with `function`. If its idempotency key is known, returns the
+ * first result instead. The key is removed with the topic that `function` names in
+ * its result: apply_idempotency.c. */
 int idempotency_apply(struct store *store, const struct command *command,
                       apply_function *function, struct command_result *result,
                       struct error *error);
@@ -69,10 +69,10 @@ int idempotency_apply(struct store *store, const struct command *command,
  * there. */
 int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms,
                        struct error *error);
-/* Removes keys that would be kept longer than any key that is remembered now: they
- * are from a time when the log's clock was ahead. */
+/* Removes keys that expire later than a new key would. They were made while the
+ * log's clock was ahead. */
 int idempotency_set_clock(struct store *store, struct error *error);
-/* New views see the keys of the commit that has ended. */
+/* Call this after a commit: new views now see its keys. */
 void idempotency_committed(struct store *store);
 
 /* Ordering: apply_order.c. Call order_hold() when a row enters a state in which
@@ -80,10 +80,10 @@ void idempotency_committed(struct store *store);
  * rows that keep no place. */
 bool order_holds_strict(const struct publisher_state *publisher);
 int order_hold(struct store *store, struct publisher_state *publisher,
-               uint64_t position, const struct exception_row *row,
+               uint64_t position, const struct delivery_row *row,
                struct error *error);
 int order_free(struct store *store, struct publisher_state *publisher,
-               uint64_t position, const struct exception_row *row,
+               uint64_t position, const struct delivery_row *row,
                struct error *error);
 int order_park(struct store *store, struct publisher_state *publisher,
                uint64_t key, uint64_t position, struct error *error);
@@ -95,16 +95,16 @@ int order_unpark(struct store *store, struct publisher_state *publisher,
 /* Reads the row of an open position, as it was before the grant; empty unless
  * it is recorded. Borrows. apply_delivery.c. */
 int row_of_open(struct store *store, uint32_t publisher_id,
-                const struct open_position *open, struct exception_row *ret_row,
+                const struct open_position *open, struct delivery_row *ret_row,
                 struct error *error);
 
-/* Counts a settled delivery of a replay by its result; 0: of none.
- * apply_replay.c. */
+/* Counts a settled delivery of a replay by its result. Does nothing if replay_id is
+ * 0: apply_replay.c. */
 int replay_settled(struct store *store, uint32_t replay_id,
                    enum delivery_state state, struct error *error);
 
-/* Discards one delivery, unless it is open or settled already. `key`: its
- * message's; may be 0 while nothing is parked. apply_decision.c. */
+/* Discards one delivery, unless it is open or settled already. `key` is the hash of
+ * its message's key, and may be 0 while nothing is parked: apply_decision.c. */
 int delivery_discard(struct store *store, struct publisher_state *publisher,
                      uint64_t position, uint64_t key, bool *ret_done,
                      struct error *error);

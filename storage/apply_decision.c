@@ -1,4 +1,4 @@
-/* What people decide about deliveries: again, or never.
+/* Applies manual retries and discards.
  *
  *     dead, ambiguous, discarded --retry--> retrying, due now
  *     discarded before its turn  --retry--> pending
@@ -6,35 +6,36 @@
  *     pending, parked, retrying, dead, ambiguous --discard--> discarded
  *     scheduled --discard--> discarded, at all publishers together
  *
- * What is open can be neither: it is being sent, and its outcome decides. */
+ * An open delivery cannot be retried or discarded: it is being sent, and its outcome
+ * decides. */
 #include "storage/apply.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/outcome.h"
 #include "storage/position.h"
 
-/* A delivery that a decision is about. */
+/* The delivery that is retried or discarded. */
 struct subject {
     struct publisher_state *publisher;
     uint64_t position;
-    uint64_t key; /* Of its message; 0: none, or not known. */
+    uint64_t key; /* The hash of its message's key; 0: none, or unknown. */
 };
 
-/* *ret_code: 0 when it was carried out, ERR_EXISTS when there was nothing to
- * do, ERR_BUSY or ERR_CONFLICT when it cannot be. */
+/* Sets *ret_code to 0 on success, ERR_EXISTS if there was nothing to do, and
+ * ERR_BUSY or ERR_CONFLICT if the delivery cannot change. */
 typedef int decide_function(struct store *store, const struct subject *subject,
                             int *ret_code, struct error *error);
 
-static uint64_t *count_of(struct hot *hot, enum delivery_state state)
+static uint64_t *count_of(struct progress *progress, enum delivery_state state)
 {
     switch (state) {
     case DELIVERY_RETRYING:
-        return &hot->retrying;
+        return &progress->retrying;
     case DELIVERY_DEAD:
-        return &hot->dead;
+        return &progress->dead;
     case DELIVERY_AMBIGUOUS:
-        return &hot->ambiguous;
+        return &progress->ambiguous;
     case DELIVERY_DISCARDED:
-        return &hot->discarded;
+        return &progress->discarded;
     case DELIVERY_SCHEDULED:
     case DELIVERY_PENDING:
     case DELIVERY_DELIVERED:
@@ -44,12 +45,12 @@ static uint64_t *count_of(struct hot *hot, enum delivery_state state)
     return NULL;
 }
 
-/* The row outlasts the deletes and puts that follow: it is copied. */
+/* Reads the row and copies its texts, so that it outlasts the writes that follow. */
 static int row_take(struct store *store, const struct subject *subject,
-                    struct exception_row *ret_row, struct error *error)
+                    struct delivery_row *ret_row, struct error *error)
 {
-    int rc = exception_get(&store->transaction, subject->publisher->id,
-                           subject->position, ret_row, error);
+    int rc = delivery_row_get(&store->transaction, subject->publisher->id,
+                              subject->position, ret_row, error);
     for (uint32_t i = 0; rc == 0 && i < ret_row->history.count; i++)
         attempt_copy_texts(&ret_row->history.attempts[i], &store->arena);
     return rc;
@@ -58,10 +59,11 @@ static int row_take(struct store *store, const struct subject *subject,
 /* Reads the row of a delivery that is to be retried or discarded. *ret_code refuses one that is
  * open or delivered. */
 static int row_to_change(struct store *store, const struct subject *subject,
-                         struct exception_row *ret_row, int *ret_code,
+                         struct delivery_row *ret_row, int *ret_code,
                          struct error *error)
 {
-    bool open = hot_find(&subject->publisher->hot, subject->position) != NULL;
+    bool open = progress_find_open(&subject->publisher->progress,
+                                   subject->position) != NULL;
     int rc = open ? 0 : row_take(store, subject, ret_row, error);
     *ret_code = open                                              ? ERR_BUSY
                 : rc == 0 && ret_row->state == DELIVERY_DELIVERED ? ERR_CONFLICT
@@ -69,20 +71,21 @@ static int row_to_change(struct store *store, const struct subject *subject,
     return rc;
 }
 
-/* From the state that the row has to another: rows, counters, order. */
+/* Moves the delivery to another state, and updates its row, the counters and the
+ * ordering. */
 static int change(struct store *store, const struct subject *subject,
-                  struct exception_row *row, enum delivery_state state,
+                  struct delivery_row *row, enum delivery_state state,
                   bool ordered, struct error *error)
 {
     struct publisher_state *publisher = subject->publisher;
-    int rc = exception_unindex(&store->transaction, publisher->id,
-                               subject->position, row, error);
+    int rc = delivery_row_unindex(&store->transaction, publisher->id,
+                                  subject->position, row, error);
     if (rc == 0)
         rc = order_free(store, publisher, subject->position, row, error);
     if (rc != 0)
         return rc;
-    --*count_of(&publisher->hot, row->state);
-    ++*count_of(&publisher->hot, state);
+    --*count_of(&publisher->progress, row->state);
+    ++*count_of(&publisher->progress, state);
     row->state = state;
     row->ordered = ordered;
     row->key = ordered ? row->key : 0;
@@ -90,26 +93,26 @@ static int change(struct store *store, const struct subject *subject,
     row->since_ms = store->global.clock_ms;
     row->due_ms = state == DELIVERY_RETRYING ? store->proposed_ms : 0;
     machine_touch_publisher(store, publisher);
-    rc = exception_put(&store->transaction, machine_scratch(store),
-                       publisher->id, subject->position, row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store),
+                          publisher->id, subject->position, row, error);
     return rc == 0 ? order_hold(store, publisher, subject->position, row, error)
                    : rc;
 }
 
 /* ---- Retry ---- */
 
-/* It waits for its turn again, as if nothing had been. */
+/* Makes a message that was discarded before its turn pending again. */
 static int undo_ahead(struct store *store, const struct subject *subject,
-                      const struct exception_row *row, struct error *error)
+                      const struct delivery_row *row, struct error *error)
 {
     struct publisher_state *publisher = subject->publisher;
-    int rc = exception_unindex(&store->transaction, publisher->id,
-                               subject->position, row, error);
+    int rc = delivery_row_unindex(&store->transaction, publisher->id,
+                                  subject->position, row, error);
     if (rc == 0)
-        rc = exception_delete(&store->transaction, publisher->id,
-                              subject->position, error);
-    publisher->hot.ahead--;
-    publisher->hot.discarded--;
+        rc = delivery_row_delete(&store->transaction, publisher->id,
+                                 subject->position, error);
+    publisher->progress.ahead--;
+    publisher->progress.discarded--;
     machine_touch_publisher(store, publisher);
     return rc;
 }
@@ -118,7 +121,7 @@ static int retry(struct store *store, const struct subject *subject,
                  int *ret_code, struct error *error)
 {
     struct publisher_state *publisher = subject->publisher;
-    struct exception_row row;
+    struct delivery_row row;
     int rc = row_to_change(store, subject, &row, ret_code, error);
     if (*ret_code != 0)
         return 0;
@@ -129,12 +132,12 @@ static int retry(struct store *store, const struct subject *subject,
     if (rc != 0)
         return rc;
     if (row.state == DELIVERY_DISCARDED &&
-        subject->position >= publisher->hot.next)
+        subject->position >= publisher->progress.next)
         return undo_ahead(store, subject, &row, error);
     bool waits = row.state == DELIVERY_RETRYING;
     bool holds = waits || (row.state == DELIVERY_AMBIGUOUS &&
                            publisher->on_poison == POISON_BLOCK);
-    row.budget_from = budget_anew(row.attempts);
+    row.budget_from = budget_reset(row.attempts);
     if (!waits)
         row.replay_id = 0;
     return change(store, subject, &row, DELIVERY_RETRYING, row.ordered && holds,
@@ -146,13 +149,13 @@ static int retry(struct store *store, const struct subject *subject,
 static int discard_new(struct store *store, const struct subject *subject,
                        struct error *error)
 {
-    struct exception_row row = {.state = DELIVERY_DISCARDED,
-                                .since_ms = store->global.clock_ms};
-    subject->publisher->hot.discarded++;
+    struct delivery_row row = {.state = DELIVERY_DISCARDED,
+                               .since_ms = store->global.clock_ms};
+    subject->publisher->progress.discarded++;
     machine_touch_publisher(store, subject->publisher);
-    return exception_put(&store->transaction, machine_scratch(store),
-                         subject->publisher->id, subject->position, &row,
-                         error);
+    return delivery_row_put(&store->transaction, machine_scratch(store),
+                            subject->publisher->id, subject->position, &row,
+                            error);
 }
 
 static int discard_parked(struct store *store, const struct subject *subject,
@@ -161,7 +164,7 @@ static int discard_parked(struct store *store, const struct subject *subject,
     struct publisher_state *publisher = subject->publisher;
     struct blocked_row blocked;
     bool parked;
-    int rc = parked_is(&store->transaction, &publisher->hot, publisher->id,
+    int rc = parked_is(&store->transaction, &publisher->progress, publisher->id,
                        subject->key, subject->position, &parked, error);
     if (rc == 0 && !parked)
         *ret_code = ERR_CONFLICT;
@@ -184,12 +187,12 @@ static int discard(struct store *store, const struct subject *subject,
                    int *ret_code, struct error *error)
 {
     struct publisher_state *publisher = subject->publisher;
-    struct exception_row row;
+    struct delivery_row row;
     int rc = row_to_change(store, subject, &row, ret_code, error);
     if (*ret_code != 0)
         return 0;
-    if (rc == ERR_NOT_FOUND && subject->position >= publisher->hot.next) {
-        publisher->hot.ahead++;
+    if (rc == ERR_NOT_FOUND && subject->position >= publisher->progress.next) {
+        publisher->progress.ahead++;
         return discard_new(store, subject, error);
     }
     if (rc == ERR_NOT_FOUND)
@@ -218,8 +221,8 @@ int delivery_discard(struct store *store, struct publisher_state *publisher,
 
 /* ---- One message ---- */
 
-/* Tells the worst of what stood in the way, unless it was carried out
- * somewhere. */
+/* Decides for all publishers of the topic. If nothing has changed, the result has
+ * the most serious refusal. */
 static int decide_all(struct store *store, decide_function *decide,
                       uint32_t topic_id, struct subject subject,
                       struct command_result *result, struct error *error)
@@ -230,7 +233,7 @@ static int decide_all(struct store *store, decide_function *decide,
          rc == 0 && (subject.publisher = machine_next_publisher(
                          store, topic_id, &id)) != NULL;) {
         int code = 0;
-        if (subject.position < subject.publisher->hot.start)
+        if (subject.position < subject.publisher->progress.start)
             continue;
         rc = decide(store, &subject, &code, error);
         if (code == 0)
@@ -254,7 +257,7 @@ static int decide_one(struct store *store, decide_function *decide,
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    if (subject.position < subject.publisher->hot.start) {
+    if (subject.position < subject.publisher->progress.start) {
         result->code = ERR_CONFLICT;
         return 0;
     }
@@ -264,8 +267,8 @@ static int decide_one(struct store *store, decide_function *decide,
     return rc;
 }
 
-/* So that it can be discarded like any other. Every publisher of the topic
- * wants a position that is new. */
+/* Gives a scheduled message a position, so that it can be discarded like any other.
+ * A new position belongs to every publisher of the topic. */
 static int place_scheduled(struct store *store,
                            const struct command_decision *decoded,
                            struct message_place *place,
@@ -292,7 +295,7 @@ static int decision(struct store *store, const struct command *command,
     int rc = command_decision_decode(command->body, &decoded);
     if (rc != 0)
         return command_error(error, rc, "decision");
-    /* It may be one of this very entry. */
+    /* The message may be in the entry that is being applied. */
     rc = machine_write_messages(store, error);
     if (rc == 0)
         rc = message_place(&store->transaction, decoded.message_id, &place,
@@ -332,7 +335,8 @@ int apply_discard(struct store *store, const struct command *command,
 
 /* ---- All in a state ---- */
 
-/* Positions first, then changes: a change moves the rows that lead to them. */
+/* Collects the positions before any of them changes, because a change moves their
+ * index rows. */
 static int collect(struct store *store,
                    const struct command_decision_step *step, uint32_t rows,
                    uint64_t *positions, uint32_t *ret_count,
@@ -343,12 +347,12 @@ static int collect(struct store *store,
     struct key from = key_of_state(step->publisher_id, step->state, step->from);
     uint32_t count = 0;
     key_u8(&prefix, (uint8_t)step->state);
-    int rc = cursor_open_at(&store->transaction, DATABASE_EXCEPTION_STATE,
+    int rc = cursor_open_at(&store->transaction, DATABASE_DELIVERY_STATE,
                             key_slice(&from), &cursor, error);
     while (rc == 0 && count < rows &&
            cursor_within(&cursor, key_slice(&prefix))) {
         if (cursor.key.length != from.length) {
-            rc = record_error(error, ERR_CORRUPT, DATABASE_EXCEPTION_STATE,
+            rc = record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE,
                               cursor.key);
             break;
         }
@@ -375,7 +379,7 @@ static int decision_step(struct store *store, const struct command *command,
         return command_error(error, rc, "decision step");
     struct publisher_state *publisher =
         machine_publisher(store, step.publisher_id);
-    struct hot none = {0};
+    struct progress none = {0};
     if (publisher == NULL)
         result->code = ERR_NOT_FOUND;
     else if (count_of(&none, step.state) == NULL ||

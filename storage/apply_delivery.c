@@ -1,14 +1,14 @@
-/* Who may be sent what, and when: grants, intents, withdrawals, takeovers.
+/* Applies the commands that open and close positions: grants, intents, withdrawals
+ * and takeovers.
  *
  *     not examined --grant--> open --outcome--> out, or exc
  *          |                  |  ^
  *          +--grant--> filtered  |
  *                             |  +--intent--- retrying
- *                             +----withdraw---> retrying, due at once
- */
+ *                             +----withdraw---> retrying, due at once */
 #include "storage/apply.h"
 #include "storage/change_log.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/log_walk.h"
 
 /* ---- Grant ---- */
@@ -24,8 +24,8 @@ static bool ascending_within(const uint64_t *positions, uint32_t count,
     return true;
 }
 
-/* No position is both opened and parked, and no key is opened behind a
- * position of it that is parked. */
+/* Checks that no position is both opened and parked, and that no message is opened
+ * after a parked one with the same key. */
 static bool parked_well_formed(const struct command_grant *grant)
 {
     for (uint32_t i = 0; i < grant->parked_count; i++) {
@@ -72,12 +72,14 @@ static bool grant_well_formed(const struct command_grant *grant)
            parked_well_formed(grant) && discarded_well_formed(grant);
 }
 
-/* The proposer has counted the positions; a count that cannot be would spoil
- * the backlog for good. */
+/* Checks the proposer's count of positions. A wrong count would corrupt the backlog
+ * permanently. */
 static bool grant_adds_up(const struct command_grant *grant,
-                          const struct topic_row *topic, const struct hot *hot)
+                          const struct topic_row *topic,
+                          const struct progress *progress)
 {
-    uint64_t left = hot_entered(hot, topic->messages) - hot->passed;
+    uint64_t left =
+        progress_entered(progress, topic->messages) - progress->passed;
     return grant->upto == topic->last_position ? grant->examined == left
                                                : grant->examined <= left;
 }
@@ -89,39 +91,41 @@ static int grant_check(const struct store *store,
         machine_publisher(store, grant->publisher_id);
     if (publisher == NULL)
         return ERR_STALE;
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
     if (!grant_well_formed(grant) ||
         (grant->parked_count > 0 && publisher->ordering != ORDERING_KEY))
         return ERR_INVALID;
-    /* Of a message that was refused, or granted with another one's turn. */
-    if (grant->from != hot->next || grant->upto > topic->row.last_position)
+    /* Its message was refused, or an earlier grant has covered it. */
+    if (grant->from != progress->next || grant->upto > topic->row.last_position)
         return ERR_STALE;
     if (publisher->paused ||
-        grant->open_count > BOUND_OPEN_POSITIONS - hot->open_count)
+        grant->open_count > BOUND_OPEN_POSITIONS - progress->open_count)
         return ERR_CONFLICT;
-    if (publisher->ordering != ORDERING_KEY && hot->parked > 0)
+    if (publisher->ordering != ORDERING_KEY && progress->parked > 0)
         return ERR_CONFLICT;
     if (publisher->ordering == ORDERING_STRICT && grant->open_count > 0 &&
         order_holds_strict(publisher))
         return ERR_CONFLICT;
-    return grant_adds_up(grant, &topic->row, hot) ? 0 : ERR_INVALID;
+    return grant_adds_up(grant, &topic->row, progress) ? 0 : ERR_INVALID;
 }
 
-/* One that ends before the topic's last position and leaves nothing to examine:
- * what stood behind it must have expired, before the publisher came. */
+/* Checks a grant that leaves nothing to examine but ends before the topic's last
+ * position. That is valid only if the later messages expired before the publisher
+ * was created. */
 static int grant_check_end(struct store *store,
                            const struct publisher_state *publisher,
                            const struct command_grant *grant, int *ret_code,
                            struct error *error)
 {
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
     struct log_walk walk = {0};
     struct log_pair pair;
     int rc = 0;
     if (grant->upto == topic->row.last_position ||
-        grant->examined < hot_entered(hot, topic->row.messages) - hot->passed)
+        grant->examined <
+            progress_entered(progress, topic->row.messages) - progress->passed)
         return 0;
     if (topic->fresh_count == 0) {
         rc = log_walk_open(&store->transaction, topic->id, grant->upto + 1,
@@ -135,15 +139,16 @@ static int grant_check_end(struct store *store,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* None of the keys to be opened is held. */
+/* Checks that the grant opens no key that is held. */
 static int grant_check_keys(struct store *store,
                             const struct publisher_state *publisher,
                             const struct command_grant *grant, int *ret_code,
                             struct error *error)
 {
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     if (publisher->ordering != ORDERING_KEY || grant->open_keys == NULL ||
-        hot->ordered_waits + hot->ordered_stuck + hot->parked == 0)
+        progress->ordered_waits + progress->ordered_stuck + progress->parked ==
+            0)
         return 0;
     for (uint32_t i = 0; i < grant->open_count; i++) {
         struct blocked_row row;
@@ -161,8 +166,8 @@ static int grant_check_keys(struct store *store,
     return 0;
 }
 
-/* What was discarded before its turn has the only rows at or behind `next`:
- * they must be those that the proposer has seen. */
+/* Checks that the proposer has seen exactly the messages that were discarded before
+ * their turn. Only those have rows at or above `next`. */
 static int grant_check_discarded(struct store *store,
                                  const struct publisher_state *publisher,
                                  const struct command_grant *grant,
@@ -173,18 +178,18 @@ static int grant_check_discarded(struct store *store,
     struct key prefix = key_of_u32(publisher->id);
     uint32_t count = 0;
     int rc = 0;
-    if (publisher->hot.ahead > 0)
-        rc = cursor_open(&store->transaction, DATABASE_EXCEPTION, &cursor,
-                         error);
-    if (rc == 0 && publisher->hot.ahead > 0)
+    if (publisher->progress.ahead > 0)
+        rc =
+            cursor_open(&store->transaction, DATABASE_DELIVERY, &cursor, error);
+    if (rc == 0 && publisher->progress.ahead > 0)
         rc = cursor_seek(&cursor, key_slice(&from), error);
-    while (rc == 0 && publisher->hot.ahead > 0 &&
+    while (rc == 0 && publisher->progress.ahead > 0 &&
            cursor_within(&cursor, key_slice(&prefix))) {
         uint32_t owner;
         uint64_t position;
         rc = key_read_position(cursor.key, &owner, &position);
         if (rc != 0)
-            rc = record_error(error, rc, DATABASE_EXCEPTION, cursor.key);
+            rc = record_error(error, rc, DATABASE_DELIVERY, cursor.key);
         if (rc != 0 || position > grant->upto)
             break;
         if (count == grant->discarded_count ||
@@ -206,25 +211,26 @@ static int grant_carry_out(struct store *store,
                            const struct command_grant *grant,
                            struct error *error)
 {
-    struct hot *hot = &publisher->hot;
+    struct progress *progress = &publisher->progress;
     int rc = 0;
     for (uint32_t i = 0; i < grant->open_count; i++) {
         uint64_t key = grant->open_keys == NULL ? 0 : grant->open_keys[i];
         bool ordered = publisher->ordering == ORDERING_STRICT ||
                        (publisher->ordering == ORDERING_KEY && key != 0);
-        hot_open(hot, (struct open_position){.position = grant->open[i],
-                                             .attempt = 1,
-                                             .ordered = ordered,
-                                             .key = ordered ? key : 0});
+        progress_add_open(progress,
+                          (struct open_position){.position = grant->open[i],
+                                                 .attempt = 1,
+                                                 .ordered = ordered,
+                                                 .key = ordered ? key : 0});
     }
     for (uint32_t i = 0; rc == 0 && i < grant->parked_count; i++)
         rc = order_park(store, publisher, grant->parked_keys[i],
                         grant->parked[i], error);
-    hot->next = grant->upto + 1;
-    hot->passed += grant->examined;
-    hot->ahead -= grant->discarded_count;
-    hot->filtered += grant->examined - grant->open_count - grant->parked_count -
-                     grant->discarded_count;
+    progress->next = grant->upto + 1;
+    progress->passed += grant->examined;
+    progress->ahead -= grant->discarded_count;
+    progress->filtered += grant->examined - grant->open_count -
+                          grant->parked_count - grant->discarded_count;
     machine_touch_publisher(store, publisher);
     return rc;
 }
@@ -252,7 +258,7 @@ int apply_grant(struct store *store, const struct command *command,
     result->id = publisher->id;
     result->count = grant.open_count;
     rc = grant_carry_out(store, publisher, &grant, error);
-    /* Whatever lies below `next` can be found in LMDB, at any time. */
+    /* Every message below `next` must be readable from LMDB at any time. */
     if (rc == 0 && store->gathered.count > 0 &&
         grant.upto >= store->gathered.notes[0].id)
         rc = machine_write_messages(store, error);
@@ -265,29 +271,29 @@ int apply_grant(struct store *store, const struct command *command,
 static int intend(struct store *store, struct publisher_state *publisher,
                   uint64_t position, uint32_t *count, struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     bool kept = false;
-    if (hot_find(&publisher->hot, position) != NULL)
+    if (progress_find_open(&publisher->progress, position) != NULL)
         return 0;
-    int rc = exception_get(&store->transaction, publisher->id, position, &row,
-                           error);
+    int rc = delivery_row_get(&store->transaction, publisher->id, position,
+                              &row, error);
     if (rc == ERR_NOT_FOUND || (rc == 0 && row.state != DELIVERY_RETRYING))
         return 0;
     if (rc == 0)
-        rc = exception_open(&store->transaction, publisher->id, position, &row,
-                            &kept, error);
+        rc = delivery_row_open(&store->transaction, publisher->id, position,
+                               &row, &kept, error);
     if (rc == 0)
         rc = order_free(store, publisher, position, &row, error);
     if (rc != 0)
         return rc;
-    hot_open(&publisher->hot,
-             (struct open_position){.position = position,
-                                    .attempt = row.attempts + 1,
-                                    .doubt = row.doubt,
-                                    .ordered = row.ordered,
-                                    .recorded = kept,
-                                    .key = row.key});
-    publisher->hot.retrying--;
+    progress_add_open(&publisher->progress,
+                      (struct open_position){.position = position,
+                                             .attempt = row.attempts + 1,
+                                             .doubt = row.doubt,
+                                             .ordered = row.ordered,
+                                             .recorded = kept,
+                                             .key = row.key});
+    publisher->progress.retrying--;
     (*count)++;
     return 0;
 }
@@ -306,7 +312,7 @@ int apply_intent(struct store *store, const struct command *command,
         return 0;
     }
     if (publisher->paused ||
-        intent.count > BOUND_OPEN_POSITIONS - publisher->hot.open_count) {
+        intent.count > BOUND_OPEN_POSITIONS - publisher->progress.open_count) {
         result->code = ERR_CONFLICT;
         return 0;
     }
@@ -322,14 +328,14 @@ int apply_intent(struct store *store, const struct command *command,
 /* ---- Withdraw, takeover ---- */
 
 int row_of_open(struct store *store, uint32_t publisher_id,
-                const struct open_position *open, struct exception_row *ret_row,
+                const struct open_position *open, struct delivery_row *ret_row,
                 struct error *error)
 {
-    *ret_row = (struct exception_row){0};
+    *ret_row = (struct delivery_row){0};
     int rc = 0;
     if (open->recorded)
-        rc = exception_get(&store->transaction, publisher_id, open->position,
-                           ret_row, error);
+        rc = delivery_row_get(&store->transaction, publisher_id, open->position,
+                              ret_row, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, ERR_CORRUPT,
                          "database exc lacks position %llu of publisher %u",
@@ -345,19 +351,19 @@ int row_of_open(struct store *store, uint32_t publisher_id,
 static int withdraw(struct store *store, struct publisher_state *publisher,
                     struct open_position *open, struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
     row.state = DELIVERY_RETRYING;
     row.attempts = open->attempt - 1;
     row.due_ms = store->proposed_ms;
-    rc = exception_put(&store->transaction, machine_scratch(store),
-                       publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store),
+                          publisher->id, open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
-    hot_shut(&publisher->hot, open);
-    publisher->hot.retrying++;
+    progress_remove_open(&publisher->progress, open);
+    publisher->progress.retrying++;
     return rc;
 }
 
@@ -376,7 +382,7 @@ int apply_withdraw(struct store *store, const struct command *command,
     }
     for (uint32_t i = 0; rc == 0 && i < back.count; i++) {
         struct open_position *open =
-            hot_find(&publisher->hot, back.positions[i]);
+            progress_find_open(&publisher->progress, back.positions[i]);
         if (open == NULL)
             continue;
         rc = withdraw(store, publisher, open, error);
@@ -392,15 +398,15 @@ static int park_ambiguous(struct store *store,
                           struct publisher_state *publisher,
                           const struct open_position *open, struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
     row.state = DELIVERY_AMBIGUOUS;
     row.doubt = true;
     row.attempts = open->attempt;
-    rc = exception_put(&store->transaction, machine_scratch(store),
-                       publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store),
+                          publisher->id, open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
     return rc == 0
@@ -408,24 +414,24 @@ static int park_ambiguous(struct store *store,
                : rc;
 }
 
-/* What the old leader had open may have been sent or not: once more then and
- * marked, or never again before a person has decided. */
+/* The old leader may or may not have sent its open messages. They are sent again
+ * with a mark; under AT_MOST_ONCE they become ambiguous, and a user decides. */
 static int take_over(struct store *store, struct publisher_state *publisher,
                      struct error *error)
 {
-    struct hot *hot = &publisher->hot;
+    struct progress *progress = &publisher->progress;
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < hot->open_count; i++) {
+    for (uint32_t i = 0; rc == 0 && i < progress->open_count; i++) {
         if (publisher->guarantee == AT_MOST_ONCE) {
-            rc = park_ambiguous(store, publisher, &hot->open[i], error);
+            rc = park_ambiguous(store, publisher, &progress->open[i], error);
         } else {
-            hot->open[i].doubt = true;
-            hot->open[i].attempt++;
+            progress->open[i].doubt = true;
+            progress->open[i].attempt++;
         }
     }
     if (publisher->guarantee == AT_MOST_ONCE) {
-        hot->ambiguous += hot->open_count;
-        hot->open_count = 0;
+        progress->ambiguous += progress->open_count;
+        progress->open_count = 0;
     }
     machine_touch_publisher(store, publisher);
     return rc;
@@ -447,9 +453,9 @@ int apply_takeover(struct store *store, const struct command *command,
     struct publisher_state *publisher;
     for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(
                                           store, 0, &id)) != NULL;) {
-        if (publisher->hot.open_count == 0)
+        if (publisher->progress.open_count == 0)
             continue;
-        result->count += publisher->hot.open_count;
+        result->count += publisher->progress.open_count;
         rc = take_over(store, publisher, error);
     }
     return rc;

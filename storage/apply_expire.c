@@ -1,26 +1,26 @@
-/* Retention: what nobody needs any more goes, with all that is known of it.
- * Counters stay: what was delivered was delivered. */
+/* Applies retention: removes messages that no publisher needs any more, with all
+ * their rows. The publishers' counters stay as they are. */
 #include "storage/apply.h"
 #include "storage/change_log.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/expiry.h"
 #include "storage/log_walk.h"
 #include "storage/outcome.h"
 
-/* ---- What publishers know ---- */
+/* ---- The publishers' rows ---- */
 
-static int exception_forget(struct store *store, uint32_t publisher_id,
-                            uint64_t position, struct error *error)
+static int delivery_row_forget(struct store *store, uint32_t publisher_id,
+                               uint64_t position, struct error *error)
 {
-    struct exception_row row;
-    int rc =
-        exception_get(&store->transaction, publisher_id, position, &row, error);
+    struct delivery_row row;
+    int rc = delivery_row_get(&store->transaction, publisher_id, position, &row,
+                              error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    rc = exception_unindex(&store->transaction, publisher_id, position, &row,
-                           error);
-    return rc == 0 ? exception_delete(&store->transaction, publisher_id,
-                                      position, error)
+    rc = delivery_row_unindex(&store->transaction, publisher_id, position, &row,
+                              error);
+    return rc == 0 ? delivery_row_delete(&store->transaction, publisher_id,
+                                         position, error)
                    : rc;
 }
 
@@ -31,7 +31,7 @@ static int publishers_forget(struct store *store, const struct expiry *expiry,
     for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++) {
         uint32_t id = expiry->publishers[i].id;
         for (uint32_t k = 0; rc == 0 && k < expiry->count; k++)
-            rc = exception_forget(store, id, positions[k], error);
+            rc = delivery_row_forget(store, id, positions[k], error);
         if (rc == 0)
             rc = outcome_remove(&store->transaction, machine_scratch(store), id,
                                 positions, expiry->count, error);
@@ -41,16 +41,16 @@ static int publishers_forget(struct store *store, const struct expiry *expiry,
 
 /* ---- The topic's log ---- */
 
-/* A run before and after: what is left of it moves to where it now begins. */
+/* A run that loses positions. The rest is stored under its new first position. */
 struct run_change {
     struct key key;
     struct log_pair pairs[RUN_POSITIONS_MAX];
-    uint32_t count; /* That stay. */
+    uint32_t count; /* The number of pairs that stay. */
     uint32_t gone;
 };
 
-/* The run that holds expired[0]. */
-static int run_look(struct store *store, uint32_t topic_id,
+/* Reads the run that holds expired[0], and works out what is left of it. */
+static int run_plan(struct store *store, uint32_t topic_id,
                     const struct expired *expired, uint32_t count,
                     struct run_change *ret_change, struct error *error)
 {
@@ -82,7 +82,7 @@ static int runs_shorten(struct store *store, uint32_t topic_id,
 {
     struct run_change change;
     while (count > 0) {
-        int rc = run_look(store, topic_id, expired, count, &change, error);
+        int rc = run_plan(store, topic_id, expired, count, &change, error);
         if (rc == 0)
             rc = record_delete(&store->transaction, DATABASE_LOG,
                                key_slice(&change.key), error);
@@ -167,13 +167,13 @@ static struct expiry_publisher *publishers_of(struct store *store,
     struct publisher_state *publisher;
     for (uint32_t id = 0;
          (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
-        list[(*ret_count)++] =
-            (struct expiry_publisher){.id = id, .hot = &publisher->hot};
+        list[(*ret_count)++] = (struct expiry_publisher){
+            .id = id, .progress = &publisher->progress};
     return list;
 }
 
-/* The topic's own rule is known here; the node's default only to the one that
- * proposes. */
+/* Checks the cutoff against the topic's own retention. Only the proposer knows the
+ * node's default. */
 static bool cutoff_allowed(const struct store *store,
                            const struct topic_state *topic, uint64_t cutoff_ms)
 {
@@ -211,10 +211,10 @@ int apply_expire(struct store *store, const struct command *command,
                               (EXPIRE_MAX + 1) * sizeof(struct expired)),
     };
     expiry.publishers = publishers_of(store, topic, &expiry.publisher_count);
-    /* What this entry has published is in memory only, and too young. */
+    /* Messages of this entry are still in memory only, and too young to expire. */
     rc = machine_write_messages(store, error);
     if (rc == 0)
-        rc = expiry_look(&store->transaction, &expiry, error);
+        rc = expiry_scan(&store->transaction, &expiry, error);
     if (rc == 0 && expiry.count > 0)
         rc = expire(store, topic, &expiry, error);
     if (rc == 0 && expiry.count > 0)

@@ -1,25 +1,23 @@
-/* What is remembered of requests with a key: idempotency.h.
+/* Stores the results of requests with an idempotency key (idempotency.h).
  *
- * A key that has expired counts no more, whether its rows are still there or
- * not. They go when others come: each keyed request removes the oldest expired
- * ones, more than the one that it may add, so that what has expired never
- * keeps a request out and nothing else need clear it away. Since the log's
- * clock never runs back, the order of `idem_time` is the order in which keys
- * came.
+ * An expired key is ignored even if its rows still exist. Each request with a key
+ * removes a few of the oldest expired ones, more than the one that it adds, so that
+ * no other cleanup is needed. The log's clock never runs back, so `idem_time` has
+ * the keys in the order of their arrival.
  *
- * While a commit is under way, a key that neither the last commit nor a request
- * since then knows is new. Its request does not wait: what it removes is removed
- * later.
+ * During a commit, a key is new if neither the last commit nor a later request has
+ * it. Its request then does not wait for the commit, and the removal of expired keys
+ * is deferred.
  *
- * Rows are written at once, not at the entry's end: the next command of the
- * entry may be the same request. */
+ * Rows are written at once, not at the end of the entry, because the next command
+ * may repeat the request. */
 #include "storage/apply.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
 
 enum {
     EXPIRED_A_REQUEST = 4,
-    RECENT_KEYS_MAX = 16 * 1024, /* That are searched one by one. */
+    RECENT_KEYS_MAX = 16 * 1024, /* The limit of a linear search. */
 };
 
 static int forget(struct store *store, struct slice key, uint64_t until_ms,
@@ -34,8 +32,8 @@ static int forget(struct store *store, struct slice key, uint64_t until_ms,
     return rc;
 }
 
-/* The oldest key that is kept until `from_ms` at least, as its record in `idem_time`,
- * which is copied because the record is about to be deleted. ERR_END. */
+/* Finds the oldest key that expires at or after `from_ms`, and copies its key in
+ * `idem_time`, because the caller deletes that row. Errors: ERR_END. */
 static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key,
                   struct error *error)
 {
@@ -89,7 +87,7 @@ int idempotency_set_clock(struct store *store, struct error *error)
         if (rc != 0)
             return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME,
                                 key_slice(&time_key));
-        if (until_ms == UINT64_MAX) /* Those of recovered messages come last. */
+        if (until_ms == UINT64_MAX) /* Keys of recovered messages come last. */
             return 0;
         rc = forget(store, key, until_ms, error);
         if (rc != 0)
@@ -98,7 +96,7 @@ int idempotency_set_clock(struct store *store, struct error *error)
     return rc == ERR_END ? 0 : rc;
 }
 
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 static int find(struct transaction *transaction, struct slice key,
                 struct idempotency_row *ret_row, struct error *error)
 {
@@ -153,9 +151,11 @@ void idempotency_committed(struct store *store)
     keys->committing = 0;
 }
 
-/* Looks into the last commit; *ret_new is false if that cannot tell. */
-static int look_back(struct store *store, struct transaction *past,
-                     struct slice key, bool *ret_new, struct error *error)
+/* Looks the key up in the last commit. *ret_new is false if it is not certain that
+ * the key is new. */
+static int check_last_commit(struct store *store, struct transaction *past,
+                             struct slice key, bool *ret_new,
+                             struct error *error)
 {
     struct idempotency_row row = {0};
     uint64_t count = 0;
@@ -180,7 +180,7 @@ static int is_surely_new(struct store *store, struct slice key, bool *ret_new,
     int rc = transaction_begin(store->environment, false, &past, error);
     if (rc != 0)
         return rc == ERR_BUSY ? 0 : rc;
-    rc = look_back(store, &past, key, ret_new, error);
+    rc = check_last_commit(store, &past, key, ret_new, error);
     transaction_abort(&past);
     return rc;
 }
@@ -210,7 +210,7 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms,
 
 /* ---- Requests ---- */
 
-/* The key of a deleted topic is a new one: its messages are gone. */
+/* A key of a deleted topic counts as new, because its messages are gone. */
 static bool is_valid(struct store *store, const struct idempotency_row *row)
 {
     return row->until_ms > store->global.clock_ms &&
@@ -248,8 +248,8 @@ static int check(struct store *store, const struct idempotency *request,
     return rc;
 }
 
-/* Time alone never removes the key of a recovered message: its host may go on
- * listing it. COMMAND_RECOVERY_FORGET does. */
+/* The key of a recovered message does not expire, because its host may go on listing
+ * the message. COMMAND_RECOVERY_FORGET removes it. */
 static uint64_t kept_until(const struct store *store,
                            const struct idempotency *request)
 {

@@ -1,34 +1,35 @@
-/* What holds its place in an order, and what is parked behind it.
+/* Counts the deliveries that keep their place in an ordering, and parks the messages
+ * behind them.
  *
  *     ordered and RETRYING   --> waits: holds up ORDERING_STRICT, and its key
  *     ordered and AMBIGUOUS  --> stuck: the same, with POISON_BLOCK
  *     behind a held key      --> parked: counted in the key's row
  *
- * While a key is parked, all of its messages that are granted are parked, so
- * that between its first parked position and `next` all of them are, save what
- * a person has discarded or retried. */
+ * Once a key has a parked message, all its later messages are parked when they are
+ * granted. So all its messages from the first parked position up to `next` are
+ * parked, except those that a user has discarded or retried. */
 #include "storage/apply.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 
-/* How far a look for the next head goes. What waits together was open
- * together, and so is near. */
+/* The limit of the search for the next head. Messages that wait together were open
+ * together, so they are close to each other. */
 enum { HEAD_LOOKS_MAX = BOUND_OPEN_POSITIONS };
 
 bool order_holds_strict(const struct publisher_state *publisher)
 {
-    return publisher->hot.ordered_waits > 0 ||
-           (publisher->hot.ordered_stuck > 0 &&
+    return publisher->progress.ordered_waits > 0 ||
+           (publisher->progress.ordered_stuck > 0 &&
             publisher->on_poison == POISON_BLOCK);
 }
 
-static bool holds_place(const struct exception_row *row)
+static bool holds_place(const struct delivery_row *row)
 {
     return row->ordered && (row->state == DELIVERY_RETRYING ||
                             row->state == DELIVERY_AMBIGUOUS);
 }
 
 int order_hold(struct store *store, struct publisher_state *publisher,
-               uint64_t position, const struct exception_row *row,
+               uint64_t position, const struct delivery_row *row,
                struct error *error)
 {
     struct blocked_row blocked;
@@ -36,7 +37,8 @@ int order_hold(struct store *store, struct publisher_state *publisher,
     uint64_t key = row->key;
     if (!holds_place(row))
         return 0;
-    ++*(waits ? &publisher->hot.ordered_waits : &publisher->hot.ordered_stuck);
+    ++*(waits ? &publisher->progress.ordered_waits
+              : &publisher->progress.ordered_stuck);
     if (key == 0)
         return 0;
     int rc =
@@ -51,26 +53,26 @@ int order_hold(struct store *store, struct publisher_state *publisher,
                        error);
 }
 
-/* The first position above the old head that holds the key's place. 0: none
- * near. */
+/* Finds the first position from `from` on that holds the key; 0 if there is none
+ * within the limit. */
 static int next_head(struct store *store, struct publisher_state *publisher,
                      uint64_t key, uint64_t from, uint64_t *ret_head,
                      struct error *error)
 {
     *ret_head = 0;
     for (int i = 0; i < HEAD_LOOKS_MAX; i++) {
-        struct exception_row row;
+        struct delivery_row row;
         uint64_t position;
         int rc = key_index_next(&store->transaction, publisher->topic_id, key,
                                 from, &position, error);
         if (rc == 0)
-            rc = exception_get(&store->transaction, publisher->id, position,
-                               &row, error);
+            rc = delivery_row_get(&store->transaction, publisher->id, position,
+                                  &row, error);
         else if (rc == ERR_END)
             return 0;
-        /* The row of what is open tells what it was before. */
+        /* The row of an open position still has its earlier state. */
         if (rc == 0 && holds_place(&row) && row.key == key &&
-            hot_find(&publisher->hot, position) == NULL) {
+            progress_find_open(&publisher->progress, position) == NULL) {
             *ret_head = position;
             return 0;
         }
@@ -82,7 +84,7 @@ static int next_head(struct store *store, struct publisher_state *publisher,
 }
 
 int order_free(struct store *store, struct publisher_state *publisher,
-               uint64_t position, const struct exception_row *row,
+               uint64_t position, const struct delivery_row *row,
                struct error *error)
 {
     struct blocked_row blocked;
@@ -90,7 +92,8 @@ int order_free(struct store *store, struct publisher_state *publisher,
     uint64_t key = row->key;
     if (!holds_place(row))
         return 0;
-    --*(waits ? &publisher->hot.ordered_waits : &publisher->hot.ordered_stuck);
+    --*(waits ? &publisher->progress.ordered_waits
+              : &publisher->progress.ordered_stuck);
     if (key == 0)
         return 0;
     int rc =
@@ -126,7 +129,7 @@ int order_park(struct store *store, struct publisher_state *publisher,
     uint64_t old_first = blocked.first_parked;
     if (blocked.parked++ == 0)
         blocked.first_parked = position;
-    publisher->hot.parked++;
+    publisher->progress.parked++;
     return blocked_put(&store->transaction, machine_scratch(store),
                        publisher->id, key, old_first, &blocked, error);
 }
@@ -138,11 +141,11 @@ int order_unpark(struct store *store, struct publisher_state *publisher,
     struct blocked_row blocked = *row;
     int rc = 0;
     blocked.parked -= count;
-    publisher->hot.parked -= count;
+    publisher->progress.parked -= count;
     if (blocked.parked == 0)
         blocked.first_parked = 0;
     else if (from > blocked.first_parked)
-        rc = parked_next(&store->transaction, &publisher->hot,
+        rc = parked_next(&store->transaction, &publisher->progress,
                          publisher->topic_id, publisher->id, key, from,
                          &blocked.first_parked, error);
     if (rc == ERR_END)
@@ -170,13 +173,13 @@ static int unpark_check(struct store *store,
     if (unpark->from != row->first_parked)
         *ret_code = ERR_STALE;
     else if (unpark->upto < unpark->from ||
-             unpark->upto >= publisher->hot.next || unpark->examined == 0 ||
-             unpark->examined > row->parked ||
+             unpark->upto >= publisher->progress.next ||
+             unpark->examined == 0 || unpark->examined > row->parked ||
              unpark->open_count > unpark->examined)
         *ret_code = ERR_INVALID;
     else if (publisher->paused ||
              unpark->open_count >
-                 BOUND_OPEN_POSITIONS - publisher->hot.open_count)
+                 BOUND_OPEN_POSITIONS - publisher->progress.open_count)
         *ret_code = ERR_CONFLICT;
     else if (publisher->ordering == ORDERING_KEY &&
              blocked_waits(row, publisher->on_poison))
@@ -191,8 +194,8 @@ static int unpark_check(struct store *store,
     return rc;
 }
 
-/* That the positions named are the key's parked ones, and as many as said. A
- * proposer that has counted before the last discard is told so. */
+/* Checks that the command names exactly the key's parked positions. The result is
+ * ERR_STALE if one was discarded after the proposer counted them. */
 static int unpark_walk(struct store *store, struct publisher_state *publisher,
                        const struct command_unpark *unpark, int *ret_code,
                        struct error *error)
@@ -201,7 +204,7 @@ static int unpark_walk(struct store *store, struct publisher_state *publisher,
     uint32_t opened = 0;
     for (uint32_t i = 0; i < unpark->examined; i++) {
         uint64_t position;
-        int rc = parked_next(&store->transaction, &publisher->hot,
+        int rc = parked_next(&store->transaction, &publisher->progress,
                              publisher->topic_id, publisher->id, unpark->key,
                              from, &position, error);
         if (rc == ERR_END || (rc == 0 && position > unpark->upto)) {
@@ -224,16 +227,17 @@ static int unpark_carry_out(struct store *store,
                             const struct command_unpark *unpark,
                             const struct blocked_row *row, struct error *error)
 {
-    struct hot *hot = &publisher->hot;
+    struct progress *progress = &publisher->progress;
     bool ordered = publisher->ordering != ORDERING_NONE;
     int rc = order_unpark(store, publisher, unpark->key, row, unpark->examined,
                           unpark->upto + 1, error);
     for (uint32_t i = 0; i < unpark->open_count; i++)
-        hot_open(hot, (struct open_position){.position = unpark->open[i],
+        progress_add_open(
+            progress, (struct open_position){.position = unpark->open[i],
                                              .attempt = 1,
                                              .ordered = ordered,
                                              .key = ordered ? unpark->key : 0});
-    hot->filtered += unpark->examined - unpark->open_count;
+    progress->filtered += unpark->examined - unpark->open_count;
     machine_touch_publisher(store, publisher);
     return rc;
 }

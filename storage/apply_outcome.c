@@ -1,12 +1,12 @@
-/* What came of open positions. Successes go to the runs of `out`, all of a
- * command together; everything else, and whatever took more than one attempt,
- * has a row in `exc` with its attempts. */
+/* Applies the outcomes of open positions. A command's successes are written together
+ * to the runs of `out`. A failure, or a success after several attempts, gets a row
+ * with its attempts in `exc`. */
 #include "storage/apply.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/failure.h"
 #include "storage/outcome.h"
 
-/* The attempt as it counts: number and doubt are the store's knowledge. */
+/* Returns the attempt with the store's own number and duplicate mark. */
 static struct attempt attempt_of(const struct outcome *outcome,
                                  const struct open_position *open)
 {
@@ -16,20 +16,21 @@ static struct attempt attempt_of(const struct outcome *outcome,
     return attempt;
 }
 
-/* What was held, or never sent, has used up no attempt. */
+/* Returns whether the outcome uses up an attempt. A held or unsent message does not. */
 static bool counts(const struct outcome *outcome)
 {
     return !outcome->uncounted || outcome->state == DELIVERY_DELIVERED ||
            outcome->state == DELIVERY_AMBIGUOUS;
 }
 
-static int exception_record(struct store *store,
-                            struct publisher_state *publisher,
-                            const struct outcome *outcome,
-                            const struct open_position *open,
-                            const struct attempt *attempt, struct error *error)
+static int delivery_row_record(struct store *store,
+                               struct publisher_state *publisher,
+                               const struct outcome *outcome,
+                               const struct open_position *open,
+                               const struct attempt *attempt,
+                               struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     int rc = row_of_open(store, publisher->id, open, &row, error);
     if (rc != 0)
         return rc;
@@ -40,8 +41,8 @@ static int exception_record(struct store *store,
     row.holds = outcome->held ? row.holds + 1 : 0;
     if (outcome->state == DELIVERY_RETRYING)
         row.due_ms = outcome->next_attempt_ms;
-    rc = exception_put(&store->transaction, machine_scratch(store),
-                       publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store),
+                          publisher->id, open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
     if (rc == 0 && outcome->state != DELIVERY_RETRYING)
@@ -74,24 +75,24 @@ static void count_flow(struct flow *flow, enum delivery_state state,
     flow->duration_ms += attempt->duration_ms;
 }
 
-static void count_outcome(struct hot *hot, enum delivery_state state,
+static void count_outcome(struct progress *progress, enum delivery_state state,
                           const struct attempt *attempt, uint64_t now_ms)
 {
     if (state == DELIVERY_DELIVERED) {
-        hot->delivered++;
-        hot->last_delivered_ms = now_ms;
+        progress->delivered++;
+        progress->last_delivered_ms = now_ms;
         return;
     }
     if (state == DELIVERY_RETRYING)
-        hot->retrying++;
+        progress->retrying++;
     else if (state == DELIVERY_DEAD)
-        hot->dead++;
+        progress->dead++;
     else
-        hot->ambiguous++;
-    hot_set_error(hot, now_ms, attempt);
+        progress->ambiguous++;
+    progress_set_error(progress, now_ms, attempt);
 }
 
-/* What one command has settled, written together. */
+/* The outcomes of one command, which are written together. */
 struct settling {
     uint32_t delivered_count; /* In store->settled. */
     struct failures failures;
@@ -111,10 +112,11 @@ static int settle(struct store *store, struct publisher_state *publisher,
         failures_note(&settling->failures, outcome->state, &attempt);
     if (outcome->state != DELIVERY_DELIVERED || open->attempt > 1 ||
         open->recorded)
-        rc = exception_record(store, publisher, outcome, open, &attempt, error);
-    count_outcome(&publisher->hot, outcome->state, &attempt, now_ms);
+        rc = delivery_row_record(store, publisher, outcome, open, &attempt,
+                                 error);
+    count_outcome(&publisher->progress, outcome->state, &attempt, now_ms);
     count_flow(&publisher->flow.since, outcome->state, &attempt);
-    hot_shut(&publisher->hot, open);
+    progress_remove_open(&publisher->progress, open);
     return rc;
 }
 
@@ -135,7 +137,7 @@ int apply_outcomes(struct store *store, const struct command *command,
     for (uint32_t i = 0; rc == 0 && i < outcomes.count; i++) {
         const struct outcome *outcome = &outcomes.outcomes[i];
         struct open_position *open =
-            hot_find(&publisher->hot, outcome->position);
+            progress_find_open(&publisher->progress, outcome->position);
         if (open == NULL)
             continue;
         rc = settle(store, publisher, outcome, open, &settling, error);

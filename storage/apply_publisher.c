@@ -1,4 +1,4 @@
-/* Publishers come, pause and go. */
+/* Creates, changes, pauses and deletes publishers. */
 #include "storage/apply.h"
 #include "storage/failure.h"
 
@@ -6,7 +6,7 @@ enum { PAUSE_REASON_MAX = 255 };
 
 /* ---- Create ---- */
 
-/* What the store itself relies on; the door checks the rest. */
+/* Checks what the store itself relies on. The API checks the rest. */
 static bool options_valid(const struct publisher_options *options)
 {
     return options->target.length > 0 &&
@@ -14,35 +14,35 @@ static bool options_valid(const struct publisher_options *options)
            options->description.length <= BOUND_DESCRIPTION;
 }
 
-static int triple_taken(struct store *store, struct key triple, bool *ret_taken,
-                        struct error *error)
+static int target_taken(struct store *store, struct key target_key,
+                        bool *ret_taken, struct error *error)
 {
     struct slice content;
-    int rc = record_get(&store->transaction, DATABASE_TRIPLE,
-                        key_slice(&triple), &content, error);
+    int rc = record_get(&store->transaction, DATABASE_TARGET,
+                        key_slice(&target_key), &content, error);
     *ret_taken = rc == 0;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Behind the last message, or at the oldest one that is still kept. */
-static void hot_begin(struct hot *hot, const struct topic_row *topic,
-                      bool from_now)
+/* Starts the publisher after the topic's last message, or at its oldest one. */
+static void progress_begin(struct progress *progress,
+                           const struct topic_row *topic, bool from_now)
 {
     bool empty = topic->first_position == 0;
     if (from_now || empty) {
-        hot->start = topic->last_position + 1;
-        hot->start_count = topic->messages;
+        progress->start = topic->last_position + 1;
+        progress->start_count = topic->messages;
     } else {
-        hot->start = topic->first_position;
-        hot->start_count = topic->gone;
+        progress->start = topic->first_position;
+        progress->start_count = topic->gone;
     }
-    hot->next = hot->start;
+    progress->next = progress->start;
 }
 
 static int publisher_insert(struct store *store,
                             struct publisher_state *publisher,
-                            const struct publisher_row *row, struct key triple,
-                            struct error *error)
+                            const struct publisher_row *row,
+                            struct key target_key, struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     struct key key = key_of_u32(publisher->id);
@@ -56,14 +56,14 @@ static int publisher_insert(struct store *store,
     if (rc != 0)
         return rc;
     encoder_u32(machine_scratch(store), publisher->id);
-    rc = record_insert(transaction, DATABASE_TRIPLE, key_slice(&triple),
+    rc = record_insert(transaction, DATABASE_TARGET, key_slice(&target_key),
                        encoder_slice(&store->scratch), error);
-    return rc == 0 ? machine_put_hot(store, publisher, error) : rc;
+    return rc == 0 ? machine_put_progress(store, publisher, error) : rc;
 }
 
 static int create(struct store *store, const struct command *command,
                   const struct command_publisher_create *create,
-                  struct topic_state *topic, struct key triple,
+                  struct topic_state *topic, struct key target_key,
                   struct command_result *result, struct error *error)
 {
     struct slice who = command->author.who;
@@ -80,13 +80,13 @@ static int create(struct store *store, const struct command *command,
     struct publisher_state *publisher = machine_add_publisher(
         store, store->global.next_publisher_id++, topic->id);
     publisher->paused = create->paused;
-    machine_know_options(publisher, &create->options);
-    hot_begin(&publisher->hot, &topic->row, create->from_now);
+    machine_set_publisher_options(publisher, &create->options);
+    progress_begin(&publisher->progress, &topic->row, create->from_now);
     topic->row.publishers++;
     machine_touch_topic(store, topic);
     result->id = publisher->id;
-    result->position = publisher->hot.start;
-    return publisher_insert(store, publisher, &row, triple, error);
+    result->position = publisher->progress.start;
+    return publisher_insert(store, publisher, &row, target_key, error);
 }
 
 int apply_publisher_create(struct store *store, const struct command *command,
@@ -107,16 +107,16 @@ int apply_publisher_create(struct store *store, const struct command *command,
         result->code = ERR_INVALID;
         return 0;
     }
-    struct key triple =
-        key_of_triple(topic->id, decoded.options.type, decoded.options.target);
-    rc = triple_taken(store, triple, &taken, error);
+    struct key target_key =
+        key_of_target(topic->id, decoded.options.type, decoded.options.target);
+    rc = target_taken(store, target_key, &taken, error);
     if (rc != 0)
         return rc;
     if (taken) {
         result->code = ERR_EXISTS;
         return 0;
     }
-    return create(store, command, &decoded, topic, triple, result, error);
+    return create(store, command, &decoded, topic, target_key, result, error);
 }
 
 /* ---- Pause ---- */
@@ -148,8 +148,8 @@ static int row_put(struct store *store, uint32_t id,
                       encoder_slice(&store->scratch), error);
 }
 
-/* Returns why a publisher is paused from now on. Without a reason of its own a
- * pause leaves an earlier one as it is. */
+/* Returns the reason that the publisher has after the command. A pause without a
+ * reason keeps the earlier one. */
 static struct slice pause_reason(const struct publisher_row *row,
                                  const struct command_pause *pause)
 {
@@ -158,7 +158,7 @@ static struct slice pause_reason(const struct publisher_row *row,
     return row->paused ? row->pause_reason : slice_text("requested");
 }
 
-/* Since when stays when only the reason changes. */
+/* The time of the pause stays if only the reason changes. */
 static void row_pause(struct publisher_row *row,
                       const struct command_pause *pause, struct slice who,
                       uint64_t now_ms)
@@ -199,24 +199,24 @@ int apply_publisher_pause(struct store *store, const struct command *command,
 
 /* ---- Update ---- */
 
-static int triple_move(struct store *store, uint32_t id, struct key from,
+static int target_move(struct store *store, uint32_t id, struct key from,
                        struct key to, struct error *error)
 {
-    int rc = record_delete(&store->transaction, DATABASE_TRIPLE,
+    int rc = record_delete(&store->transaction, DATABASE_TARGET,
                            key_slice(&from), error);
     if (rc != 0)
         return rc;
     encoder_u32(machine_scratch(store), id);
-    return record_insert(&store->transaction, DATABASE_TRIPLE, key_slice(&to),
+    return record_insert(&store->transaction, DATABASE_TARGET, key_slice(&to),
                          encoder_slice(&store->scratch), error);
 }
 
-/* What is known of an outage is known of the old target. */
-static void circuit_forget(struct hot *hot)
+/* Closes the circuit and ends the throttle: both were about the old target. */
+static void circuit_forget(struct progress *progress)
 {
     struct circuit closed = {.state = CIRCUIT_CLOSED};
-    hot_set_circuit(hot, &closed);
-    hot->throttled_until_ms = 0;
+    progress_set_circuit(progress, &closed);
+    progress->throttled_until_ms = 0;
 }
 
 static int update(struct store *store, struct publisher_state *publisher,
@@ -225,12 +225,12 @@ static int update(struct store *store, struct publisher_state *publisher,
                   struct error *error)
 {
     bool taken = false;
-    struct key from = key_of_triple(publisher->topic_id, row->options.type,
+    struct key from = key_of_target(publisher->topic_id, row->options.type,
                                     row->options.target);
-    struct key to = key_of_triple(publisher->topic_id, update->options.type,
+    struct key to = key_of_target(publisher->topic_id, update->options.type,
                                   update->options.target);
     bool moves = !slice_equal(update->options.target, row->options.target);
-    int rc = moves ? triple_taken(store, to, &taken, error) : 0;
+    int rc = moves ? target_taken(store, to, &taken, error) : 0;
     if (rc == 0 && taken)
         result->code = ERR_EXISTS;
     if (rc != 0 || taken)
@@ -239,14 +239,14 @@ static int update(struct store *store, struct publisher_state *publisher,
         publisher_secret_rotate(&update->options, &row->options,
                                 store->global.clock_ms);
     if (moves) {
-        result->count = publisher->hot.circuit.state == CIRCUIT_OPEN;
-        circuit_forget(&publisher->hot);
+        result->count = publisher->progress.circuit.state == CIRCUIT_OPEN;
+        circuit_forget(&publisher->progress);
         machine_touch_publisher(store, publisher);
-        rc = triple_move(store, publisher->id, from, to, error);
+        rc = target_move(store, publisher->id, from, to, error);
     }
     row->options = update->options;
     row->updated_ms = store->global.clock_ms;
-    machine_know_options(publisher, &row->options);
+    machine_set_publisher_options(publisher, &row->options);
     return rc == 0 ? row_put(store, publisher->id, row, error) : rc;
 }
 
@@ -292,12 +292,12 @@ int apply_circuit(struct store *store, const struct command *command,
         return 0;
     }
     result->count = (circuit.circuit.state == CIRCUIT_OPEN) !=
-                    (publisher->hot.circuit.state == CIRCUIT_OPEN);
+                    (publisher->progress.circuit.state == CIRCUIT_OPEN);
     uint64_t latest = store->global.clock_ms + THROTTLE_MS_MAX;
-    hot_set_circuit(&publisher->hot, &circuit.circuit);
-    publisher->hot.throttled_until_ms = circuit.throttled_until_ms < latest
-                                            ? circuit.throttled_until_ms
-                                            : latest;
+    progress_set_circuit(&publisher->progress, &circuit.circuit);
+    publisher->progress.throttled_until_ms = circuit.throttled_until_ms < latest
+                                                 ? circuit.throttled_until_ms
+                                                 : latest;
     machine_touch_publisher(store, publisher);
     result->id = publisher->id;
     return 0;
@@ -305,8 +305,8 @@ int apply_circuit(struct store *store, const struct command *command,
 
 /* ---- Delete ---- */
 
-/* The publisher is gone at once and its triple is free; its rows by position,
- * of which there may be millions, are left to purge steps. */
+/* Removes the publisher at once, so that its target can be used again. Purge steps
+ * later remove its rows by position, of which there may be millions. */
 static int publisher_remove(struct store *store, uint32_t id, uint32_t topic_id,
                             const struct publisher_options *options,
                             struct error *error)
@@ -314,16 +314,18 @@ static int publisher_remove(struct store *store, uint32_t id, uint32_t topic_id,
     struct transaction *transaction = &store->transaction;
     struct key key = key_of_u32(id);
     struct key pair = key_of_pair(topic_id, id);
-    struct key triple = key_of_triple(topic_id, options->type, options->target);
+    struct key target_key =
+        key_of_target(topic_id, options->type, options->target);
     int rc =
         record_delete(transaction, DATABASE_PUBLISHER, key_slice(&key), error);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_HOT, key_slice(&key), error);
+        rc = record_delete(transaction, DATABASE_PROGRESS, key_slice(&key),
+                           error);
     if (rc == 0)
         rc = record_delete(transaction, DATABASE_TOPIC_PUBLISHER,
                            key_slice(&pair), error);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_TRIPLE, key_slice(&triple),
+        rc = record_delete(transaction, DATABASE_TARGET, key_slice(&target_key),
                            error);
     if (rc == 0)
         rc = record_insert(transaction, DATABASE_PURGE, key_slice(&key),
@@ -361,7 +363,7 @@ int apply_publisher_delete(struct store *store, const struct command *command,
     }
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
     if (deletion.if_settled &&
-        hot_backlog(&publisher->hot, topic->row.messages) > 0) {
+        progress_backlog(&publisher->progress, topic->row.messages) > 0) {
         result->code = ERR_CONFLICT;
         return 0;
     }

@@ -1,27 +1,26 @@
-/* Removing what deleted publishers and topics left, in steps of bounded length,
- * so that no entry holds up the others. */
+/* Removes the rows of deleted publishers and topics in bounded steps, so that no
+ * entry delays the others. */
 #include "storage/apply.h"
 #include "storage/log_walk.h"
 
 #include <stdlib.h>
 
-/* However much a command asks for. */
+/* This limit overrides that of the command. */
 enum { PURGE_ROWS_MAX = 10000 };
 
 static const enum database purged[] = {
-    DATABASE_OUT,       DATABASE_EXCEPTION, DATABASE_EXCEPTION_STATE,
-    DATABASE_RETRY_DUE, DATABASE_BLOCKED,   DATABASE_BLOCKED_FIRST};
+    DATABASE_OUT,       DATABASE_DELIVERY, DATABASE_DELIVERY_STATE,
+    DATABASE_RETRY_DUE, DATABASE_BLOCKED,  DATABASE_BLOCKED_FIRST};
 
-/* How many deliveries the row says were settled, at most. */
+/* Returns an upper bound of the settled deliveries in the row. */
 static uint32_t settled_in(enum database database, const struct cursor *cursor)
 {
     if (database == DATABASE_OUT)
         return outcome_run_count(cursor->content);
-    return database == DATABASE_EXCEPTION_STATE ? 1 : 0;
+    return database == DATABASE_DELIVERY_STATE ? 1 : 0;
 }
 
-/* Deletes at most `rows` of the publisher's; fewer mean that no more are
- * left. */
+/* Deletes up to `rows` rows with this prefix. If it deletes fewer, none are left. */
 static int purge_database(struct store *store, enum database database,
                           struct key prefix, uint32_t rows, uint32_t *ret_gone,
                           struct error *error)
@@ -60,12 +59,11 @@ static int purge_step(struct store *store, struct key prefix, uint32_t rows,
 }
 
 struct purge {
-    uint32_t id; /* Whose rows. */
+    uint32_t id; /* The id of the publisher or topic. */
     uint32_t rows;
 };
 
-/* What the command means, if that is still to be purged; else result->code says
- * that it is not. */
+/* Decodes the command. The result is ERR_NOT_FOUND if nothing is left to purge. */
 static int purge_find(struct store *store, const struct command *command,
                       enum database database, struct purge *ret,
                       struct command_result *result, struct error *error)
@@ -108,14 +106,14 @@ int apply_purge(struct store *store, const struct command *command,
 
 /* ---- Topics ---- */
 
-/* Ids of a run, whose messages are few or many. */
+/* The message ids of one run. */
 struct run_ids {
     uint64_t ids[RUN_POSITIONS_MAX];
     uint32_t count;
     struct key key;
 };
 
-/* The topic's first run. ERR_END. */
+/* Reads the topic's first run. Errors: ERR_END. */
 static int first_run(struct store *store, uint32_t topic_id,
                      struct run_ids *ret_run, struct error *error)
 {
@@ -174,7 +172,7 @@ int messages_remove(struct store *store, uint64_t *ids, uint32_t count,
                    : rc;
 }
 
-/* Whole runs, as long as fewer than `rows` messages went. */
+/* Removes whole runs until at least `rows` messages are gone. */
 static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows,
                       uint32_t *ret_gone, struct error *error)
 {
@@ -247,7 +245,7 @@ static int topic_purge_step(struct store *store, uint32_t topic_id,
     return rc;
 }
 
-/* A step that found less than it might have taken, nothing, was the last. */
+/* The purge ends with the first step that finds nothing. */
 int apply_topic_purge(struct store *store, const struct command *command,
                       struct command_result *result, struct error *error)
 {

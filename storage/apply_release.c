@@ -1,5 +1,5 @@
-/* Scheduled messages take their places: when they are due, or when somebody
- * discards them before. */
+/* Gives scheduled messages their positions: when they are due, or when a user
+ * discards them earlier. */
 #include "storage/apply.h"
 
 struct due {
@@ -7,7 +7,8 @@ struct due {
     uint64_t id;
 };
 
-/* Reads what is due first, then changes: the rows that lead to it go. */
+/* Collects the due messages before any is released, because a release deletes its
+ * index row. */
 static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
                        struct due *list, uint32_t count_max,
                        uint32_t *ret_count, struct error *error)
@@ -81,9 +82,9 @@ static int release_one(struct store *store, struct topic_state *topic,
     return rc;
 }
 
-/* Whoever looks for a time among positions, or for what is old enough to go,
- * relies on their order: from here on it was due now. It stays later than it
- * came, which says that its position is not its id. */
+/* Sets the due time to now, because searches and retention rely on times that rise
+ * with the position. It stays later than the arrival, which shows that the position
+ * is not the id. */
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position,
                   struct error *error)
 {
@@ -126,7 +127,7 @@ int apply_release(struct store *store, const struct command *command,
         release.upto_ms = store->global.clock_ms;
     if (release.count_max > RELEASE_MAX)
         release.count_max = RELEASE_MAX;
-    /* What this entry has scheduled may be due by now. */
+    /* A message that this entry has scheduled may be due already. */
     rc = machine_write_messages(store, error);
     if (rc == 0)
         rc = due_collect(store, topic->id, release.upto_ms, list,

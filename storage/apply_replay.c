@@ -1,23 +1,23 @@
-/* Replays: settled deliveries are sent once more, or unsettled ones discarded,
+/* Applies replays, which send settled deliveries again or discard unsettled ones,
  * step by step.
  *
  *     START --> RUNNING --steps--> walked --outcomes--> DONE
  *                   \--CANCEL--> CANCELLED
  *
- * A delivery that is replayed gives up its old outcome: it waits like any
- * retry, and is counted as such, until it has a new one. Its attempts stay. */
+ * A replayed delivery loses its old outcome and keeps its attempts. It waits and is
+ * counted like any retry until it has a new outcome. */
 #include "storage/apply.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/log_walk.h"
 #include "storage/outcome.h"
 #include "storage/position.h"
 
-enum { TRIM_MAX = 100 }; /* Rows looked at for it, with each start. */
+enum { TRIM_MAX = 100 }; /* Each start examines at most so many old rows. */
 
 /* ---- Rows ---- */
 
-/* Borrows. ERR_NOT_FOUND. */
-static int job_look(struct store *store, uint32_t id, struct replay *ret_job,
+/* Reads a replay, which borrows from the store. Errors: ERR_NOT_FOUND. */
+static int job_read(struct store *store, uint32_t id, struct replay *ret_job,
                     struct error *error)
 {
     struct key key = key_of_u32(id);
@@ -31,7 +31,7 @@ static int job_look(struct store *store, uint32_t id, struct replay *ret_job,
                    : record_error(error, rc, DATABASE_REPLAY, key_slice(&key));
 }
 
-/* Its texts live in the command's arena from now on. */
+/* Copies the replay's texts into the command's arena. */
 static void job_keep(struct store *store, struct replay *job)
 {
     job->filter = arena_copy(&store->arena, job->filter);
@@ -40,11 +40,11 @@ static void job_keep(struct store *store, struct replay *job)
     job->request.text = arena_copy(&store->arena, job->request.text);
 }
 
-/* The same, kept. */
+/* Reads a replay into the command's arena. */
 static int job_get(struct store *store, uint32_t id, struct replay *ret_job,
                    struct error *error)
 {
-    int rc = job_look(store, id, ret_job, error);
+    int rc = job_read(store, id, ret_job, error);
     if (rc == 0)
         job_keep(store, ret_job);
     return rc;
@@ -93,7 +93,7 @@ int replay_settled(struct store *store, uint32_t replay_id,
 
 /* ---- Start, cancel ---- */
 
-/* Whether there is a state that it wants. */
+/* Returns whether the replay selects any state. */
 static bool wants_any(const struct replay *job)
 {
     for (int i = 0; i <= DELIVERY_FILTERED; i++)
@@ -102,7 +102,8 @@ static bool wants_any(const struct replay *job)
     return false;
 }
 
-/* What is not examined yet comes by itself, unless it is to be discarded. */
+/* Limits the range to the publisher's positions. A replay that sends leaves out
+ * those that were not examined yet, because they are sent anyway. */
 static void cut_range(struct store *store,
                       const struct publisher_state *publisher,
                       struct replay *job)
@@ -110,9 +111,9 @@ static void cut_range(struct store *store,
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
     uint64_t end = job->request.action == REPLAY_DISCARD
                        ? topic->row.last_position + 1
-                       : publisher->hot.next;
-    if (job->from < publisher->hot.start)
-        job->from = publisher->hot.start;
+                       : publisher->progress.next;
+    if (job->from < publisher->progress.start)
+        job->from = publisher->progress.start;
     if (job->upto >= end)
         job->upto = end - 1;
     job->cursor = job->from;
@@ -248,41 +249,41 @@ int replays_cancel(struct store *store, struct error *error)
 
 /* ---- Steps ---- */
 
-/* The row that the delivery shall have, from what is known of it, and the
- * counter that it leaves; NULL: it is on its way, or not there. */
-static int from_exception(struct store *store,
-                          struct publisher_state *publisher, uint64_t position,
-                          struct exception_row *row, uint64_t **ret_counter,
-                          struct error *error)
+/* Prepares the row of a settled delivery for the replay, and finds the counter that
+ * it leaves. *ret_counter is NULL if the delivery is not settled. */
+static int from_row(struct store *store, struct publisher_state *publisher,
+                    uint64_t position, struct delivery_row *row,
+                    uint64_t **ret_counter, struct error *error)
 {
-    struct hot *hot = &publisher->hot;
-    *ret_counter = row->state == DELIVERY_DELIVERED   ? &hot->delivered
-                   : row->state == DELIVERY_DEAD      ? &hot->dead
-                   : row->state == DELIVERY_AMBIGUOUS ? &hot->ambiguous
-                   : row->state == DELIVERY_DISCARDED ? &hot->discarded
+    struct progress *progress = &publisher->progress;
+    *ret_counter = row->state == DELIVERY_DELIVERED   ? &progress->delivered
+                   : row->state == DELIVERY_DEAD      ? &progress->dead
+                   : row->state == DELIVERY_AMBIGUOUS ? &progress->ambiguous
+                   : row->state == DELIVERY_DISCARDED ? &progress->discarded
                                                       : NULL;
     if (*ret_counter == NULL)
         return 0;
     for (uint32_t i = 0; i < row->history.count; i++)
         attempt_copy_texts(&row->history.attempts[i], &store->arena);
-    int rc = exception_unindex(&store->transaction, publisher->id, position,
-                               row, error);
+    int rc = delivery_row_unindex(&store->transaction, publisher->id, position,
+                                  row, error);
     return rc == 0 ? order_free(store, publisher, position, row, error) : rc;
 }
 
-static struct exception_row row_of_settled(const struct settled *item)
+static struct delivery_row row_of_settled(const struct settled *item)
 {
-    struct exception_row row = {.attempts = item->attempts,
-                                .doubt = item->maybe_duplicate};
+    struct delivery_row row = {.attempts = item->attempts,
+                               .doubt = item->maybe_duplicate};
     struct attempt attempt = settled_attempt(item);
     attempt_history_add(&row.history, &attempt);
     return row;
 }
 
-/* No row at all: filtered, if there is such a message and it is not parked. */
-static int from_nothing(struct store *store, struct publisher_state *publisher,
-                        uint64_t position, uint64_t **ret_counter,
-                        struct error *error)
+/* A position without any row was filtered out, if its message exists and is not
+ * parked. */
+static int from_no_row(struct store *store, struct publisher_state *publisher,
+                       uint64_t position, uint64_t **ret_counter,
+                       struct error *error)
 {
     struct log_walk walk = {0};
     struct log_pair pair = {0};
@@ -295,43 +296,42 @@ static int from_nothing(struct store *store, struct publisher_state *publisher,
     log_walk_close(&walk);
     if (rc == ERR_END || (rc == 0 && pair.position != position))
         return 0;
-    if (rc == 0 && publisher->hot.parked > 0) {
+    if (rc == 0 && publisher->progress.parked > 0) {
         rc = message_place(&store->transaction, pair.id, &place, error);
         if (rc == 0)
-            rc = parked_is(&store->transaction, &publisher->hot, publisher->id,
-                           place.key, position, &parked, error);
+            rc = parked_is(&store->transaction, &publisher->progress,
+                           publisher->id, place.key, position, &parked, error);
     }
     if (rc == 0 && !parked)
-        *ret_counter = &publisher->hot.filtered;
+        *ret_counter = &publisher->progress.filtered;
     return rc;
 }
 
 static int leave_outcome(struct store *store, struct publisher_state *publisher,
-                         uint64_t position, struct exception_row *ret_row,
+                         uint64_t position, struct delivery_row *ret_row,
                          uint64_t **ret_counter, struct error *error)
 {
     struct settled item;
-    int rc = exception_get(&store->transaction, publisher->id, position,
-                           ret_row, error);
+    int rc = delivery_row_get(&store->transaction, publisher->id, position,
+                              ret_row, error);
     bool recorded = rc == 0;
     *ret_counter = NULL;
     if (recorded)
-        rc = from_exception(store, publisher, position, ret_row, ret_counter,
-                            error);
+        rc = from_row(store, publisher, position, ret_row, ret_counter, error);
     if ((rc != 0 && rc != ERR_NOT_FOUND) ||
-        (recorded && *ret_counter != &publisher->hot.delivered))
+        (recorded && *ret_counter != &publisher->progress.delivered))
         return rc;
     rc = outcome_find(&store->transaction, publisher->id, position, &item,
                       error);
     if (rc == ERR_NOT_FOUND) {
-        *ret_row = (struct exception_row){0};
-        return from_nothing(store, publisher, position, ret_counter, error);
+        *ret_row = (struct delivery_row){0};
+        return from_no_row(store, publisher, position, ret_counter, error);
     }
     if (rc != 0)
         return rc;
     if (!recorded)
         *ret_row = row_of_settled(&item);
-    *ret_counter = &publisher->hot.delivered;
+    *ret_counter = &publisher->progress.delivered;
     return outcome_remove(&store->transaction, machine_scratch(store),
                           publisher->id, &position, 1, error);
 }
@@ -340,18 +340,18 @@ static int again(struct store *store, struct publisher_state *publisher,
                  uint64_t position, uint32_t replay_id, bool *ret_matched,
                  struct error *error)
 {
-    struct hot *hot = &publisher->hot;
-    struct exception_row row;
+    struct progress *progress = &publisher->progress;
+    struct delivery_row row;
     uint64_t *counter;
     *ret_matched = false;
-    if (position < hot->start || position >= hot->next ||
-        hot_find(hot, position) != NULL)
+    if (position < progress->start || position >= progress->next ||
+        progress_find_open(progress, position) != NULL)
         return 0;
     int rc = leave_outcome(store, publisher, position, &row, &counter, error);
     if (rc != 0 || counter == NULL)
         return rc;
     (*counter)--;
-    hot->retrying++;
+    progress->retrying++;
     machine_touch_publisher(store, publisher);
     row.state = DELIVERY_RETRYING;
     row.ordered = false;
@@ -362,8 +362,8 @@ static int again(struct store *store, struct publisher_state *publisher,
     row.since_ms = store->global.clock_ms;
     row.due_ms = store->proposed_ms;
     *ret_matched = true;
-    return exception_put(&store->transaction, machine_scratch(store),
-                         publisher->id, position, &row, error);
+    return delivery_row_put(&store->transaction, machine_scratch(store),
+                            publisher->id, position, &row, error);
 }
 
 /* Returns whether the delivery is in a state that the replay is for. Without a
@@ -371,17 +371,17 @@ static int again(struct store *store, struct publisher_state *publisher,
 static int is_wanted(struct store *store, const struct replay *job,
                      uint64_t position, bool *ret_wanted, struct error *error)
 {
-    struct exception_row row = {.state = DELIVERY_PENDING};
-    int rc = exception_get(&store->transaction, job->publisher_id, position,
-                           &row, error);
+    struct delivery_row row = {.state = DELIVERY_PENDING};
+    int rc = delivery_row_get(&store->transaction, job->publisher_id, position,
+                              &row, error);
     if (rc == ERR_NOT_FOUND)
         row.state = DELIVERY_PENDING;
     *ret_wanted = replay_wants(job, row.state);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Discards what is not open. The leader saw the message in a view: since then
- * retention may have removed it, or somebody sent it again. */
+/* Discards the delivery unless it is open. Since the leader read it, retention may
+ * have removed it, or a user may have retried it. */
 static int discard(struct store *store, struct publisher_state *publisher,
                    const struct replay *job, uint64_t position,
                    bool *ret_matched, struct error *error)
@@ -397,13 +397,13 @@ static int discard(struct store *store, struct publisher_state *publisher,
         rc = log_walk_next(&walk, &pair, error);
     log_walk_close(&walk);
     if (rc == ERR_END || (rc == 0 && (pair.position != position ||
-                                      position < publisher->hot.start)))
+                                      position < publisher->progress.start)))
         return 0;
     if (rc == 0)
         rc = is_wanted(store, job, position, &wanted, error);
     if (rc != 0 || !wanted)
         return rc;
-    if (publisher->hot.parked > 0)
+    if (publisher->progress.parked > 0)
         rc = message_place(&store->transaction, pair.id, &place, error);
     return rc == 0 ? delivery_discard(store, publisher, position, place.key,
                                       ret_matched, error)

@@ -1,20 +1,20 @@
-/* Tokens come and go; and a transfer, which changes nothing here. There are
- * few of them and they change seldom: names are found by looking at all. */
+/* Creates and revokes tokens. There are few of them and they change seldom, so each
+ * command scans them all. */
 #include "storage/apply.h"
 
-struct token_census {
+struct token_scan {
     uint64_t count;
     uint64_t admins;
-    bool taken;         /* The name is some token's. */
-    struct token found; /* With the id; borrows. */
+    bool taken;         /* A token has the name. */
+    struct token found; /* The token with the id; it borrows. */
     bool there;
 };
 
-static int take_census(struct store *store, struct slice name, uint32_t id,
-                       struct token_census *ret, struct error *error)
+static int scan_tokens(struct store *store, struct slice name, uint32_t id,
+                       struct token_scan *ret, struct error *error)
 {
     struct cursor cursor = {0};
-    *ret = (struct token_census){0};
+    *ret = (struct token_scan){0};
     int rc = cursor_open_at(&store->transaction, DATABASE_TOKEN,
                             slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
@@ -44,19 +44,19 @@ int apply_token_create(struct store *store, const struct command *command,
                        struct command_result *result, struct error *error)
 {
     struct token token;
-    struct token_census census;
+    struct token_scan tokens;
     int rc = command_token_create_decode(command->body, &token);
     if (rc != 0)
         return command_error(error, rc, "token create");
-    rc = take_census(store, token.name, 0, &census, error);
+    rc = scan_tokens(store, token.name, 0, &tokens, error);
     if (rc != 0)
         return rc;
     if (!token_name_is_valid(token.name) ||
         store->global.next_token_id > UINT32_MAX)
         result->code = ERR_INVALID;
-    else if (census.taken)
+    else if (tokens.taken)
         result->code = ERR_EXISTS;
-    else if (census.count >= BOUND_TOKENS)
+    else if (tokens.count >= BOUND_TOKENS)
         result->code = ERR_BUSY;
     if (result->code != 0)
         return 0;
@@ -69,23 +69,23 @@ int apply_token_create(struct store *store, const struct command *command,
                          encoder_slice(&store->scratch), error);
 }
 
-/* Without an admin nobody could make tokens any more, or revoke them: that of
- * the last one goes last. */
+/* The last admin token cannot be revoked while others exist, because nobody could
+ * manage those. */
 int apply_token_revoke(struct store *store, const struct command *command,
                        struct command_result *result, struct error *error)
 {
-    struct token_census census;
+    struct token_scan tokens;
     uint32_t id;
     int rc = command_id_decode(command->body, &id);
     if (rc != 0)
         return command_error(error, rc, "token revoke");
-    rc = take_census(store, slice_of(NULL, 0), id, &census, error);
+    rc = scan_tokens(store, slice_of(NULL, 0), id, &tokens, error);
     if (rc != 0)
         return rc;
-    if (!census.there)
+    if (!tokens.there)
         result->code = ERR_NOT_FOUND;
-    else if (census.found.role == ROLE_ADMIN && census.admins == 1 &&
-             census.count > 1)
+    else if (tokens.found.role == ROLE_ADMIN && tokens.admins == 1 &&
+             tokens.count > 1)
         result->code = ERR_CONFLICT;
     if (result->code != 0)
         return 0;

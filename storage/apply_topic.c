@@ -31,7 +31,7 @@ int apply_topic_create(struct store *store, const struct command *command,
     int rc = topic_options_decode(command->body, &options);
     if (rc != 0)
         return command_error(error, rc, "topic create");
-    /* The name is a key. */
+    /* The name becomes a key in LMDB. */
     if (options.name.length == 0 || options.name.length > BOUND_TOPIC_NAME ||
         store->global.next_topic_id == UINT32_MAX) {
         result->code = ERR_INVALID;
@@ -96,8 +96,7 @@ static int publishers_drop(struct store *store, uint32_t topic_id,
     return rc == 0 ? replays_cancel(store, error) : rc;
 }
 
-/* What the entry has published so far is written first, so that the purge
- * finds it. */
+/* Writes the entry's messages first, so that the purge finds them. */
 static int topic_drop(struct store *store, struct topic_state *topic,
                       struct error *error)
 {

@@ -1,6 +1,6 @@
 #include "storage/blocked.h"
 
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/outcome.h"
 
 int blocked_get(struct transaction *transaction, uint32_t publisher_id,
@@ -95,43 +95,45 @@ int key_index_next(struct transaction *transaction, uint32_t topic_id,
     return rc;
 }
 
-/* Open, an exception, or settled: anything but parked or filtered. */
-static int is_known(struct transaction *transaction, struct hot *hot,
+/* Finds out whether the position is open or has a row. If not, it is parked or
+ * filtered out. */
+static int is_known(struct transaction *transaction, struct progress *progress,
                     uint32_t publisher_id, uint64_t position, bool *ret_known,
                     struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     struct settled item;
     *ret_known = true;
-    if (hot_find(hot, position) != NULL)
+    if (progress_find_open(progress, position) != NULL)
         return 0;
-    int rc = exception_get(transaction, publisher_id, position, &row, error);
+    int rc = delivery_row_get(transaction, publisher_id, position, &row, error);
     if (rc == ERR_NOT_FOUND)
         rc = outcome_find(transaction, publisher_id, position, &item, error);
     *ret_known = rc == 0;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-int parked_is(struct transaction *transaction, struct hot *hot,
+int parked_is(struct transaction *transaction, struct progress *progress,
               uint32_t publisher_id, uint64_t key, uint64_t position,
               bool *ret_parked, struct error *error)
 {
     struct blocked_row row;
     bool known = false;
     *ret_parked = false;
-    if (hot->parked == 0 || key == 0 || position >= hot->next)
+    if (progress->parked == 0 || key == 0 || position >= progress->next)
         return 0;
     int rc = blocked_get(transaction, publisher_id, key, &row, error);
     if (rc == ERR_NOT_FOUND ||
         (rc == 0 && (row.parked == 0 || position < row.first_parked)))
         return 0;
     if (rc == 0)
-        rc = is_known(transaction, hot, publisher_id, position, &known, error);
+        rc = is_known(transaction, progress, publisher_id, position, &known,
+                      error);
     *ret_parked = rc == 0 && !known;
     return rc;
 }
 
-int parked_next(struct transaction *transaction, struct hot *hot,
+int parked_next(struct transaction *transaction, struct progress *progress,
                 uint32_t topic_id, uint32_t publisher_id, uint64_t key,
                 uint64_t from, uint64_t *ret_position, struct error *error)
 {
@@ -140,10 +142,10 @@ int parked_next(struct transaction *transaction, struct hot *hot,
         bool known;
         int rc =
             key_index_next(transaction, topic_id, key, from, &position, error);
-        if (rc == 0 && position >= hot->next)
+        if (rc == 0 && position >= progress->next)
             rc = ERR_END;
         if (rc == 0)
-            rc = is_known(transaction, hot, publisher_id, position, &known,
+            rc = is_known(transaction, progress, publisher_id, position, &known,
                           error);
         if (rc != 0)
             return rc;

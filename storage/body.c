@@ -1,6 +1,5 @@
-/* Messages in runs in LMDB. Bytes are copied once, from the entry to the pages
- * that LMDB will write, and hashed there. A reader verifies the chunks that it
- * reads. */
+/* A message's bytes are copied once, from the entry to the pages that LMDB will
+ * write, and are hashed there. A reader verifies only the chunks that it reads. */
 #include "storage/body.h"
 
 #include "storage/model/command.h"
@@ -12,9 +11,9 @@ struct run_writer {
     struct transaction *transaction;
     uint64_t first_id;
     bool newest;        /* The run is above all others. */
-    size_t chunk_bytes; /* At most. */
-    size_t left;        /* Bytes behind the open chunk. */
-    uint32_t number;    /* Of the open chunk. */
+    size_t chunk_bytes; /* The largest size of a chunk. */
+    size_t left;        /* Bytes after the open chunk. */
+    uint32_t number;    /* The open chunk's number. */
     uint8_t *chunk;
     size_t length;
     size_t filled;
@@ -64,8 +63,8 @@ static int writer_add(struct run_writer *writer, struct slice bytes,
     return 0;
 }
 
-/* How many of the pieces make one run. A message larger than a run's bytes
- * has one to itself. */
+/* Returns how many pieces fit into one run. A message above RUN_MESSAGE_BYTES gets a
+ * run of its own. */
 static uint32_t run_fit(const struct body_piece *pieces, size_t count,
                         uint32_t count_max, size_t *ret_bytes)
 {
@@ -150,7 +149,7 @@ static int gone_get(struct body_reader *reader, struct error *error)
                               key_slice(&key));
 }
 
-/* Makes the run under the cursor the one at hand. */
+/* Makes the run under the cursor the current one. */
 static int run_take(struct body_reader *reader, struct error *error)
 {
     struct slice key = reader->cursor.key;
@@ -162,14 +161,14 @@ static int run_take(struct body_reader *reader, struct error *error)
     reader->first_id = get_key_u64(key.data);
     reader->chunk_number = 0;
     rc = gone_get(reader, error);
-    reader->at_hand = rc == 0;
+    reader->has_run = rc == 0;
     return rc;
 }
 
 int body_run_at(struct body_reader *reader, uint64_t id, struct error *error)
 {
     struct key key = key_of_u64(id);
-    reader->at_hand = false;
+    reader->has_run = false;
     int rc = cursor_seek_back(&reader->cursor, key_slice(&key), error);
     return rc == 0 ? run_take(reader, error) : rc;
 }
@@ -177,14 +176,14 @@ int body_run_at(struct body_reader *reader, uint64_t id, struct error *error)
 int body_run_from(struct body_reader *reader, uint64_t id, struct error *error)
 {
     struct key key = key_of_u64(id);
-    reader->at_hand = false;
+    reader->has_run = false;
     int rc = cursor_seek(&reader->cursor, key_slice(&key), error);
     return rc == 0 ? run_take(reader, error) : rc;
 }
 
 static bool holds(const struct body_reader *reader, uint64_t id)
 {
-    return reader->at_hand && id >= reader->first_id &&
+    return reader->has_run && id >= reader->first_id &&
            id - reader->first_id < reader->run.count;
 }
 
@@ -195,7 +194,7 @@ static bool is_gone(const struct body_reader *reader, uint32_t index)
            message_run_place(&reader->run, index).length == 0;
 }
 
-/* How many rows it has. */
+/* Returns the number of rows that the run takes. */
 static uint32_t run_chunks(const struct message_run *run)
 {
     size_t bytes = message_run_header_size(run->count) + run->records_bytes;
@@ -217,10 +216,10 @@ void body_reader_close(struct body_reader *reader)
 {
     cursor_close(&reader->cursor);
     encoder_close(&reader->together);
-    reader->at_hand = false;
+    reader->has_run = false;
 }
 
-/* Reads a further chunk of the run at hand. */
+/* Reads a later chunk of the current run. */
 static int chunk_get(struct body_reader *reader, uint32_t number,
                      struct error *error)
 {
@@ -244,7 +243,7 @@ static int chunk_get(struct body_reader *reader, uint32_t number,
     return rc;
 }
 
-/* Reads bytes of the content of the run at hand. */
+/* Reads a range of the current run's content. */
 static int content_get(struct body_reader *reader, size_t from, size_t length,
                        struct slice *ret_bytes, struct error *error)
 {
@@ -275,8 +274,8 @@ static int content_get(struct body_reader *reader, size_t from, size_t length,
     return 0;
 }
 
-/* Finds the record of a message in the content of its run, which is at hand
- * then. ERR_NOT_FOUND. */
+/* Makes the message's run the current one, and finds the record in it. Errors:
+ * ERR_NOT_FOUND. */
 static int find(struct body_reader *reader, uint64_t id, size_t *ret_from,
                 size_t *ret_length, struct error *error)
 {
@@ -344,8 +343,8 @@ int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret,
 
 /* ---- Removing ---- */
 
-/* Whether the rest of a run is written again. */
-static bool is_worth_it(const struct message_run *run, uint64_t left)
+/* Returns whether so little is left of a run that it is rewritten. */
+static bool needs_rewrite(const struct message_run *run, uint64_t left)
 {
     return left > 0 && left <= run->records_bytes / 4;
 }
@@ -376,15 +375,15 @@ int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id,
         reader->left = bytes_left(reader);
     *bytes += length + (counted ? 0 : RUN_CHUNK_BYTES);
     reader->left -= length < reader->left ? length : reader->left;
-    if (is_worth_it(&reader->run, reader->left)) {
+    if (needs_rewrite(&reader->run, reader->left)) {
         *bytes += reader->left;
         reader->left = 0; /* Count it once. */
     }
     return 0;
 }
 
-/* A run of which messages are removed. What is needed of it is copied, because
- * nothing that was read outlives a put. */
+/* A run from which messages are removed. Its facts are copied, because a write
+ * invalidates everything that was read. */
 struct removal {
     struct transaction *transaction;
     struct encoder *scratch;
@@ -393,8 +392,8 @@ struct removal {
     bool marked; /* It has a row in `gone`. */
     uint8_t gone[(RUN_MESSAGES_MAX + 7) / 8];
     uint32_t gone_bytes; /* Length of that row. */
-    uint64_t removed;    /* Bytes of records that go now. */
-    uint64_t left;       /* Of those that stay. */
+    uint64_t removed;    /* Bytes of the records that are removed now. */
+    uint64_t left;       /* Bytes of the records that stay. */
 };
 
 static void removal_begin(struct removal *removal,
@@ -422,7 +421,8 @@ static void removal_begin(struct removal *removal,
     }
 }
 
-/* Encodes the run without what is gone: the places stay, empty. */
+/* Encodes the run without the removed records. Their entries in the table stay, with
+ * length 0. */
 static int encode_rest(struct removal *removal, struct body_reader *reader,
                        struct error *error)
 {
@@ -477,7 +477,7 @@ static int run_put_rest(const struct removal *removal, bool cut,
     return rc;
 }
 
-/* Removes messages from the run at hand, and closes the reader. */
+/* Removes messages from the current run, and closes the reader. */
 static int run_remove(struct removal *removal, uint32_t level,
                       struct body_reader *reader, const uint64_t *ids,
                       size_t count, struct error *error)
@@ -485,8 +485,8 @@ static int run_remove(struct removal *removal, uint32_t level,
     bool cut = level >= FEATURE_LEVEL_CHUNKS;
     int rc = 0;
     removal_begin(removal, reader, ids, count);
-    bool again =
-        removal->left > 0 && (!cut || is_worth_it(&reader->run, removal->left));
+    bool again = removal->left > 0 &&
+                 (!cut || needs_rewrite(&reader->run, removal->left));
     if (removal->removed > 0 && again)
         rc = encode_rest(removal, reader, error);
     body_reader_close(reader);
@@ -538,7 +538,7 @@ int body_remove(struct transaction *transaction, uint32_t level,
 
 /* ---- Changing ---- */
 
-/* Writes the bytes over those of a chunk that lie in their way. */
+/* Overwrites the bytes of a chunk at offset `from`. */
 static int chunk_patch(struct transaction *transaction, struct encoder *scratch,
                        struct key key, uint32_t number, size_t from,
                        struct slice bytes, struct error *error)

@@ -1,19 +1,18 @@
-/* body.h - where the messages themselves live.
+/* body.h - stores the messages themselves.
  *
- * Everything else in the store refers to a message by its id; only this file
- * knows that its bytes lie in runs in LMDB, what a run is cut into, and how
- * messages leave it:
+ * The rest of the store refers to a message by its id. Only this module knows that
+ * messages lie in runs, how a run is cut into chunks, and how messages are removed
+ * from it:
  *
  *     msg     first id               the run, or its first chunk (run.h)
  *     chunk   first id, number u16   its further chunks, from number 1 on
  *     gone    first id               a bit for each message that was removed
  *
- * A run is shared by all topics that published in one entry, which expire one by
- * one. So a removed message is only marked, and the run goes with its last one.
- * When at most a quarter of its bytes is left, they are written again without the
- * rest: a few dead letters do not keep a run, and a byte is written again at most
- * once in four. Below FEATURE_LEVEL_CHUNKS runs are not cut, and each removal
- * writes the run again.
+ * All topics that published in one entry share a run, but their messages expire at
+ * different times. So a removed message is only marked, and the run is deleted with
+ * its last message. When at most a quarter of a run's bytes is left, the rest is
+ * written again, so that a few dead letters do not keep a whole run. Below
+ * FEATURE_LEVEL_CHUNKS runs are not cut, and each removal rewrites the run.
  * Errors: ERR_CORRUPT, ERR_IO, ERR_NO_SPACE. Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_BODY_H
 #define POSTOFFICE_STORAGE_BODY_H
@@ -27,57 +26,57 @@ struct body_piece {
     uint64_t received_ms;
 };
 
-/* Stores messages with ids from first_id on, which are above all others. `level`
- * is the state's (feature_level.h). */
+/* Stores messages with ids from first_id on, which must be above all others. `level`
+ * is the store's feature level. */
 int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
              const struct body_piece *pieces, size_t count,
              struct error *error);
 
-/* Removes messages (ids ascending), and ignores those that are not there.
- * *ret_bytes (may be NULL) are those of their records. `scratch` is overwritten. */
+/* Removes messages by their ascending ids, and ignores those that do not exist.
+ * *ret_bytes (may be NULL) gets the size of their records. Overwrites `scratch`. */
 int body_remove(struct transaction *transaction, uint32_t level,
                 struct encoder *scratch, const uint64_t *ids, size_t count,
                 uint64_t *ret_bytes, struct error *error);
 
-/* A scheduled message gets another time. `scratch` is overwritten.
+/* Changes the due time of a scheduled message. Overwrites `scratch`. Errors:
  * ERR_NOT_FOUND. */
 int body_reschedule(struct transaction *transaction, struct encoder *scratch,
                     uint64_t id, uint64_t schedule_ms, struct error *error);
 
-/* Reads messages. The run that was read last is kept at hand, because who
- * reads one message often wants the one behind it. */
+/* A reader of messages. It keeps the current run, because callers often read the
+ * next message, too. */
 struct body_reader {
     struct transaction *transaction;
     struct cursor cursor;
-    bool at_hand; /* There is a run, and these describe it: */
+    bool has_run; /* There is a current run, which the next members describe. */
     uint64_t first_id;
     struct message_run run;
-    struct slice gone;       /* Its row; empty: nothing was removed. */
-    uint32_t chunk_number;   /* Of the chunk that was read last; 0: none. */
-    struct slice chunk;      /* Borrowed from the transaction. */
-    struct encoder together; /* What lies in several chunks. */
-    uint64_t left;           /* For body_add_cost(). */
+    struct slice gone;     /* Its row in `gone`; empty: nothing was removed. */
+    uint32_t chunk_number; /* The chunk that was read last; 0: none. */
+    struct slice chunk;    /* Borrowed from the transaction. */
+    struct encoder together; /* Joins bytes that span several chunks. */
+    uint64_t left; /* The run's remaining bytes, for body_add_cost(). */
 };
 int body_reader_open(struct transaction *transaction,
                      struct body_reader *reader, struct error *error);
 void body_reader_close(struct body_reader *reader); /* A zeroed one is fine. */
 
-/* What is read is borrowed until the next call with this reader, and no longer than
- * the transaction allows. `ret_record` (may be NULL) is the whole record.
- * ERR_NOT_FOUND. */
+/* Reads a message, which is borrowed until the reader's next call, and no longer
+ * than the transaction allows. `ret_record` (may be NULL) gets the whole record.
+ * Errors: ERR_NOT_FOUND. */
 int body_get(struct body_reader *reader, uint64_t id, struct message *ret,
              struct slice *ret_record, struct error *error);
-/* The same without the payload, which is not read: it has a length only. */
+/* Reads a message without its payload, of which only the length is set. */
 int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret,
                   struct error *error);
 
-/* Adds to *bytes about how many apply will read and write to remove the message
- * together with those that were asked for before. ERR_NOT_FOUND. */
+/* Adds to *bytes an estimate of what apply reads and writes to remove this message
+ * together with those of earlier calls. Errors: ERR_NOT_FOUND. */
 int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id,
                   uint64_t *bytes, struct error *error);
 
-/* For those who look at run after run: finds the one that begins at or before the
- * id, or at or behind it. ERR_END. */
+/* Move the reader to the last run that begins at or before the id, or to the first
+ * that begins at or after it. Errors: ERR_END. */
 int body_run_at(struct body_reader *reader, uint64_t id, struct error *error);
 int body_run_from(struct body_reader *reader, uint64_t id, struct error *error);
 

@@ -20,22 +20,22 @@ struct publisher_entry {
     struct catalog_publisher visible;  /* First: callers get a pointer to it. */
     TAILQ_ENTRY(publisher_entry) link; /* In its topic's list. */
     struct arena texts;
-    struct arena pause; /* Author and reason of the pause; they change more
-                         * often. */
-    struct slice place; /* Where its target leads; one of the texts. */
-    struct publisher_entry
-        *same; /* The next one of the topic's with this place. */
+    /* Author and reason of the pause; they change more often. */
+    struct arena pause;
+    struct slice place; /* The normalised target; it is in `texts`. */
+    /* The topic's next publisher with this place. */
+    struct publisher_entry *same;
 };
 
 struct catalog {
     struct table topics;
     struct table publishers;
     void *names; /* Search tree of topic entries by name. */
-    void *
-        places; /* The same of publishers by topic and place: the first of each. */
+    /* Search tree of publishers by topic and place; it has the first of each. */
+    void *places;
     struct cluster_identity identity;
     uint64_t applied_index;
-    uint64_t next_id; /* Of messages; 0: unknown. */
+    uint64_t next_id; /* The next message's id; 0: unknown. */
 };
 
 static int compare_texts(struct slice a, struct slice b)
@@ -85,8 +85,8 @@ static struct slice place_of(const struct publisher_options *options,
                : options->target;
 }
 
-/* Adds the entry behind the first one that is there already, if any: the store keeps
- * spellings apart. */
+/* Adds the entry after the first one with its place, if there is one. The store
+ * allows several spellings of one target. */
 static void enter_place(struct catalog *catalog, struct publisher_entry *entry)
 {
     struct publisher_entry **first =

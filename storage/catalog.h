@@ -14,8 +14,8 @@ struct catalog;
 
 struct catalog_publisher {
     struct publisher publisher; /* Owns its texts. */
-    uint64_t start;             /* Its first position; 0 if loaded from a
-                                 * view. */
+    /* Its first position; 0 if loaded from a view. */
+    uint64_t start;
 };
 
 struct catalog *catalog_new(void);

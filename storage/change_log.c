@@ -102,7 +102,7 @@ static int record_circuit(struct store *store, uint32_t id, bool was_open,
 {
     const struct publisher_state *publisher = machine_publisher(store, id);
     if (publisher == NULL ||
-        (publisher->hot.circuit.state == CIRCUIT_OPEN) == was_open)
+        (publisher->progress.circuit.state == CIRCUIT_OPEN) == was_open)
         return 0;
     struct topic_options topic = {0};
     int rc = change_snapshot_topic(store, publisher->topic_id, &topic, error);
@@ -112,7 +112,7 @@ static int record_circuit(struct store *store, uint32_t id, bool was_open,
                               .publisher_id = id,
                               .topic = topic.name};
     if (!was_open) {
-        const struct attempt *cause = &publisher->hot.circuit.error;
+        const struct attempt *cause = &publisher->progress.circuit.error;
         row.class = cause->class;
         row.status = cause->status;
         row.detail = cause->response;
@@ -289,7 +289,8 @@ int change_apply(struct store *store, const struct command *command,
     uint32_t id = (uint32_t)result->id;
     return record_circuit(
         store, id,
-        machine_publisher(store, id)->hot.circuit.state != CIRCUIT_OPEN, error);
+        machine_publisher(store, id)->progress.circuit.state != CIRCUIT_OPEN,
+        error);
 }
 
 /* ---- Retention ---- */

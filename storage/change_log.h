@@ -38,15 +38,16 @@ int change_add_expired(struct store *store, struct topic_state *topic,
 struct change_subject {
     enum audit_action action;
     uint64_t id;           /* 0: it does not exist yet. */
-    uint32_t publisher_id; /* Of a retry or discard; 0: all. */
+    uint32_t publisher_id; /* For a retry or discard; 0: all. */
 };
 
 /* The subject at one moment. Slices are in the command's arena. */
 struct change_snapshot {
-    struct slice name; /* Of a topic or token. */
-    struct slice
-        audit; /* As in an audit row, without secrets; empty: it does not exist. */
-    struct topic_options topic;     /* Of a topic, or of a publisher's topic. */
+    struct slice name; /* The name of a topic or token. */
+    /* As in an audit row, without secrets; empty: it does not exist. */
+    struct slice audit;
+    /* The options of a topic, or of a publisher's topic. */
+    struct topic_options topic;
     struct publisher_row publisher; /* With its secrets. */
     bool circuit_open;
 };

@@ -1,7 +1,7 @@
 /* Takes snapshots of what a command changes. model/audit.h has their formats. */
 #include "base/client_certificate.h"
 #include "storage/change_log.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/position.h"
 
 int change_snapshot_topic(struct store *store, uint32_t topic_id,
@@ -46,14 +46,15 @@ static int snapshot_publisher(struct store *store,
                                    error);
     if (rc != 0)
         return rc;
-    snapshot->circuit_open = publisher->hot.circuit.state == CIRCUIT_OPEN;
+    snapshot->circuit_open = publisher->progress.circuit.state == CIRCUIT_OPEN;
     struct publisher_row row = snapshot->publisher;
     const struct topic_state *topic = machine_topic(store, row.topic_id);
     publisher_options_mask(&row.options, slice_text(SECRET_MASK),
                            &store->arena);
     row.options.client_certificate =
         client_certificate_description(row.options.client_certificate);
-    encoder_u64(out, hot_backlog(&publisher->hot, topic->row.messages));
+    encoder_u64(out,
+                progress_backlog(&publisher->progress, topic->row.messages));
     publisher_row_encode(out, &row);
     return 0;
 }
@@ -64,13 +65,13 @@ static bool state_at(struct store *store,
                      enum delivery_state *ret_state, int *ret_rc,
                      struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     *ret_rc = 0;
     *ret_state = DELIVERY_SCHEDULED;
     if (position == 0)
         return true;
-    *ret_rc = exception_get(&store->transaction, publisher->id, position, &row,
-                            error);
+    *ret_rc = delivery_row_get(&store->transaction, publisher->id, position,
+                               &row, error);
     if (*ret_rc == 0) {
         *ret_state = row.state;
         return true;
@@ -79,7 +80,7 @@ static bool state_at(struct store *store,
         return false;
     *ret_rc = 0;
     *ret_state = DELIVERY_PENDING;
-    return position >= publisher->hot.next;
+    return position >= publisher->progress.next;
 }
 
 static int snapshot_message(struct store *store,
@@ -99,7 +100,8 @@ static int snapshot_message(struct store *store,
          rc == 0 && (publisher = machine_next_publisher(store, place.topic_id,
                                                         &id)) != NULL;) {
         enum delivery_state state;
-        if ((place.position != 0 && place.position < publisher->hot.start) ||
+        if ((place.position != 0 &&
+             place.position < publisher->progress.start) ||
             (subject->publisher_id != 0 && subject->publisher_id != id) ||
             count == BOUND_AUDIT_DELIVERIES ||
             !state_at(store, publisher, place.position, &state, &rc, error))

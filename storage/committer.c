@@ -28,7 +28,7 @@ static void commit(struct committer *committer)
     committer->rc =
         transaction_commit(&committer->transaction, &committer->error);
     if (committer->rc == 0)
-        environment_relieve(committer->environment);
+        environment_drop_cache(committer->environment);
 }
 
 static void begin(struct committer *committer)
@@ -49,7 +49,7 @@ static void change(struct committer *committer, enum committer_state state)
     pthread_mutex_unlock(&committer->mutex);
 }
 
-/* Waits while the other side has its turn. */
+/* Waits while the state is one of these two. */
 static enum committer_state await(struct committer *committer,
                                   enum committer_state one,
                                   enum committer_state other)
@@ -66,8 +66,7 @@ static void *committer_main(void *argument)
 {
     struct committer *committer = argument;
     prctl(PR_SET_NAME, "store-committer");
-    while (await(committer, COMMITTER_RESTS, COMMITTER_DONE) ==
-           COMMITTER_WORKS) {
+    while (await(committer, COMMITTER_IDLE, COMMITTER_DONE) == COMMITTER_BUSY) {
         commit(committer);
         begin(committer);
         change(committer, COMMITTER_DONE);
@@ -82,7 +81,7 @@ void committer_start(struct committer *committer, void (*done)(void *context),
 {
     committer->done = done;
     committer->context = context;
-    committer->state = COMMITTER_RESTS;
+    committer->state = COMMITTER_IDLE;
     committer->threaded = true;
     int rc =
         pthread_create(&committer->thread, NULL, committer_main, committer);
@@ -95,11 +94,11 @@ void committer_stop(struct committer *committer,
 {
     if (!committer->threaded)
         return;
-    await(committer, COMMITTER_WORKS, COMMITTER_WORKS);
+    await(committer, COMMITTER_BUSY, COMMITTER_BUSY);
     if (transaction->txn != NULL)
         committer->transaction.txn = transaction->txn;
     transaction->txn = NULL;
-    change(committer, COMMITTER_ENDS);
+    change(committer, COMMITTER_STOPPING);
     pthread_join(committer->thread, NULL);
     committer->threaded = false;
 }
@@ -112,13 +111,13 @@ void committer_give(struct committer *committer,
     committer->transaction.txn = transaction->txn;
     transaction->txn = NULL;
     if (committer->threaded)
-        change(committer, COMMITTER_WORKS);
+        change(committer, COMMITTER_BUSY);
 }
 
 bool committer_done(struct committer *committer)
 {
     pthread_mutex_lock(&committer->mutex);
-    bool done = committer->state != COMMITTER_WORKS;
+    bool done = committer->state != COMMITTER_BUSY;
     pthread_mutex_unlock(&committer->mutex);
     return done;
 }
@@ -138,7 +137,7 @@ int committer_take(struct committer *committer, struct transaction *transaction,
                    struct error *error)
 {
     if (committer->threaded)
-        await(committer, COMMITTER_WORKS, COMMITTER_WORKS);
+        await(committer, COMMITTER_BUSY, COMMITTER_BUSY);
     else
         commit(committer);
     return hand_back(committer, transaction, error);
@@ -148,8 +147,8 @@ int committer_begin(struct committer *committer,
                     struct transaction *transaction, struct error *error)
 {
     if (committer->threaded) {
-        change(committer, COMMITTER_WORKS);
-        await(committer, COMMITTER_WORKS, COMMITTER_WORKS);
+        change(committer, COMMITTER_BUSY);
+        await(committer, COMMITTER_BUSY, COMMITTER_BUSY);
     } else {
         begin(committer);
     }

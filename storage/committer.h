@@ -7,9 +7,9 @@
  *     (applies on, deferred.h)
  *     committer_take()      <--
  *
- * LMDB's lock for writers belongs to the thread that begins a transaction, so
- * one thread begins and ends all of them; the writer uses them in between. That
- * thread is the caller's own until committer_start(): a commit then runs inside
+ * LMDB's write lock belongs to the thread that begins a transaction. So one thread
+ * begins and ends all transactions, and the writer uses them in between. Until
+ * committer_start(), that thread is the caller's own: a commit then runs inside
  * committer_take(), and everything is deterministic.
  * Thread: the store's writer, for all functions. */
 #ifndef POSTOFFICE_STORAGE_COMMITTER_H
@@ -20,10 +20,10 @@
 #include <pthread.h>
 
 enum committer_state {
-    COMMITTER_RESTS,
-    COMMITTER_WORKS, /* The members below `work` are the thread's. */
+    COMMITTER_IDLE,
+    COMMITTER_BUSY, /* The thread owns `transaction`, `rc` and `error`. */
     COMMITTER_DONE,
-    COMMITTER_ENDS,
+    COMMITTER_STOPPING,
 };
 
 struct committer {
@@ -35,7 +35,7 @@ struct committer {
     enum committer_state state;
     void (*done)(void *context);
     void *context;
-    /* work */
+    /* The thread's work and its result. */
     struct transaction transaction;
     int rc;
     struct error error;
@@ -60,10 +60,10 @@ int committer_begin(struct committer *committer,
 /* Hands the transaction over to be committed. */
 void committer_give(struct committer *committer,
                     struct transaction *transaction);
-/* Whether committer_take() would not wait for the thread. */
+/* Returns whether committer_take() would return at once. */
 bool committer_done(struct committer *committer);
-/* Waits for the commit; the transaction is then the next one, or is not open if
- * there is no thread. Errors are those of the commit. */
+/* Waits for the commit and returns its error. The transaction is then the next one,
+ * or is not open if there is no thread. */
 int committer_take(struct committer *committer, struct transaction *transaction,
                    struct error *error);
 

@@ -43,8 +43,8 @@ int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE],
     return ret_frame->length <= COPY_PAYLOAD_MAX ? 0 : ERR_CORRUPT;
 }
 
-bool copy_frame_sound(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                      uint64_t number, struct slice payload)
+bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE],
+                         uint64_t number, struct slice payload)
 {
     return get_u64(header + CHECK_AT) == frame_check(header, number, payload);
 }
@@ -90,7 +90,7 @@ int copy_head_decode(struct slice payload, struct copy_head *ret_head,
     if (rc == ERR_VERSION)
         return refuse_newer(head.version, error);
     if (rc != 0)
-        return error_set(error, rc, "its head is malformed");
+        return error_set(error, rc, "its header is malformed");
     *ret_head = head;
     return 0;
 }
@@ -108,7 +108,7 @@ static int writer_flush(struct copy_writer *writer, struct error *error)
     return writer->write(writer->context, bytes, error);
 }
 
-/* A frame is written when it is full and there is more. */
+/* A full frame is written only when more bytes follow. */
 static int writer_put(struct copy_writer *writer, struct slice bytes,
                       struct error *error)
 {

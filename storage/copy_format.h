@@ -11,14 +11,14 @@
  *              content and check, as the store has them (record.h).
  *     END      records u64
  *
- * The check is XXH3_64 over the payload, seeded by that of the frame's first
- * eight bytes, seeded by the frame's number: it also finds frames that are missing
- * or in another order. Databases come by number, records by key.
+ * The check is XXH3_64 over the payload. Its seed is the hash of the frame's first
+ * eight bytes, whose seed is the frame's number, so that the check also finds frames
+ * that are missing or out of order. Databases are sent by number, records by key.
  *
- * Every format begins like this one, up to the version, so that a newer copy can
- * be refused by name. Members add databases outside the state hash without a new
- * feature level (schema.h): frames of those are marked as derived, and who does not
- * know their database leaves them out.
+ * Every format must begin like this one, up to the version, so that the error for a
+ * newer copy can name its version. Databases outside the state hash can be added
+ * without a new feature level (schema.h). Their frames are marked as derived, and a
+ * receiver skips them if it does not know the database.
  * Thread: the caller's. */
 #ifndef POSTOFFICE_STORAGE_COPY_FORMAT_H
 #define POSTOFFICE_STORAGE_COPY_FORMAT_H
@@ -54,14 +54,15 @@ struct copy_frame {
 void copy_frame_encode(uint8_t header[COPY_FRAME_HEADER_SIZE],
                        const struct copy_frame *frame, uint64_t number,
                        const uint8_t *payload);
-/* ERR_CORRUPT: the length is impossible. */
+/* Errors: ERR_CORRUPT if the length is too large. */
 int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE],
                       struct copy_frame *ret_frame);
-bool copy_frame_sound(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                      uint64_t number, struct slice payload);
+bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE],
+                         uint64_t number, struct slice payload);
 
 void copy_head_encode(struct encoder *out, const struct copy_head *head);
-/* Borrows. ERR_VERSION has words that name the program; ERR_CORRUPT. */
+/* Borrows from the payload. Errors: ERR_CORRUPT; ERR_VERSION, whose message names
+ * both versions. */
 int copy_head_decode(struct slice payload, struct copy_head *ret_head,
                      struct error *error);
 
@@ -69,17 +70,17 @@ int copy_head_decode(struct slice payload, struct copy_head *ret_head,
 struct copy_writer {
     copy_write write;
     void *context;
-    uint64_t number;  /* Of the next frame. */
-    uint64_t records; /* Begun so far. */
+    uint64_t number;  /* The next frame's number. */
+    uint64_t records; /* The records begun so far. */
     struct copy_frame frame;
-    uint8_t *bytes; /* The frame's: header and payload. */
+    uint8_t *bytes; /* The frame's header and payload. */
 };
 
-/* Writes the beginning. Close it also after an error. */
+/* Writes the magic and the header. Close the writer also after an error. */
 int copy_writer_begin(struct copy_writer *writer, copy_write write,
                       void *context, const struct copy_head *head,
                       struct error *error);
-/* Adds a record, whose value has its check. */
+/* Adds a record; `value` ends with its checksum. */
 int copy_writer_add(struct copy_writer *writer, enum database database,
                     struct slice key, struct slice value, struct error *error);
 int copy_writer_end(struct copy_writer *writer, struct error *error);

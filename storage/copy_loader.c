@@ -1,6 +1,6 @@
-/* The store is written in order, at the ends of its databases, and commits are
- * not synced one by one: until `meta` says what the store is, which comes last and
- * behind a sync, store_open() refuses it. */
+/* Records are appended to their databases in order, and commits are not synced one
+ * by one. `meta` is written last, after a sync; until then store_open() refuses the
+ * directory. */
 #include "storage/copy_reader.h"
 #include "storage/environment.h"
 #include "storage/meta.h"
@@ -30,7 +30,7 @@ static int commit(struct copy_loader *loader, struct error *error)
 {
     int rc = transaction_commit(&loader->transaction, error);
     loader->pending = 0;
-    environment_relieve(loader->environment);
+    environment_drop_cache(loader->environment);
     return rc;
 }
 
@@ -124,7 +124,7 @@ const struct copy_head *copy_loader_head(const struct copy_loader *loader)
     return loader->reader.head.level == 0 ? NULL : &loader->reader.head;
 }
 
-/* The records first, then the rows that make them a store. */
+/* Syncs the records, then writes `meta`, which makes them a store. */
 static int complete(struct copy_loader *loader, struct error *error)
 {
     const struct copy_head *head = &loader->reader.head;

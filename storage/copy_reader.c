@@ -67,7 +67,7 @@ static int take_record(struct copy_reader *reader, enum database database,
     return reader->record(reader->context, database, key, value, error);
 }
 
-/* Takes the first record off. ERR_END: it has not come whole. */
+/* Removes the first record from the input. Errors: ERR_END if it is incomplete. */
 static int next_record(struct copy_reader *reader, uint8_t database,
                        struct slice *input, struct error *error)
 {
@@ -174,7 +174,7 @@ static int take_frame(struct copy_reader *reader, struct error *error)
     struct slice payload =
         slice_of(reader->bytes + COPY_FRAME_HEADER_SIZE, frame.length);
     bool first = reader->number == 0;
-    if (!copy_frame_sound(reader->bytes, reader->number++, payload))
+    if (!copy_frame_is_valid(reader->bytes, reader->number++, payload))
         return error_set(error, ERR_CORRUPT,
                          "the checksum of frame %llu does "
                          "not match",
@@ -193,7 +193,7 @@ static int take_frame(struct copy_reader *reader, struct error *error)
                      "it has frames that this version does not know");
 }
 
-/* How many bytes must be there before something can be done with them. */
+/* Finds how many bytes the next magic, frame header or frame needs. */
 static int bytes_wanted(const struct copy_reader *reader, size_t *ret_wanted,
                         struct error *error)
 {
@@ -216,7 +216,7 @@ static int take_magic(struct copy_reader *reader, struct error *error)
     if (memcmp(reader->bytes, COPY_MAGIC, COPY_MAGIC_SIZE) == 0)
         return 0;
     return error_set(error, ERR_CORRUPT,
-                     "it does not begin as a copy of Postoffice's state does");
+                     "it is not a copy of Postoffice's state");
 }
 
 int copy_reader_take(struct copy_reader *reader, struct slice bytes,
@@ -237,7 +237,7 @@ int copy_reader_take(struct copy_reader *reader, struct slice bytes,
         bytes = slice_of(bytes.data + part, bytes.length - part);
         if (reader->length < wanted)
             break;
-        /* A header says how much more belongs to it. */
+        /* A frame's header says how many more bytes belong to it. */
         bool begun = reader->begun;
         if (begun && (rc = bytes_wanted(reader, &wanted, error)) == 0 &&
             reader->length < wanted)

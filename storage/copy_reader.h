@@ -1,7 +1,7 @@
-/* copy_reader.h - takes a copy (copy.h) apart and proves that it is whole.
+/* copy_reader.h - parses a copy (copy.h) and verifies that it is complete.
  *
- * Frames are checked before anything in them is believed, each record against its
- * own checksum, all of them against the state hash. What is handed on is in order:
+ * Each frame is checked before it is used, each record against its own checksum, and
+ * all records together against the state hash. Records are passed on in order:
  * databases by number, keys ascending.
  * Thread: the caller's. */
 #ifndef POSTOFFICE_STORAGE_COPY_READER_H
@@ -18,16 +18,16 @@ struct copy_reader {
     copy_record record;
     void *context;
     struct copy_head head; /* Its texts lie in `head_bytes`. */
-    uint8_t *head_bytes;   /* NULL until the head has come. */
+    uint8_t *head_bytes;   /* NULL until the header has arrived. */
     struct state_hash hash;
     uint64_t records;
-    uint64_t number; /* Of the next frame. */
-    bool begun;      /* The magic has come. */
+    uint64_t number; /* The next frame's number. */
+    bool begun;      /* The magic has arrived. */
     bool ended;
-    struct key last_key; /* Of the record before, in the frame's database. */
-    uint8_t *bytes;      /* The frame that is coming. */
+    struct key last_key; /* The previous key in the frame's database. */
+    uint8_t *bytes;      /* The frame that is arriving. */
     size_t length;
-    struct encoder rest; /* A record that has come in part. */
+    struct encoder rest; /* A record that has arrived in part. */
     uint8_t rest_database;
 };
 

@@ -1,17 +1,16 @@
-/* Opening is where files from a former life are met. What can be wrong:
- * - the directory entry of a new file was never synced: synced at each open;
- * - a write failed, and the page cache has what the disk lacks: the cache is
- *   dropped before the file is mapped (base/page_cache.h), so that what the
- *   store reads is what the log may be trimmed by;
- * - the data file was cut (a copy that broke off, a file system that lost its
- *   end): LMDB would touch the missing pages in its memory map and the process
- *   would die by SIGBUS. The file is made as long as its own header says; the
- *   hole reads as zeros, which the records' checksums find. LMDB itself leaves
- *   pages at the end unwritten when it freed them again, so that a short file
- *   alone is no error;
- * - a process that was killed while it created the file left half a header: the
- *   file is created again;
- * - a process that was killed left its reader slots taken: they are freed. */
+/* Opening must cope with the files that an earlier process left:
+ *
+ *   - The directory entry of a new file was never synced. Each open syncs it.
+ *   - A write failed, so the page cache has data that the disk lacks. The cache is
+ *     dropped before the file is mapped (base/page_cache.h); otherwise the log might
+ *     be trimmed up to entries that the store has only in that cache.
+ *   - The data file is too short, after a broken copy or a fault of the file system.
+ *     LMDB would touch the missing pages and the process would die of SIGBUS. The file
+ *     is extended to the length in its header; the hole reads as zeros, which fail the
+ *     records' checksums. A short file alone is no error: LMDB does not write pages at
+ *     the end that it has freed again.
+ *   - A process was killed while it created the file. The file is created again.
+ *   - A killed process still has reader slots. They are freed. */
 #include "storage/environment.h"
 
 #include "base/memory.h"
@@ -27,26 +26,27 @@
 #include <unistd.h>
 
 enum {
-    /* Read transactions at once: the workers' and some to spare for other
-     * processes that look at the store. */
+    /* The limit of concurrent read transactions: enough for the workers and for
+     * other processes that read the store. */
     READERS_MAX = 256,
     FILE_MODE = 0600,
     DIRECTORY_MODE = 0700,
-    /* LMDB's two meta pages, where pages are smallest. */
+    /* The size of LMDB's two meta pages, with the smallest page size. */
     HEADER_BYTES_MIN = 2 * 4096,
-    /* A write that failed with less than this left failed for want of it. */
+    /* A write that fails with less free space than this has failed for lack of
+     * space. */
     FULL_BELOW_BYTES = 1 << 20,
-    /* Of the file's end, left in the page cache; and how much is dropped from
-     * it at a time. */
+    /* How much of the file's end stays in the page cache, and how much is dropped at
+     * a time. */
     CACHED_BYTES = 128 * 1024 * 1024,
-    RELIEF_BYTES = 8 * 1024 * 1024,
+    DROP_BYTES = 8 * 1024 * 1024,
 };
 
 struct environment {
     MDB_env *env;
-    uint64_t relieved_bytes; /* The file's start, dropped from the cache. */
+    uint64_t dropped_bytes; /* The file's start, dropped from the cache. */
     MDB_dbi databases[DATABASE_NUMBERS];
-    int first; /* Those that are in it. */
+    int first; /* The range of its databases. */
     int end;
 };
 
@@ -93,7 +93,7 @@ static int directory_sync(const char *path, struct error *error)
     return rc;
 }
 
-/* Its name is synced even when it exists: whoever made it may have been killed
+/* Syncs the directory's entry even if it exists: its creator may have been killed
  * before its own sync. */
 static int directory_make(const char *path, struct error *error)
 {
@@ -146,8 +146,7 @@ static int file_fill(MDB_env *env, struct error *error)
     off_t wanted = (off_t)(info.me_last_pgno + 1) * stat.ms_psize;
     if (file.st_size >= wanted)
         return 0;
-    /* Not ftruncate(), which would cut what another process has written
-     * behind our back meanwhile. */
+    /* ftruncate() would cut off what another process has written meanwhile. */
     rc = posix_fallocate(fd, file.st_size, wanted - file.st_size);
     return rc == 0 ? 0 : error_system(error, rc, "fill the data file");
 }
@@ -208,10 +207,10 @@ static int env_open(struct environment *environment, const char *directory,
                                 (MDB_dbi)(options->end - options->first));
     if (rc == 0)
         rc = mdb_env_set_maxreaders(environment->env, READERS_MAX);
-    /* NOTLS: a view may move from thread to thread. NOMETASYNC: a commit syncs
-     * its pages, and with them the meta page of the commit before; its own may
-     * be undone by a power cut, whole. So each commit costs one flush of the
-     * disk, not two, and makes the one before it durable. */
+    /* MDB_NOTLS lets a view move between threads. With MDB_NOMETASYNC a commit syncs
+     * its data pages and the previous commit's meta page; a power cut may undo the
+     * newest commit as a whole. So each commit costs one disk flush instead of two,
+     * and makes the previous one durable. */
     if (rc == 0)
         rc = mdb_env_open(environment->env, directory,
                           options->unsynced ? MDB_NOTLS | MDB_NOSYNC
@@ -313,9 +312,9 @@ int environment_space(struct environment *environment,
     return 0;
 }
 
-/* Only pages that nobody has mapped go, and so the tree stays: what goes are
- * bodies that were written and not read. */
-void environment_relieve(struct environment *environment)
+/* The kernel drops only pages that are not mapped. So the B-tree stays, and messages
+ * that were written but never read are dropped. */
+void environment_drop_cache(struct environment *environment)
 {
     MDB_envinfo info;
     MDB_stat stat;
@@ -323,14 +322,14 @@ void environment_relieve(struct environment *environment)
     mdb_env_info(environment->env, &info);
     mdb_env_stat(environment->env, &stat);
     uint64_t end = (info.me_last_pgno + 1) * stat.ms_psize;
-    uint64_t from = environment->relieved_bytes;
-    if (end < from + CACHED_BYTES + RELIEF_BYTES ||
+    uint64_t from = environment->dropped_bytes;
+    if (end < from + CACHED_BYTES + DROP_BYTES ||
         mdb_env_get_fd(environment->env, &fd) != 0)
         return;
-    environment->relieved_bytes = end - CACHED_BYTES;
-    /* Advice: if it is not taken, nothing is lost. */
+    environment->dropped_bytes = end - CACHED_BYTES;
+    /* This is only advice, so a failure does no harm. */
     (void)posix_fadvise(fd, (off_t)from,
-                        (off_t)(environment->relieved_bytes - from),
+                        (off_t)(environment->dropped_bytes - from),
                         POSIX_FADV_DONTNEED);
 }
 
@@ -348,7 +347,7 @@ int transaction_begin(struct environment *environment, bool write,
     return environment_error(error, rc, "begin transaction");
 }
 
-/* LMDB calls a short write an EIO, whatever the reason was. */
+/* LMDB reports every short write as EIO, so this looks at the free space. */
 static bool disk_full(MDB_env *env)
 {
     mdb_filehandle_t fd;

@@ -1,12 +1,11 @@
-/* environment.h - the LMDB environment: one file, its databases, its
+/* environment.h - the LMDB environment: one file with its databases and
  * transactions.
  *
- * LMDB's types and codes end here and in record.c. One environment per
- * directory and process: a second one in the same process would drop the
- * first one's file locks.
- * Thread: one write transaction at a time, which begins and ends on one thread
- * and is used by one at a time (committer.h); read transactions on any, each
- * used by one thread at a time. */
+ * Only this module and record.c use LMDB's types and codes. A process may open a
+ * directory only once: a second environment would drop the first one's file locks.
+ * Thread: there is one write transaction at a time, which begins and ends on one
+ * thread (committer.h). Read transactions may be on any thread. One thread at a time
+ * uses a transaction. */
 #ifndef POSTOFFICE_STORAGE_ENVIRONMENT_H
 #define POSTOFFICE_STORAGE_ENVIRONMENT_H
 
@@ -21,10 +20,10 @@ struct settlements;
 
 struct environment_options {
     uint64_t map_bytes; /* The largest size that it may reach. */
-    int first;          /* The databases in it: enum database, from here */
-    int end;            /* to below there. */
-    bool unsynced;      /* Commits are not synced: what a crash of the machine
-                         * spoils can be had again. */
+    int first;          /* The first enum database in it. */
+    int end;            /* One above the last. */
+    /* Commits are not synced, because the data can be rebuilt after a crash. */
+    bool unsynced;
 };
 
 /* Creates the directory and the files when they are missing, and syncs the
@@ -39,36 +38,34 @@ void environment_close(struct environment *environment); /* NULL is fine. */
 int environment_space(struct environment *environment,
                       struct store_space *ret_space, struct error *error);
 
-/* After a commit: leaves in the page cache, of what this process made the file
- * grow by, only the end. A growing file would take all memory that the system
- * has, or a container may use, for bodies that are seldom read again; and
- * taking fresh memory costs a virtual machine several times what writing to it
- * does. */
-void environment_relieve(struct environment *environment);
+/* Drops the file's new pages from the page cache, except for its end; call it after
+ * a commit. A growing file would otherwise fill all memory of the system or
+ * container with messages that are seldom read again. In a virtual machine, taking
+ * fresh memory costs several times as much as writing to it. */
+void environment_drop_cache(struct environment *environment);
 
-/* Translates a code of LMDB's and puts words to it. */
+/* Translates a code of LMDB into an error with this message. */
 int environment_error(struct error *error, int lmdb_code, const char *words);
 
 struct transaction {
     struct MDB_txn *txn;
     const unsigned *databases; /* LMDB's handles by enum database. */
-    /* Kept up to date by each put and delete; meaningless for readers. */
+    /* Each put and delete updates it; readers ignore it. */
     struct state_hash hash;
-    /* What is settled is noted there (settlement.h); NULL: nowhere. */
+    /* Collects the settled deliveries (settlement.h); may be NULL. */
     struct settlements *settlements;
-    /* Not NULL: the transaction before this one is being committed, and writes
-     * go there. */
+    /* Set while the previous transaction is being committed: writes go here. */
     struct deferred *deferred;
-    /* Waits for that commit and opens this transaction, with all that was
-     * deferred: for a read. */
+    /* Waits for that commit, opens this transaction and writes what was deferred. A
+     * read calls it first. */
     int (*resume)(struct transaction *transaction, struct error *error);
 };
 
-/* The caller holds the struct; after begin failed there is nothing to end.
- * ERR_BUSY: too many readers at once. */
+/* Begins a transaction in the caller's struct. After a failure there is nothing to
+ * end. Errors: ERR_BUSY if there are too many readers. */
 int transaction_begin(struct environment *environment, bool write,
                       struct transaction *transaction, struct error *error);
-/* Ends the transaction, also when it fails. Syncs. */
+/* Commits and syncs. The transaction ends even if that fails. */
 int transaction_commit(struct transaction *transaction, struct error *error);
 /* A transaction that has ended is fine. */
 void transaction_abort(struct transaction *transaction);

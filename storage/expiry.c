@@ -3,12 +3,12 @@
 #include "base/bounds.h"
 #include "storage/blocked.h"
 #include "storage/body.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/log_walk.h"
 #include "storage/model/command.h"
 #include "storage/outcome.h"
 
-/* Deliveries looked at, in all; each is two looks into LMDB. */
+/* The limit of deliveries that one scan examines; each takes two lookups in LMDB. */
 enum { LOOKS_MAX = BOUND_READ_RECORDS };
 
 static bool is_old(const struct expiry *expiry, uint64_t time_ms)
@@ -18,21 +18,23 @@ static bool is_old(const struct expiry *expiry, uint64_t time_ms)
     return time_ms <= expiry->cutoff_ms;
 }
 
-/* What the publisher has done with the message allows it to go. */
+/* Finds out whether the publisher no longer needs the message. */
 static int is_done(struct transaction *transaction, const struct expiry *expiry,
                    const struct expiry_publisher *publisher,
                    const struct expired *message, bool *ret_done,
                    struct error *error)
 {
-    struct hot *hot = publisher->hot;
+    struct progress *progress = publisher->progress;
     uint64_t position = message->position;
-    struct exception_row row;
+    struct delivery_row row;
     struct settled item;
     bool parked = false;
-    *ret_done = position < hot->start;
-    if (*ret_done || position >= hot->next || hot_find(hot, position) != NULL)
+    *ret_done = position < progress->start;
+    if (*ret_done || position >= progress->next ||
+        progress_find_open(progress, position) != NULL)
         return 0;
-    int rc = exception_get(transaction, publisher->id, position, &row, error);
+    int rc =
+        delivery_row_get(transaction, publisher->id, position, &row, error);
     if (rc == 0)
         *ret_done = (row.state == DELIVERY_DELIVERED ||
                      row.state == DELIVERY_DISCARDED) &&
@@ -44,7 +46,7 @@ static int is_done(struct transaction *transaction, const struct expiry *expiry,
         *ret_done = is_old(expiry, item.processed_ms);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = parked_is(transaction, hot, publisher->id, message->key, position,
+    rc = parked_is(transaction, progress, publisher->id, message->key, position,
                    &parked, error);
     *ret_done = rc == 0 && !parked;
     return rc;
@@ -71,7 +73,8 @@ static bool too_young(const struct expiry *expiry,
            !is_old(expiry, message->schedule_ms);
 }
 
-/* ERR_END: what is here, and so all behind it, is too young. */
+/* Adds the message if it has expired. Returns ERR_END if it is too young, like all
+ * later ones. */
 static int look_at(struct transaction *transaction, struct body_reader *reader,
                    struct expiry *expiry, struct log_pair pair,
                    struct error *error)
@@ -102,7 +105,7 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
     return rc;
 }
 
-int expiry_look(struct transaction *transaction, struct expiry *expiry,
+int expiry_scan(struct transaction *transaction, struct expiry *expiry,
                 struct error *error)
 {
     struct log_walk walk = {0};
@@ -111,7 +114,7 @@ int expiry_look(struct transaction *transaction, struct expiry *expiry,
     uint32_t looks = 0;
     uint32_t each = expiry->publisher_count + 1;
     expiry->count = 0;
-    expiry->looked_upto = 0;
+    expiry->examined_upto = 0;
     expiry->next = 0;
     expiry->bytes = 0;
     int rc = log_walk_open(transaction, expiry->topic_id, expiry->from, &walk,
@@ -130,7 +133,7 @@ int expiry_look(struct transaction *transaction, struct expiry *expiry,
         if (rc == 0)
             rc = look_at(transaction, &reader, expiry, pair, error);
         if (rc == 0)
-            expiry->looked_upto = pair.position;
+            expiry->examined_upto = pair.position;
         looks += each;
     }
     body_reader_close(&reader);

@@ -1,21 +1,20 @@
-/* expiry.h - which messages of a topic nobody needs any more.
+/* expiry.h - finds the messages of a topic that retention may remove.
  *
- * A message has expired when it came (or, scheduled, was due) by the cutoff,
- * and each publisher that wants it has delivered or discarded it by then, or
- * filtered it. Positions ascend in time, so that a look from the oldest on
- * ends at the first message that is too young; older ones that somebody still
- * needs are passed over.
+ * A message has expired if it arrived (or, if scheduled, was due) by the cutoff, and
+ * each of its publishers has filtered it out, or has delivered or discarded it by
+ * then. Times rise with the position, so a scan from the oldest message ends at the
+ * first one that is too young. It skips older ones that a publisher still needs.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_EXPIRY_H
 #define POSTOFFICE_STORAGE_EXPIRY_H
 
-#include "storage/hot.h"
+#include "storage/progress.h"
 #include "storage/record.h"
 #include "storage/run.h"
 
 struct expiry_publisher {
     uint32_t id;
-    struct hot *hot; /* Borrowed. */
+    struct progress *progress; /* Borrowed. */
 };
 
 struct expired {
@@ -29,27 +28,27 @@ struct expiry {
     uint64_t from;
     uint64_t upto;
     uint64_t cutoff_ms;
-    /* The log's clock, and when it was set back: what is later than the clock counts
-     * as of then. 0: never. */
+    /* The log's clock, and when it was set back (0: never). A time after the clock
+     * counts as the moment when it was set back. */
     uint64_t clock_ms;
     uint64_t clock_set_ms;
-    const struct expiry_publisher *publishers; /* All of the topic's. */
+    /* All publishers of the topic. */
+    const struct expiry_publisher *publishers;
     uint32_t publisher_count;
-    /* The leader proposes so little at once that it holds up nobody. Apply does
-     * what was proposed. */
+    /* Limits the cost of one step, so that it delays no other entry. Only the leader
+     * sets a limit; apply does what was proposed. */
     uint64_t bytes_max;
-    uint32_t level; /* With bytes_max: the state's (feature_level.h). */
-    /* Filled: room for EXPIRE_MAX is the caller's. */
+    uint32_t level; /* The store's feature level; needed with bytes_max. */
+    /* The result. The caller provides room for EXPIRE_MAX items. */
     struct expired *expired; /* Ascending. */
     uint32_t count;
-    uint64_t looked_upto; /* The last position looked at; 0: none. */
-    uint64_t next;        /* Where to go on; 0: nothing behind has expired. */
-    uint64_t bytes;       /* body_add_cost() of those that have expired. */
+    uint64_t examined_upto; /* The last position examined; 0: none. */
+    uint64_t next;  /* Where to continue; 0: no later message has expired. */
+    uint64_t bytes; /* The body_add_cost() of the expired messages. */
 };
 
-/* Looks at EXPIRE_MAX positions at most, and at fewer when many publishers
- * want them. */
-int expiry_look(struct transaction *transaction, struct expiry *expiry,
+/* Examines at most EXPIRE_MAX positions, and fewer if the topic has many publishers. */
+int expiry_scan(struct transaction *transaction, struct expiry *expiry,
                 struct error *error);
 
 #endif

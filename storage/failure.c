@@ -104,8 +104,7 @@ static void row_add(struct failure_row *row, const struct failure_kind *kind,
                                           : FAILURE_TEXT_MAX);
 }
 
-/* Removes the row that is oldest by its last failure when there are too many
- * for another one. */
+/* Removes the least recently seen kind if the publisher has no room for another one. */
 static int make_room(struct transaction *transaction, uint32_t publisher_id,
                      struct error *error)
 {

@@ -1,8 +1,8 @@
-/* failure.h - why a publisher's attempts failed lately: `fail`.
+/* failure.h - counts why a publisher's attempts have failed recently, in `fail`.
  *
- * Each class and status has one row, with counts by the hour of the log's
- * clock. A command's failures are gathered and cost a put for each class and
- * status among them; successes cost nothing.
+ * Each class and status has one row, with counts for each hour of the log's clock. A
+ * command's failures are collected first and cost one write for each class and
+ * status; successes cost nothing.
  *
  *     key    publisher u32, class u8, status u32
  *     row    last ms u64 | text | {hour u32, ms of the first within it u32,
@@ -33,13 +33,13 @@ struct failure_row {
     uint32_t hour_count;
 };
 void failure_row_encode(struct encoder *out, const struct failure_row *row);
-/* Borrows the text. ERR_CORRUPT. */
+/* Borrows the text. Errors: ERR_CORRUPT. */
 int failure_row_decode(struct slice content, struct failure_row *ret_row);
 int key_read_failure(struct slice key, enum attempt_class *ret_class,
                      uint16_t *ret_status);
 
-/* The failures of one command, by class and status; zeroed is empty. The texts
- * borrow from the command. */
+/* The failures of one command, by class and status. A zeroed struct is empty. The
+ * texts borrow from the command. */
 struct failure_kind {
     enum attempt_class class;
     uint16_t status;
@@ -51,12 +51,11 @@ struct failures {
     struct failure_kind kinds[BOUND_FAILURE_KINDS];
     uint32_t count;
 };
-/* Leaves out what exceeds BOUND_FAILURE_KINDS. */
+/* Counts a failure, unless there are BOUND_FAILURE_KINDS other kinds already. */
 void failures_note(struct failures *failures, enum delivery_state state,
                    const struct attempt *attempt);
-/* Adds them to the publisher's rows. A new class and status takes the place of
- * the one that was met longest ago when there are BOUND_FAILURE_KINDS.
- * `scratch` is overwritten. */
+/* Adds the failures to the publisher's rows. If it has BOUND_FAILURE_KINDS rows, a
+ * new kind replaces the one that was seen least recently. Overwrites `scratch`. */
 int failures_put(const struct failures *failures,
                  struct transaction *transaction, struct encoder *scratch,
                  uint32_t publisher_id, uint64_t now_ms, struct error *error);

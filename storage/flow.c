@@ -17,8 +17,8 @@ static uint64_t topic_arrived(const struct topic_state *topic)
 static uint64_t publisher_arrived(const struct publisher_state *publisher,
                                   const struct topic_state *topic)
 {
-    return hot_entered(&publisher->hot, topic->row.messages) -
-           publisher->hot.filtered;
+    return progress_entered(&publisher->progress, topic->row.messages) -
+           publisher->progress.filtered;
 }
 
 void flows_note(struct store *store, struct topic_state *topic)
@@ -56,8 +56,8 @@ static void list_add(struct flow_list *list, const struct flow *flow)
     list->flows[list->count++] = *flow;
 }
 
-/* Completes the flow, adds it to the list if something has happened, and begins
- * the next one. A filter that catches up excludes more than arrives. */
+/* Completes the flow, adds it to the list if something has happened, and begins the
+ * next one. A filter that catches up can exclude more messages than have arrived. */
 static void take(struct flow_state *state, uint64_t arrived, uint64_t backlog,
                  struct flow_list *list)
 {
@@ -83,7 +83,8 @@ static void take_topic(struct topic_state *topic, struct flow_list *list)
     struct publisher_state *publisher;
     TAILQ_FOREACH(publisher, &topic->publishers, link)
     {
-        uint64_t backlog = hot_backlog(&publisher->hot, topic->row.messages);
+        uint64_t backlog =
+            progress_backlog(&publisher->progress, topic->row.messages);
         publisher->flow.since.publisher_id = publisher->id;
         add(&topic->flow.since, &publisher->flow.since);
         topic->flow.since.backlog += backlog;

@@ -1,7 +1,8 @@
-/* flow.h - what went through each publisher and topic since the last look.
+/* flow.h - counts the traffic of each publisher and topic between two calls of
+ * flows_take().
  *
- * Nothing is written and nothing is counted for a message and publisher that
- * has nothing to do with it: arrivals follow from the topic's counter (hot.h).
+ * Publishing costs nothing per publisher, because a publisher's arrivals follow from
+ * its topic's counter (progress.h).
  * Thread: the store's writer. */
 #ifndef POSTOFFICE_STORAGE_FLOW_H
 #define POSTOFFICE_STORAGE_FLOW_H
@@ -15,24 +16,24 @@ struct topic_state;
 struct flow {
     uint32_t topic_id;     /* 0: the flow is a publisher's. */
     uint32_t publisher_id; /* 0: it is a topic's. */
-    uint64_t published;    /* Of a publisher: without what its filter excludes,
-                            * as far as it was examined. */
+    /* For a publisher, without the messages that it has filtered out so far. */
+    uint64_t published;
     uint64_t delivered;
-    uint64_t failed;      /* Attempts. */
+    uint64_t failed;      /* Failed attempts. */
     uint64_t dead;        /* Deliveries that became dead or ambiguous. */
-    uint64_t duration_ms; /* Of all attempts together. */
-    uint64_t backlog;     /* Now. */
+    uint64_t duration_ms; /* The sum over all attempts. */
+    uint64_t backlog;     /* The current value. */
 };
 
-/* What struct store keeps for each of them. */
+/* The counters of one topic or publisher in struct store. */
 struct flow_state {
-    struct flow since; /* Counts since the last look. */
-    uint64_t arrived;  /* In all, at the last look. */
-    uint64_t backlog;  /* At the last look. */
+    struct flow since; /* The counts since the last flows_take(). */
+    uint64_t arrived;  /* The total at the last flows_take(). */
+    uint64_t backlog;  /* The value at the last flows_take(). */
 };
 
-/* The topics that have changed since the last look, or whose publishers have. Idle ones
- * are not looked at. */
+/* The topics that have changed since the last flows_take(), or whose publishers
+ * have. Idle topics cost nothing. */
 struct flowing {
     uint32_t *ids;
     size_t count;
@@ -41,10 +42,10 @@ struct flowing {
 
 /* Notes that the topic or one of its publishers has changed. */
 void flows_note(struct store *store, struct topic_state *topic);
-/* Begins to count, with a store that was just opened. */
+/* Starts counting, after the store was opened. */
 void flows_begin(struct store *store);
-/* Returns the flows that are not the same as if nothing had happened, and their
- * number. The caller frees them. */
+/* Returns the flows that had traffic or whose backlog has changed, and their number.
+ * The caller frees them. */
 struct flow *flows_take(struct store *store, uint32_t *ret_count);
 
 #endif

@@ -1,5 +1,5 @@
-/* Opening, closing and reading. The index's own state is one row, written with
- * each batch in the same transaction. */
+/* Opens, closes and reads the index. Its own state is one row, which each batch
+ * writes in its transaction. */
 #include "index_internal.h"
 
 #include "storage/view.h"
@@ -14,12 +14,12 @@
 #define STATE_KEY "state"
 #define STATE_CLOSED "closed\n"
 
-/* ---- Whether the files can be used ---- */
+/* ---- Checking the files ---- */
 
 enum { STATE_SIZE = 64 };
 
-/* Which boot of the machine this is: what was written without a sync since
- * then is there, whoever was killed. Empty: not known. */
+/* Reads a short file, such as the id of the machine's boot. Within one boot,
+ * unsynced writes survive a killed process. The text is empty on failure. */
 static void read_file(const char *path, char text[STATE_SIZE])
 {
     text[0] = '\0';
@@ -47,8 +47,8 @@ static int write_state(const char *directory, const char *text,
     return rc;
 }
 
-/* Whether all that a killed process has left in memory reaches the disk: the
- * system reports a write that failed meanwhile to the next one that syncs. */
+/* Returns whether the writes of a killed process have reached the disk. The kernel
+ * reports a failed write to the next process that syncs. */
 static bool data_syncs(const char *directory)
 {
     char path[PATH_MAX];
@@ -156,7 +156,7 @@ uint64_t index_upto(const struct index *index)
     return atomic_load(&index->upto);
 }
 
-/* ---- Its state ---- */
+/* ---- The state row ---- */
 
 static void index_state_serialize(struct serializer *s,
                                   struct index_state *state)

@@ -1,30 +1,27 @@
-/* index.h - what leads from terms to messages: derived from the store, in an
- * LMDB environment of its own.
+/* index.h - the search index, which maps terms to messages. It is derived from the
+ * store, and has an LMDB environment of its own.
  *
  *     store --commits--> index_step(), batch by batch --> rows up to an id
  *                                                           |
- *     a search: rows up to that id, and behind it message by message
+ *     a search reads the rows up to that id, and later messages one by one
  *
- * The index holds every term (search_term.h) of every message up to the id
- * `upto` that was there when it was indexed, so that a search is exact at each
- * moment however far behind the index is: what lies above is looked at one by
- * one. Rows of messages that have gone lead to nothing, and are swept away in
- * time. It belongs to this node, stands outside the state hash, and is never
- * copied.
+ * The index has every term (search_term.h) of every message up to the id `upto`.
+ * Later messages are examined one by one, so a search is exact however far the index
+ * lags. Rows of removed messages do no harm, and a sweep deletes them over time. The
+ * index belongs to this node: it is outside the state hash and is never copied.
  *
- * Nothing depends on it, and so its commits are not synced. What a crash of
- * the machine may have spoiled (DIR/state names the boot, or says that it was
- * closed) is thrown away at open; what is of another format, of another
- * cluster or ahead of the store, or was found damaged, at the next step; and
- * so is an index that lacks a field which a topic with messages names now. In
- * each case it is built anew in the background.
+ * Its commits are not synced, because it can be rebuilt. It is discarded when it is
+ * opened after a crash of the machine (DIR/state names the boot, or says that it was
+ * closed). The next step discards it if it has another format, belongs to another
+ * cluster, is ahead of the store, was found damaged, or lacks a field that a topic
+ * with messages now names. It is then rebuilt in the background.
  *
  *     meta   "state"    format, cluster, applied index, upto
  *     term   search_term.h
- *     field  topic u32  pointers that all its messages up to `upto` are
- *                       indexed by (a list of texts)
+ *     field  topic u32  the pointers by which all its messages up to `upto` are
+ *                       indexed (a text list)
  *
- * Thread: steps on one thread; views on any. */
+ * Thread: one for all steps; any for views. */
 #ifndef POSTOFFICE_STORAGE_INDEX_H
 #define POSTOFFICE_STORAGE_INDEX_H
 
@@ -34,35 +31,34 @@
 
 struct index;
 
-/* Makes the directory's files when they are missing or cannot be used.
- * Errors: ERR_IO, ERR_NO_SPACE. */
+/* Creates the directory's files if they are missing or unusable. Errors: ERR_IO,
+ * ERR_NO_SPACE. */
 int index_open(const char *directory, uint64_t map_bytes,
                struct index **ret_index, struct error *error);
-/* Makes it durable, and says so. After the last view and step. NULL is fine. */
+/* Syncs the index and marks it as closed. Call it after the last view and step. NULL
+ * is fine. */
 void index_close(struct index *index);
 
-/* Before the process ends by a failure of the disk: what was not synced may be
- * lost although the machine runs on, so that the next start builds the index
- * anew. NULL is fine. Any thread. */
+/* Makes the next start rebuild the index. Call it before the process ends because of
+ * a disk failure: unsynced writes may be lost although the machine keeps running.
+ * NULL is fine. Thread: any. */
 void index_distrust(const struct index *index);
 
-/* Takes in the messages behind `upto`, as many as one step may, or throws away
- * what is of no use. *ret_more: there was more than that to do. An error leaves
- * the index as it was before the step, and ERR_CORRUPT leads to its being built
- * anew. */
+/* Indexes the next batch of messages after `upto`, or discards an unusable index.
+ * *ret_more says that work is left. An error leaves the index as it was; after
+ * ERR_CORRUPT it is rebuilt. */
 int index_step(struct index *index, struct store *store, bool *ret_more,
                struct error *error);
 
-/* Looks at some rows, round by round, and removes those whose messages have
- * gone. *ret_more: more have come than were looked at for them; another sweep
- * is due soon. */
+/* Examines the next rows, and removes those whose messages are gone. *ret_more says
+ * that the sweep lags behind the new rows and should run again soon. */
 int index_sweep(struct index *index, struct store *store, bool *ret_more,
                 struct error *error);
 
-/* A search found a record that cannot be. Any thread. */
+/* Reports that a search has found a damaged record. Thread: any. */
 void index_damaged(struct index *index);
 
-/* For /metrics: the last message that is indexed. Any thread. */
+/* Returns the id of the last indexed message. Thread: any. */
 uint64_t index_upto(const struct index *index);
 
 #endif

@@ -1,6 +1,5 @@
-/* Terms come from the store's feed where it tells of a message, and from the
- * message itself where it does not: at a gap, and in topics with indexed
- * fields. */
+/* Terms come from the store's feed where possible. The message itself is read where
+ * the feed has a gap, and in topics with indexed fields. */
 #include "storage/index_batch.h"
 
 #include "storage/machine.h"
@@ -11,7 +10,7 @@
 static int topic_order(const void *key, const void *element)
 {
     uint32_t id = *(const uint32_t *)key;
-    uint32_t other = ((const struct topic_known *)element)->id;
+    uint32_t other = ((const struct indexed_topic *)element)->id;
     return id < other ? -1 : id > other;
 }
 
@@ -23,9 +22,9 @@ static bool batch_full(const struct index_batch *batch)
            batch->count + TERM_ENTRIES_MAX > STEP_ENTRIES;
 }
 
-/* NULL: it is deleted; messages of such topics lead nowhere. */
-static const struct topic_known *find_topic(const struct index_batch *batch,
-                                            uint32_t topic_id)
+/* Returns NULL if the topic was deleted; its messages are not indexed. */
+static const struct indexed_topic *find_topic(const struct index_batch *batch,
+                                              uint32_t topic_id)
 {
     return batch->topics->count == 0
                ? NULL
@@ -37,7 +36,7 @@ static void take_message(struct index_batch *batch,
                          const struct message *message)
 {
     struct arena scratch = {0};
-    const struct topic_known *topic = find_topic(batch, message->topic_id);
+    const struct indexed_topic *topic = find_topic(batch, message->topic_id);
     if (topic != NULL)
         batch->count += term_entries(message, topic->fields, &scratch,
                                      batch->entries + batch->count);
@@ -47,7 +46,7 @@ static void take_message(struct index_batch *batch,
     batch->state.upto = message->id;
 }
 
-/* Takes the messages of the run at hand. */
+/* Adds the messages of the reader's current run. */
 static int take_run(struct index_batch *batch, struct body_reader *reader,
                     struct error *error)
 {
@@ -66,8 +65,8 @@ static int take_run(struct index_batch *batch, struct body_reader *reader,
     return rc;
 }
 
-/* The run that may hold the next message, and the one behind it if it does
- * not. ERR_END. */
+/* Reads the run that holds the next message, or else the following run. Errors:
+ * ERR_END. */
 static int read_run(struct index_batch *batch, struct body_reader *reader,
                     struct error *error)
 {
@@ -83,9 +82,9 @@ static int read_run(struct index_batch *batch, struct body_reader *reader,
     return rc == 0 ? take_run(batch, reader, error) : rc;
 }
 
-/* ---- What apply has told ---- */
+/* ---- The feed ---- */
 
-/* The first span that is not indexed as a whole. NULL: none is left. */
+/* Returns the first span that is not completely indexed, or NULL. */
 static const struct term_span *next_span(struct index *index, uint64_t upto)
 {
     struct term_batch *fed = &index->fed;
@@ -111,7 +110,7 @@ static void take_terms(struct index *index, struct index_batch *batch,
     }
 }
 
-/* As much of it as the batch has room for. */
+/* Adds as much of the span as fits into the batch. */
 static void take_span(struct index *index, struct index_batch *batch,
                       const struct term_span *span)
 {
@@ -129,10 +128,10 @@ static void take_span(struct index *index, struct index_batch *batch,
     batch->state.upto = end - 1;
 }
 
-static bool tells_all(const struct index_batch *batch,
-                      const struct term_span *span)
+static bool feed_is_complete(const struct index_batch *batch,
+                             const struct term_span *span)
 {
-    const struct topic_known *topic = find_topic(batch, span->topic_id);
+    const struct indexed_topic *topic = find_topic(batch, span->topic_id);
     return span->first_id <= batch->state.upto + 1 &&
            (topic == NULL || topic->fields->count == 0);
 }
@@ -164,12 +163,13 @@ int index_gather(struct index *index, struct index_batch *batch, bool *ret_more,
         const struct term_span *span = next_span(index, batch->state.upto);
         if (span == NULL && index->caught_up)
             break;
-        if (span != NULL && tells_all(batch, span)) {
+        if (span != NULL && feed_is_complete(batch, span)) {
             take_span(index, batch, span);
             continue;
         }
         rc = read_run(batch, &reader, error);
-        if (rc == ERR_END && span != NULL) { /* They have gone already. */
+        if (rc == ERR_END &&
+            span != NULL) { /* The span's messages were removed already. */
             batch->state.upto = span->first_id + span->count - 1;
             rc = 0;
         }

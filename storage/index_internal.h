@@ -18,7 +18,7 @@ struct index_state {
     uint64_t upto;
 };
 
-struct topic_known {
+struct indexed_topic {
     uint32_t id;
     const struct term_fields *fields;
 };
@@ -26,11 +26,12 @@ struct topic_known {
 /* All topics with their indexed fields. They are kept from step to step, until one
  * changes. */
 struct known_topics {
-    struct topic_known *all; /* Ascending by id. */
+    struct indexed_topic *all; /* Ascending by id. */
     size_t count;
     size_t capacity;
-    struct arena arena;     /* Holds the fields. */
-    uint64_t applied_index; /* Of the view that they were read from; 0: none. */
+    struct arena arena; /* Holds the fields. */
+    /* The index of the view that they were read from; 0: none. */
+    uint64_t applied_index;
 };
 
 void known_topics_close(struct known_topics *topics);

@@ -1,8 +1,7 @@
-/* One step: the terms of a batch of messages are gathered in a view of the
- * store, which is ended before the index is written, so that a step that waits
- * for the disk or for its turn on a busy machine pins none of the store's
- * pages. Rows are sorted first: puts side by side cost a fraction of puts
- * anywhere. */
+/* A step collects the terms of a batch of messages in a view of the store. It ends
+ * the view before it writes the index, so that it pins no pages of the store while
+ * it waits for the disk or the processor. Rows are sorted first, because writes in
+ * key order are much cheaper. */
 #include "storage/index_batch.h"
 
 #include "base/bounds.h"
@@ -10,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* ---- Is it this store's, and does it have the fields ---- */
+/* ---- Checking the index against the store ---- */
 
 static int check_state(struct index_batch *batch,
                        struct transaction *transaction, struct error *error)
@@ -21,7 +20,7 @@ static int check_state(struct index_batch *batch,
     if (rc != 0)
         return rc;
     rc = index_state_get(transaction, &batch->state, error);
-    batch->useless =
+    batch->obsolete =
         rc == ERR_CORRUPT ||
         (rc == 0 && (batch->state.applied_index > applied ||
                      memcmp(batch->state.cluster_id, identity.cluster_id,
@@ -40,9 +39,9 @@ static bool lists(struct slice list, struct slice pointer)
     return false;
 }
 
-/* The topic's row follows its options. A topic without a row is younger than
- * all that is indexed; a field that is new to an older one, with messages,
- * makes all of the index anew. */
+/* Updates the topic's row of fields. A topic without a row is newer than everything
+ * that is indexed. If an older topic with messages gets a new field, the whole index
+ * is rebuilt. */
 static int check_fields(struct index_batch *batch,
                         struct transaction *transaction,
                         const struct topic *topic,
@@ -60,7 +59,7 @@ static int check_fields(struct index_batch *batch,
         return 0;
     for (uint32_t i = 0; rc == 0 && i < fields->count; i++)
         lacks |= !lists(list, fields->fields[i].pointer);
-    batch->useless |= lacks && topic->messages + topic->scheduled > 0;
+    batch->obsolete |= lacks && topic->messages + topic->scheduled > 0;
     encoder_u32(&batch->field_lists, topic->id);
     encoder_string(&batch->field_lists, wanted);
     return 0;
@@ -73,7 +72,7 @@ void known_topics_close(struct known_topics *topics)
     *topics = (struct known_topics){0};
 }
 
-static int know_topic(struct index_batch *batch,
+static int load_topic(struct index_batch *batch,
                       struct transaction *transaction,
                       const struct topic *topic, struct error *error)
 {
@@ -81,8 +80,8 @@ static int know_topic(struct index_batch *batch,
     struct known_topics *topics = batch->topics;
     topics->all = memory_grow(topics->all, &topics->capacity, topics->count,
                               sizeof *topics->all);
-    struct topic_known *known = &topics->all[topics->count++];
-    *known = (struct topic_known){.id = topic->id, .fields = &none};
+    struct indexed_topic *known = &topics->all[topics->count++];
+    *known = (struct indexed_topic){.id = topic->id, .fields = &none};
     if (topic->options.indexed_fields.length > 0) {
         struct term_fields *fields = arena_take(&topics->arena, sizeof *fields);
         term_fields_of(
@@ -93,7 +92,7 @@ static int know_topic(struct index_batch *batch,
     return check_fields(batch, transaction, topic, known->fields, error);
 }
 
-static int know_topics(struct index_batch *batch, struct store *store,
+static int load_topics(struct index_batch *batch, struct store *store,
                        struct transaction *transaction, struct error *error)
 {
     uint32_t count = 0;
@@ -111,7 +110,7 @@ static int know_topics(struct index_batch *batch, struct store *store,
                           &count, error);
         for (uint32_t i = 0; rc == 0 && i < count; i++) {
             after = page[i].id;
-            rc = know_topic(batch, transaction, &page[i], error);
+            rc = load_topic(batch, transaction, &page[i], error);
         }
         arena_close(&scratch);
     } while (rc == 0 && count == BOUND_LIST_LIMIT);
@@ -131,7 +130,7 @@ static int entry_order(const void *a, const void *b)
     return left->id < right->id ? -1 : left->id > right->id;
 }
 
-/* What one message has twice counts once. */
+/* Sorts the entries, and drops a term that one message has twice. */
 static uint32_t sort_entries(struct term_entry *entries, uint32_t count)
 {
     uint32_t kept = 0;
@@ -189,7 +188,7 @@ static int write_batch(struct index *index, struct index_batch *batch,
     int rc = transaction_begin(index->environment, true, &transaction, error);
     if (rc != 0)
         return rc;
-    if (batch->useless) {
+    if (batch->obsolete) {
         rc = clear_all(&transaction, error);
         batch->state.upto = 0;
         batch->count = 0;
@@ -219,12 +218,12 @@ static int look(struct index *index, struct store *store,
     if (rc != 0)
         return rc;
     rc = check_state(batch, &transaction, error);
-    if (rc == 0 && !batch->useless)
-        rc = know_topics(batch, store, &transaction, error);
+    if (rc == 0 && !batch->obsolete)
+        rc = load_topics(batch, store, &transaction, error);
     transaction_abort(&transaction);
-    batch->useless |= atomic_load(&index->damaged);
-    *ret_more = batch->useless;
-    if (rc == 0 && !batch->useless)
+    batch->obsolete |= atomic_load(&index->damaged);
+    *ret_more = batch->obsolete;
+    if (rc == 0 && !batch->obsolete)
         rc = index_gather(index, batch, ret_more, error);
     batch->state.applied_index = view_applied_index(batch->view);
     return rc;
@@ -250,17 +249,17 @@ int index_step(struct index *index, struct store *store, bool *ret_more,
         rc = look(index, store, &batch, ret_more, error);
     view_end(batch.view);
     batch.view = NULL;
-    if (rc == 0 && (batch.useless || batch.field_lists.length > 0 ||
+    if (rc == 0 && (batch.obsolete || batch.field_lists.length > 0 ||
                     batch.state.upto != index_upto(index)))
         rc = write_batch(index, &batch, error);
-    if (rc != 0 || batch.useless) {
+    if (rc != 0 || batch.obsolete) {
         index_forget_feed(index);
         known_topics_close(&index->topics);
     }
     if (rc == ERR_CORRUPT)
         index_damaged(index);
     if (rc == 0) {
-        if (batch.useless)
+        if (batch.obsolete)
             atomic_store(&index->damaged, false);
         atomic_store(&index->upto, batch.state.upto);
         atomic_store(&index->trusted, true);

@@ -1,21 +1,21 @@
-/* Terms of messages that have gone. A run of ids leads nowhere once none of
- * them is a message's any more, whatever older messages are still kept: a dead
- * letter may wait for years.
+/* Removes the terms of messages that no longer exist. A run of ids is stale once
+ * none of its messages exists, even if older messages do: a dead letter may wait for
+ * years.
  *
- * Two runs are looked at for each that was put in, round by round, so that the
- * index shrinks no slower than it grows, and ends at about twice the size of
- * what it leads to. */
+ * The sweep goes round the index and examines two runs for each one that was added.
+ * So the index shrinks at least as fast as it grows, and stays at about twice its
+ * useful size. */
 #include "index_internal.h"
 
 #include "storage/view.h"
 
 enum {
     RUNS_EACH = 2,
-    /* Of one sweep: some milliseconds, for which its view pins pages. */
+    /* The limit of one sweep: some milliseconds, during which its view pins pages. */
     SWEEP_LOOKS = 2048,
 };
 
-/* Whether the topic that was met last is there. */
+/* Caches whether the last topic exists. */
 struct topic_seen {
     uint32_t id;
     bool there;
@@ -35,7 +35,7 @@ static int see_topic(struct view *view, uint32_t topic_id,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* The first number at or above `from` behind the prefix, if it is less. */
+/* Lowers *least to the first number at or above `from` that follows the prefix. */
 static int next_number(struct view *view, enum database database,
                        struct key prefix, uint64_t from, uint64_t *least,
                        struct error *error)
@@ -54,8 +54,8 @@ static int next_number(struct view *view, enum database database,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* No message of the topic has an id from `from` to below *ret_id. A message
- * stands at its id; or, if it was scheduled, in `sid` and later in `spos`. */
+/* Finds a bound: the topic has no message with an id from `from` to below *ret_id. A
+ * message's position is its id; a scheduled one is in `sid`, and later in `spos`. */
 static int next_message(struct view *view, uint32_t topic_id, uint64_t from,
                         uint64_t *ret_id, struct error *error)
 {
@@ -76,7 +76,7 @@ static int next_message(struct view *view, uint32_t topic_id, uint64_t from,
     return rc;
 }
 
-/* *ret_stale: nothing in it is there any more. */
+/* Sets *ret_stale if none of the run's messages exists any more. */
 static int check(struct view *view, const struct cursor *cursor,
                  struct topic_seen *seen, uint32_t *looks, bool *ret_stale,
                  struct error *error)
@@ -132,7 +132,7 @@ static int sweep(struct index *index, struct view *view,
     cursor_close(&cursor);
     uint32_t paid = runs / RUNS_EACH;
     if (paid > index->unswept || (rc == ERR_END && from_begin))
-        index->unswept = 0; /* Perhaps all of it was looked at. */
+        index->unswept = 0; /* The sweep may have covered the whole index. */
     else
         index->unswept -= paid;
     return rc == ERR_END ? 0 : rc;
@@ -152,7 +152,7 @@ int index_sweep(struct index *index, struct store *store, bool *ret_more,
         rc = view_begin(store, &view, error);
     if (rc == 0)
         rc = index_state_get(&transaction, &state, error);
-    /* A view that is older than what is indexed knows too few messages. */
+    /* A view that is older than the index lacks some of its messages. */
     if (rc == 0 && state.applied_index <= view_applied_index(view))
         rc = sweep(index, view, &transaction, error);
     view_end(view);

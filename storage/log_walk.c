@@ -1,9 +1,9 @@
-/* A run holds the positions from its key on; where the next one begins is not
- * written anywhere. So the run that holds a position is the last one that
- * begins at or before it, unless that ends too early. */
+/* A run holds the positions from its key on, and does not know where the next run
+ * begins. So a position is in the last run that begins at or before it, unless that
+ * run ends earlier. */
 #include "storage/log_walk.h"
 
-/* Takes in the run that the cursor stands on. */
+/* Decodes the run under the cursor. */
 static int enter_run(struct log_walk *walk, struct error *error)
 {
     uint32_t topic_id;
@@ -25,8 +25,7 @@ static int next_run(struct log_walk *walk, struct error *error)
     return rc == 0 ? enter_run(walk, error) : rc;
 }
 
-/* The position may lie inside the run that begins before it, or else in the
- * one behind that. */
+/* The position is in the run that begins before it, or else in the following run. */
 static int seek(struct log_walk *walk, struct error *error)
 {
     struct key key = key_of_position(walk->topic_id, walk->from);

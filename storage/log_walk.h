@@ -9,21 +9,20 @@
 struct log_walk {
     struct cursor cursor;
     uint32_t topic_id;
-    uint64_t from; /* Positions below are behind us. */
+    uint64_t from; /* Lower positions are skipped. */
     struct log_run run;
-    uint32_t index; /* In the run; run.count: the next run's turn. */
+    uint32_t index; /* The index in the run; run.count: the next run follows. */
     bool ended;
 };
 
-/* Stands before the first position at or above `from`. */
+/* Opens a walk before the first position at or above `from`. */
 int log_walk_open(struct transaction *transaction, uint32_t topic_id,
                   uint64_t from, struct log_walk *walk, struct error *error);
 void log_walk_close(struct log_walk *walk); /* A zeroed one is fine. */
-/* ERR_END behind the last one. */
+/* Returns ERR_END after the last position. */
 int log_walk_next(struct log_walk *walk, struct log_pair *ret_pair,
                   struct error *error);
-/* Goes on to the first position at or above `from`, which must not lie behind
- * where the walk stands. */
+/* Skips forward to the first position at or above `from`. */
 int log_walk_skip(struct log_walk *walk, uint64_t from, struct error *error);
 
 #endif

@@ -56,7 +56,7 @@ struct publisher_state *machine_add_publisher(struct store *store, uint32_t id,
 
 static void publisher_free(struct publisher_state *publisher)
 {
-    hot_close(&publisher->hot);
+    progress_close(&publisher->progress);
     free(publisher);
 }
 
@@ -76,8 +76,8 @@ struct publisher_state *machine_next_publisher(const struct store *store,
     return publisher;
 }
 
-void machine_know_options(struct publisher_state *publisher,
-                          const struct publisher_options *options)
+void machine_set_publisher_options(struct publisher_state *publisher,
+                                   const struct publisher_options *options)
 {
     publisher->guarantee = options->guarantee;
     publisher->ordering = options->ordering;
@@ -199,19 +199,20 @@ static int load_publisher(struct store *store, const struct cursor *at)
     struct publisher_state *publisher =
         machine_add_publisher(store, id, row.topic_id);
     publisher->paused = row.paused;
-    machine_know_options(publisher, &row.options);
+    machine_set_publisher_options(publisher, &row.options);
     return 0;
 }
 
-static int load_hot(struct store *store, const struct cursor *at)
+static int load_progress(struct store *store, const struct cursor *at)
 {
     uint32_t id;
     int rc = key_read_u32(at->key, &id);
     if (rc != 0)
         return rc;
     struct publisher_state *publisher = machine_publisher(store, id);
-    return publisher == NULL ? ERR_CORRUPT
-                             : hot_decode(at->content, &publisher->hot);
+    return publisher == NULL
+               ? ERR_CORRUPT
+               : progress_decode(at->content, &publisher->progress);
 }
 
 static int load_each(struct store *store, enum database database,
@@ -239,7 +240,7 @@ static int check_and_count(struct store *store, struct error *error)
     struct publisher_state *publisher;
     for (uint32_t id = 0;
          (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
-        if (publisher->hot.start == 0)
+        if (publisher->progress.start == 0)
             return error_set(error, ERR_CORRUPT,
                              "database hot lacks publisher %u", id);
         tally_publisher(store, publisher);
@@ -259,6 +260,6 @@ int machine_load(struct store *store, struct error *error)
     if (rc == 0)
         rc = load_each(store, DATABASE_PUBLISHER, load_publisher, error);
     if (rc == 0)
-        rc = load_each(store, DATABASE_HOT, load_hot, error);
+        rc = load_each(store, DATABASE_PROGRESS, load_progress, error);
     return rc == 0 ? check_and_count(store, error) : rc;
 }

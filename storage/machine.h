@@ -1,7 +1,7 @@
 /* machine.h - the internals of struct store, shared by the files of apply.
  *
  * Everything that each entry needs is decoded in memory: topics with their
- * counters, publishers with their `hot`. Commands change it there, and
+ * counters, publishers with their progress. Commands change it there, and
  * machine_flush() writes all changes once, at the end of the entry, so that
  * LMDB costs per entry and publisher, not per message. The messages of an entry
  * are written together, too.
@@ -19,7 +19,7 @@
 #include "storage/committer.h"
 #include "storage/deferred.h"
 #include "storage/flow.h"
-#include "storage/hot.h"
+#include "storage/progress.h"
 #include "storage/settlement.h"
 #include "storage/state_marks.h"
 #include "storage/tally.h"
@@ -55,8 +55,8 @@ struct publisher_state {
     TAILQ_ENTRY(publisher_state) link; /* In its topic's list. */
     struct flow_state flow;
     struct publisher_totals counted; /* Its part of the tally. */
-    struct record_memory hot_stored;
-    struct hot hot;
+    struct record_memory progress_stored;
+    struct progress progress;
 };
 
 /* A message of the current entry. */
@@ -97,7 +97,7 @@ struct store {
     struct committer committer;
     uint64_t committing_index; /* The last entry of the commit under way. */
     struct deferred deferred;
-    bool hash_waits; /* What was deferred will change it. */
+    bool hash_waits; /* The deferred writes will change the state hash. */
     struct recent_keys recent_keys;
     uint64_t idempotency_keys_max;
     struct global_row global;
@@ -107,9 +107,9 @@ struct store {
     struct state_hash hash;
     struct state_marks marks; /* Without the newest. */
     uint64_t applied_index;
-    uint64_t entry_index;             /* Of the entry that is being applied. */
-    uint64_t entry_rows;              /* That it has added to the history. */
-    uint32_t level;                   /* feature_level.h */
+    uint64_t entry_index; /* The entry that is being applied. */
+    uint64_t entry_rows;  /* The history rows that this entry has added. */
+    uint32_t level;       /* feature_level.h */
     _Atomic uint64_t committed_index; /* Visible to new views. */
     _Atomic uint64_t durable_index;
     /* No later entry has created, changed or deleted a topic. */
@@ -171,8 +171,8 @@ struct topic_state *machine_add_topic(struct store *store, uint32_t id,
 struct publisher_state *machine_add_publisher(struct store *store, uint32_t id,
                                               uint32_t topic_id);
 /* Keeps the options that apply needs. */
-void machine_know_options(struct publisher_state *publisher,
-                          const struct publisher_options *options);
+void machine_set_publisher_options(struct publisher_state *publisher,
+                                   const struct publisher_options *options);
 /* Removes and frees the publisher. */
 void machine_drop_publisher(struct store *store,
                             struct publisher_state *publisher);
@@ -194,8 +194,8 @@ int machine_put_outcomes(struct store *store, uint32_t publisher_id,
                          uint32_t count, struct error *error);
 /* Writes what was deferred to the transaction, which is open. */
 int machine_write_deferred(struct store *store, struct error *error);
-int machine_put_hot(struct store *store, struct publisher_state *publisher,
-                    struct error *error);
+int machine_put_progress(struct store *store, struct publisher_state *publisher,
+                         struct error *error);
 int machine_put_topic(struct store *store, struct topic_state *topic,
                       struct error *error);
 

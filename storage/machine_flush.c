@@ -77,7 +77,7 @@ static int bodies_put(struct store *store, struct error *error)
 }
 
 /* Reads records only if they have something to index; most have nothing. */
-static void tell_terms(struct store *store)
+static void feed_terms(struct store *store)
 {
     const struct gathered *gathered = &store->gathered;
     for (size_t i = 0; i < gathered->count; i++) {
@@ -85,7 +85,8 @@ static void tell_terms(struct store *store)
         struct slice record = gathered->pieces[i].record;
         struct message message = {.topic_id = note->topic_id};
         if (note->has_attributes || note->key != 0 || note->schedule_ms != 0)
-            (void)message_next(&record, &message); /* As in gather_all(). */
+            (void)message_next(&record,
+                               &message); /* gather_all() has checked it. */
         message.id = note->id;
         message.received_ms = gathered->pieces[i].received_ms;
         term_feed_add(&store->term_feed, &message);
@@ -141,7 +142,7 @@ static int indexes_put(struct store *store, struct error *error)
 int machine_write_messages(struct store *store, struct error *error)
 {
     int rc = bodies_put(store, error);
-    tell_terms(store);
+    feed_terms(store);
     for (size_t i = 0; rc == 0 && i < store->dirty_topics.count; i++)
         rc = log_put(store, store->dirty_topics.objects[i], error);
     if (rc == 0)
@@ -160,14 +161,14 @@ static int put_scratch(struct store *store, enum database database,
                           encoder_slice(&store->scratch), memory, error);
 }
 
-int machine_put_hot(struct store *store, struct publisher_state *publisher,
-                    struct error *error)
+int machine_put_progress(struct store *store, struct publisher_state *publisher,
+                         struct error *error)
 {
     flows_note(store, machine_topic(store, publisher->topic_id));
     tally_publisher(store, publisher);
-    hot_encode(machine_scratch(store), &publisher->hot);
-    return put_scratch(store, DATABASE_HOT, key_of_u32(publisher->id),
-                       &publisher->hot_stored, error);
+    progress_encode(machine_scratch(store), &publisher->progress);
+    return put_scratch(store, DATABASE_PROGRESS, key_of_u32(publisher->id),
+                       &publisher->progress_stored, error);
 }
 
 int machine_put_topic(struct store *store, struct topic_state *topic,
@@ -274,7 +275,7 @@ int machine_flush(struct store *store, struct error *error)
     for (size_t i = 0; rc == 0 && i < store->dirty_publishers.count; i++) {
         struct publisher_state *publisher = store->dirty_publishers.objects[i];
         publisher->dirty = false;
-        rc = machine_put_hot(store, publisher, error);
+        rc = machine_put_progress(store, publisher, error);
     }
     store->dirty_topics.count = 0;
     store->dirty_publishers.count = 0;

@@ -13,7 +13,7 @@ int meta_put_level(struct store *store, uint32_t level, struct error *error)
     return rc;
 }
 
-/* The store of a newer version says which one that is, since level 2. */
+/* From level 2 on, a store names the version that wrote it. */
 static int refuse_newer(struct transaction *transaction, uint32_t format,
                         struct error *error)
 {
@@ -61,7 +61,7 @@ int meta_raise_level(struct store *store, uint32_t level, struct slice version,
     return rc == 0 ? meta_put_level(store, level, error) : rc;
 }
 
-/* ---- What is applied ---- */
+/* ---- The applied index ---- */
 
 int meta_put_applied(struct store *store, struct error *error)
 {
@@ -97,7 +97,7 @@ int meta_get_applied(struct store *store, struct error *error)
     return 0;
 }
 
-/* ---- All of it ---- */
+/* ---- All rows ---- */
 
 static int put_row(struct transaction *transaction, const char *key,
                    struct encoder *row, struct error *error)

@@ -4,7 +4,8 @@
 
 #include <stdlib.h>
 
-/* The run that the cursor stands on, when it is one of the publisher's. */
+/* Decodes the run under the cursor. Errors: ERR_NOT_FOUND if it is another
+ * publisher's. */
 static int run_here(const struct cursor *cursor, uint32_t publisher_id,
                     struct outcome_run *ret_run, struct error *error)
 {
@@ -41,7 +42,7 @@ static int run_to_join(struct transaction *transaction, uint32_t publisher_id,
     struct cursor cursor = {0};
     int rc = run_before(transaction, &cursor, publisher_id, position, ret_run,
                         error);
-    /* A second outcome would put another one's run away. */
+    /* A second outcome for a position could overwrite another run. */
     if (rc == 0 && outcome_run_find(ret_run, position) != NULL)
         rc = error_set(error, ERR_CORRUPT,
                        "position %llu of publisher %u was settled twice",
@@ -106,7 +107,7 @@ int outcome_put(struct transaction *transaction, struct encoder *scratch,
     return 0;
 }
 
-/* The run that holds the position. ERR_NOT_FOUND. */
+/* Finds the run that holds the position. Errors: ERR_NOT_FOUND. */
 static int run_of(struct transaction *transaction, uint32_t publisher_id,
                   uint64_t position, struct outcome_run *ret_run,
                   struct error *error)
@@ -137,9 +138,9 @@ int outcome_find(struct transaction *transaction, uint32_t publisher_id,
     return rc;
 }
 
-/* A run is named by its first outcome, which has left it: the next one lends
- * its name. Else, when that one is settled again and finds the run full, its
- * own would be put in this one's place. */
+/* Moves a run that has lost its first outcome to the key of the next one. Otherwise
+ * a new outcome for the old position might begin a run with the same key, and
+ * overwrite this one. */
 static int run_rename(struct transaction *transaction, struct encoder *scratch,
                       uint32_t publisher_id, struct outcome_run *run,
                       struct error *error)
@@ -152,7 +153,7 @@ static int run_rename(struct transaction *transaction, struct encoder *scratch,
     return run_write(transaction, scratch, publisher_id, run, error);
 }
 
-/* A run is written once for all that leave it. */
+/* Writes each run once, however many outcomes it loses. */
 int outcome_remove(struct transaction *transaction, struct encoder *scratch,
                    uint32_t publisher_id, const uint64_t *positions,
                    uint32_t count, struct error *error)

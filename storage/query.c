@@ -1,8 +1,8 @@
-/* Topics, publishers and their counters. */
+/* Queries of topics, publishers and their counters. */
 #include "storage/query.h"
 
 #include "storage/blocked.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/meta.h"
 #include "storage/view.h"
 
@@ -29,7 +29,7 @@ int query_idempotency_keys(struct view *view, uint64_t *ret_count,
 
 /* ---- Lists of ids ---- */
 
-/* Ids from a database keyed by id, behind `prefix` bytes that stay the same. */
+/* Collects the ids that follow `prefix` in a database's keys. */
 static int ids_collect(struct view *view, enum database database,
                        struct key prefix, uint32_t after_id, uint32_t limit,
                        uint32_t *ids, uint32_t *ret_count, struct error *error)
@@ -75,7 +75,8 @@ int view_topic_publishers(struct view *view, uint32_t topic_id,
                        after_id, limit, *ret_ids, ret_count, error);
 }
 
-/* A row that an index or another row has named. */
+/* Turns ERR_NOT_FOUND into ERR_CORRUPT, for a row that an index or another row
+ * refers to. */
 static int wanted(int rc, const char *what, uint32_t id, struct error *error)
 {
     if (rc != ERR_NOT_FOUND)
@@ -130,7 +131,7 @@ int query_topic_purges(struct view *view, uint32_t limit, struct arena *arena,
 
 /* ---- Publishers ---- */
 
-/* The first position that waits in this state; 0: none. */
+/* Finds the first position in this state; 0: none. */
 static int first_in_state(struct view *view, uint32_t publisher_id,
                           enum delivery_state state, uint64_t *ret_position,
                           struct error *error)
@@ -139,7 +140,7 @@ static int first_in_state(struct view *view, uint32_t publisher_id,
     struct key prefix = key_of_u32(publisher_id);
     key_u8(&prefix, (uint8_t)state);
     *ret_position = 0;
-    int rc = cursor_open_at(&view->transaction, DATABASE_EXCEPTION_STATE,
+    int rc = cursor_open_at(&view->transaction, DATABASE_DELIVERY_STATE,
                             key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         cursor.key.length == prefix.length + 8)
@@ -149,12 +150,12 @@ static int first_in_state(struct view *view, uint32_t publisher_id,
 }
 
 static int first_parked(struct view *view, uint32_t publisher_id,
-                        const struct hot *hot, uint64_t *position,
+                        const struct progress *progress, uint64_t *position,
                         struct error *error)
 {
     uint64_t key;
     uint64_t parked;
-    if (hot->parked == 0)
+    if (progress->parked == 0)
         return 0;
     int rc =
         blocked_first(&view->transaction, publisher_id, &key, &parked, error);
@@ -163,25 +164,26 @@ static int first_parked(struct view *view, uint32_t publisher_id,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* As far as a read may go: behind so many, the next one will do. */
+/* Skips messages that were discarded before their turn, but at most
+ * BOUND_READ_RECORDS. */
 static int skip_discarded(struct view *view, uint32_t publisher_id,
-                          uint32_t topic_id, const struct hot *hot,
+                          uint32_t topic_id, const struct progress *progress,
                           uint64_t *position, struct error *error)
 {
     struct log_walk walk = {0};
     struct log_pair pair;
-    if (hot->ahead == 0)
+    if (progress->ahead == 0)
         return 0;
-    int rc =
-        log_walk_open(&view->transaction, topic_id, hot->next, &walk, error);
+    int rc = log_walk_open(&view->transaction, topic_id, progress->next, &walk,
+                           error);
     for (uint32_t i = 0; rc == 0 && i < BOUND_READ_RECORDS; i++) {
-        struct exception_row row;
+        struct delivery_row row;
         rc = log_walk_next(&walk, &pair, error);
         if (rc != 0)
             break;
         *position = pair.position;
-        rc = exception_get(&view->transaction, publisher_id, pair.position,
-                           &row, error);
+        rc = delivery_row_get(&view->transaction, publisher_id, pair.position,
+                              &row, error);
         if (rc != 0)
             break;
     }
@@ -189,29 +191,29 @@ static int skip_discarded(struct view *view, uint32_t publisher_id,
     return rc == ERR_NOT_FOUND || rc == ERR_END ? 0 : rc;
 }
 
-/* The least of next, first open, first retrying and first parked. What was
- * discarded before its turn is passed over. */
+/* The oldest message is the lowest of `next` and the first open, retrying and parked
+ * positions. Messages that were discarded before their turn are skipped. */
 int view_oldest(struct view *view, uint32_t publisher_id, uint32_t topic_id,
-                const struct hot *hot, uint64_t *ret_since_ms,
+                const struct progress *progress, uint64_t *ret_since_ms,
                 struct error *error)
 {
-    uint64_t position = hot->next;
+    uint64_t position = progress->next;
     uint64_t retrying = 0;
     struct message message;
     int rc = 0;
-    if (hot->retrying > 0)
+    if (progress->retrying > 0)
         rc = first_in_state(view, publisher_id, DELIVERY_RETRYING, &retrying,
                             error);
     if (rc != 0)
         return rc;
     if (retrying != 0 && retrying < position)
         position = retrying;
-    if (hot->open_count > 0 && hot->open[0].position < position)
-        position = hot->open[0].position;
-    rc = first_parked(view, publisher_id, hot, &position, error);
-    if (rc == 0 && position == hot->next)
-        rc =
-            skip_discarded(view, publisher_id, topic_id, hot, &position, error);
+    if (progress->open_count > 0 && progress->open[0].position < position)
+        position = progress->open[0].position;
+    rc = first_parked(view, publisher_id, progress, &position, error);
+    if (rc == 0 && position == progress->next)
+        rc = skip_discarded(view, publisher_id, topic_id, progress, &position,
+                            error);
     *ret_since_ms = 0;
     if (rc == 0)
         rc = view_first_message(view, topic_id, position, &message, error);
@@ -224,34 +226,34 @@ static int counts_fill(struct view *view, const struct publisher *publisher,
                        const struct topic *topic, struct arena *arena,
                        struct publisher_view *ret_view, struct error *error)
 {
-    struct hot hot;
+    struct progress progress;
     struct publisher_counts *ret = &ret_view->counts;
-    int rc = view_hot(view, publisher->id, &hot, error);
+    int rc = view_progress(view, publisher->id, &progress, error);
     if (rc != 0)
         return rc;
-    view_circuit(&hot, arena, &ret_view->circuit);
-    ret_view->throttled_until_ms = hot.throttled_until_ms;
+    view_circuit(&progress, arena, &ret_view->circuit);
+    ret_view->throttled_until_ms = progress.throttled_until_ms;
     *ret = (struct publisher_counts){
-        .backlog = hot_backlog(&hot, topic->messages),
+        .backlog = progress_backlog(&progress, topic->messages),
         .scheduled = topic->scheduled,
-        .parked = hot.parked,
-        .ordered_waits = hot.ordered_waits,
-        .open = hot.open_count,
-        .retrying = hot.retrying,
-        .dead = hot.dead,
-        .ambiguous = hot.ambiguous,
-        .discarded = hot.discarded,
-        .delivered = hot.delivered,
-        .filtered = hot.filtered,
-        .last_delivered_ms = hot.last_delivered_ms,
-        .last_error_ms = hot.last_error_ms,
-        .last_error = hot.last_error,
+        .parked = progress.parked,
+        .ordered_waits = progress.ordered_waits,
+        .open = progress.open_count,
+        .retrying = progress.retrying,
+        .dead = progress.dead,
+        .ambiguous = progress.ambiguous,
+        .discarded = progress.discarded,
+        .delivered = progress.delivered,
+        .filtered = progress.filtered,
+        .last_delivered_ms = progress.last_delivered_ms,
+        .last_error_ms = progress.last_error_ms,
+        .last_error = progress.last_error,
     };
-    ret->last_error.response = arena_copy(arena, hot.last_error.response);
+    ret->last_error.response = arena_copy(arena, progress.last_error.response);
     if (ret->backlog > 0)
-        rc = view_oldest(view, publisher->id, publisher->topic_id, &hot,
+        rc = view_oldest(view, publisher->id, publisher->topic_id, &progress,
                          &ret->oldest_undelivered_ms, error);
-    hot_close(&hot);
+    progress_close(&progress);
     if (rc == 0)
         rc =
             view_first_due(view, publisher->id, &ret_view->first_due_ms, error);

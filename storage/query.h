@@ -41,7 +41,7 @@ int query_idempotency_keys(struct view *view, uint64_t *ret_count,
 int query_topics(struct view *view, uint32_t after_id, uint32_t limit,
                  struct arena *arena, struct topic **ret_topics,
                  uint32_t *ret_count, struct error *error);
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 int query_topic(struct view *view, uint32_t id, struct arena *arena,
                 struct topic *ret_topic, struct error *error);
 
@@ -57,11 +57,11 @@ int query_publishers(struct view *view, uint32_t topic_id, uint32_t after_id,
 int query_publisher_page(struct view *view, const struct publisher_query *query,
                          struct arena *arena, struct publisher_page *ret_page,
                          struct error *error);
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 int query_publisher(struct view *view, uint32_t id, struct arena *arena,
                     struct publisher_view *ret, struct error *error);
 
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 int query_message(struct view *view, uint64_t id, struct arena *arena,
                   struct message_view *ret, struct error *error);
 
@@ -71,7 +71,7 @@ int query_message(struct view *view, uint64_t id, struct arena *arena,
 int query_explain(struct view *view, uint64_t message_id, uint32_t publisher_id,
                   uint64_t now_ms, struct arena *arena, struct explain *ret,
                   struct error *error);
-/* The same for a message read from this view. *ret borrows from it. */
+/* Explains a message that was read from this view. *ret borrows from it. */
 int query_explain_message(struct view *view, const struct message_view *message,
                           uint32_t publisher_id, uint64_t now_ms,
                           struct arena *arena, struct explain *ret,
@@ -79,7 +79,7 @@ int query_explain_message(struct view *view, const struct message_view *message,
 
 /* ---- Replays ---- */
 
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 int query_replay(struct view *view, uint32_t id, struct arena *arena,
                  struct replay *ret, struct error *error);
 /* Returns one page of the replays that a query selects. */
@@ -103,10 +103,10 @@ struct pipeline_view {
     uint64_t first_due_ms;      /* First retry; 0: none. */
     struct open_position *open; /* Ascending by position. */
     uint32_t open_count;
-    uint64_t ordered_waits; /* Those of `retrying` that keep their place in the
-                             * order. */
-    uint64_t ordered_stuck; /* The same of the ambiguous ones, with
-                             * POISON_BLOCK. */
+    /* The retrying messages that keep their place in the order. */
+    uint64_t ordered_waits;
+    /* The ambiguous ones that do; they block under POISON_BLOCK. */
+    uint64_t ordered_stuck;
     uint64_t parked;
     struct circuit circuit;
     uint64_t throttled_until_ms;
@@ -126,20 +126,21 @@ struct feed_item {
     uint64_t position;
     /* The state at the publisher. It is 0 and false in the results of
      * queries that take no publisher, such as query_feed(). */
-    uint32_t attempts;    /* Attempts so far. */
-    uint32_t budget_from; /* Those before the last manual retry, which do not
-                           * count against max_attempts. */
-    uint32_t holds;       /* Consecutive Retry-After responses. */
-    uint32_t replay_id;   /* 0: none. */
-    uint64_t due_ms;      /* When its retry is due. */
-    bool doubt;           /* An earlier attempt may have arrived. */
-    bool undecided;       /* One since the last manual retry or replay. */
-    bool ordered;         /* It keeps its place in the order. */
-    bool discarded;       /* From query_ahead(): discarded before its turn. It
-                           * counts as examined, but is neither opened nor
-                           * parked. */
-    bool held;            /* From query_ahead(): its key is held (command.h). */
-    uint64_t key;         /* key_hash(); always set. */
+    uint32_t attempts; /* Attempts so far. */
+    /* Those before the last manual retry, which do not count against max_attempts. */
+    uint32_t budget_from;
+    uint32_t holds;     /* Consecutive Retry-After responses. */
+    uint32_t replay_id; /* 0: none. */
+    uint64_t due_ms;    /* When its retry is due. */
+    bool doubt;         /* An earlier attempt may have arrived. */
+    /* An attempt since the last manual retry or replay may have arrived. */
+    bool undecided;
+    bool ordered; /* It keeps its place in the order. */
+    /* From query_ahead(): discarded before its turn. It counts as examined, but is
+     * neither opened nor parked. */
+    bool discarded;
+    bool held;    /* From query_ahead(): its key is held (command.h). */
+    uint64_t key; /* key_hash(); always set. */
     struct message message;
 };
 /* Returns messages of a topic in order of position, beginning at `from`.
@@ -180,10 +181,10 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
 /* A key that is held or has parked messages. */
 struct blocked_key {
     uint64_t key;
-    uint64_t head;         /* First ordered message that waits or is ambiguous;
-                            * 0: none. */
-    uint32_t waits;        /* Messages that wait, */
-    uint32_t stuck;        /* or are ambiguous. */
+    /* First ordered message that waits or is ambiguous; 0: none. */
+    uint64_t head;
+    uint32_t waits;        /* Ordered messages that wait for a retry. */
+    uint32_t stuck;        /* Ordered messages that are ambiguous. */
     uint64_t first_parked; /* 0: none. */
     uint64_t parked;
 };
@@ -210,7 +211,7 @@ int query_failures(struct view *view, uint32_t publisher_id, uint64_t now_ms,
                    uint32_t *ret_count, uint64_t *ret_since_ms,
                    struct error *error);
 
-/* ---- Tokens, and who changed what ---- */
+/* ---- Tokens, audit log and history ---- */
 
 /* Returns tokens in ascending order of id, beginning above after_id. */
 int query_tokens(struct view *view, uint32_t after_id, uint32_t limit,
@@ -225,7 +226,7 @@ int query_history(struct view *view, const struct history_query *query,
                   struct arena *arena, struct history_page *ret_page,
                   struct error *error);
 
-/* ---- For the leader's chores ---- */
+/* ---- For the leader's maintenance ---- */
 
 /* Returns topics with scheduled messages in ascending order of id, beginning
  * above after_id. */
@@ -236,22 +237,23 @@ struct schedule {
 int query_schedules(struct view *view, uint32_t after_id, uint32_t limit,
                     struct arena *arena, struct schedule **ret_schedules,
                     uint32_t *ret_count, struct error *error);
-/* What EXPIRE would remove among up to EXPIRE_MAX positions. */
+/* The messages that EXPIRE would remove among up to EXPIRE_MAX positions. */
 struct expirable {
     uint32_t topic_id;
     uint64_t from; /* The first position. */
     uint64_t cutoff_ms;
-    uint64_t bytes_max; /* That apply reads and writes for it, about. */
-    /* Filled: */
-    uint64_t upto; /* The last position that was looked at. */
+    /* The approximate limit of what apply reads and writes for it. */
+    uint64_t bytes_max;
+    /* The result: */
+    uint64_t upto; /* The last position that was examined. */
     uint32_t count;
     uint64_t bytes;
     uint64_t next; /* Where to continue; 0: no later one can have expired. */
 };
 int query_expirable(struct view *view, struct expirable *expirable,
                     struct arena *arena, struct error *error);
-/* How many rows a step of TOPIC_PURGE may remove, at most rows_max, so that apply
- * reads and writes about bytes_max for it. At least 1. */
+/* Finds how many rows a step of TOPIC_PURGE may remove, from 1 to rows_max, so that
+ * apply reads and writes about bytes_max. */
 int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max,
                      uint64_t bytes_max, uint32_t *ret_rows,
                      struct error *error);

@@ -1,4 +1,4 @@
-/* Who may call, and who changed what. */
+/* Queries of tokens and of the audit log. */
 #include "base/bounds.h"
 #include "storage/model/command.h"
 #include "storage/query.h"
@@ -40,7 +40,7 @@ int query_tokens(struct view *view, uint32_t after_id, uint32_t limit,
     return rc;
 }
 
-/* ---- Pictures ---- */
+/* ---- Snapshots ---- */
 
 static int topic_decode(struct slice bytes, uint64_t id, struct topic *topic)
 {
@@ -134,7 +134,7 @@ static bool is_asked(const struct audit_query *query,
             slice_equal(query->subject, audit_subject(row, text)));
 }
 
-/* The record is copied: what the entry says of it borrows from the copy. */
+/* Copies the record; the entry borrows from the copy. */
 static int entry_take(const struct cursor *cursor, struct arena *arena,
                       struct audit_entry *entry, struct error *error)
 {
@@ -161,7 +161,8 @@ static int topic_of_publisher(struct view *view, uint32_t id,
     return rc;
 }
 
-/* A message that retention has removed is known by one of its publishers. */
+/* If retention has removed the message, its topic is found through one of its
+ * publishers. */
 static int topic_of_message(struct view *view, const struct audit_row *row,
                             uint32_t *ret_topic_id, struct error *error)
 {
@@ -175,7 +176,7 @@ static int topic_of_message(struct view *view, const struct audit_row *row,
     return topic_of_publisher(view, decoder_u32(&in), ret_topic_id, error);
 }
 
-/* ERR_NOT_FOUND: it is about no topic, or about one that is gone. */
+/* Errors: ERR_NOT_FOUND if the row is about no topic, or about a deleted one. */
 static int find_topic_id(struct view *view, const struct audit_row *row,
                          uint32_t *ret_topic_id, struct error *error)
 {
@@ -205,7 +206,7 @@ static int find_topic_id(struct view *view, const struct audit_row *row,
     return ERR_NOT_FOUND;
 }
 
-/* Whether the one who asks may see the entry. */
+/* Finds out whether the caller may see the entry. */
 static int is_within_reach(struct view *view, const struct audit_query *query,
                            const struct audit_row *row, bool *ret_within,
                            struct error *error)
@@ -229,7 +230,7 @@ static int is_within_reach(struct view *view, const struct audit_query *query,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* One record; the page's `next` is the last that was looked at. */
+/* Examines one record, and sets the page's `next` to its id. */
 static int look(struct view *view, const struct cursor *cursor,
                 const struct audit_query *query, struct arena *arena,
                 struct audit_page *page, struct error *error)

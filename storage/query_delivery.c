@@ -1,12 +1,12 @@
-/* What the leader's pipelines ask for. */
+/* Queries for the leader's pipelines. */
 #include "storage/blocked.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/query.h"
 #include "storage/view.h"
 
 /* ---- Items ---- */
 
-/* A growing answer with its budget. */
+/* A growing result with its limits. */
 struct items {
     struct feed_item *items; /* In the arena. */
     uint32_t count;
@@ -77,7 +77,7 @@ int query_feed(struct view *view, uint32_t topic_id, uint64_t from,
     return 0;
 }
 
-/* ERR_NOT_FOUND when there is no message at that position. */
+/* Errors: ERR_NOT_FOUND if there is no message at the position. */
 static int position_take(struct items *items, struct view *view,
                          struct log_walk *walk, uint64_t position,
                          struct arena *arena, struct error *error)
@@ -93,8 +93,8 @@ static int position_take(struct items *items, struct view *view,
 
 /* ---- Retries ---- */
 
-/* What the row knows of an item. */
-static void item_know(struct feed_item *item, const struct exception_row *row)
+/* Fills the item's state from its row. */
+static void item_fill(struct feed_item *item, const struct delivery_row *row)
 {
     item->attempts = row->attempts;
     item->budget_from = row->budget_from;
@@ -112,7 +112,7 @@ static void item_know(struct feed_item *item, const struct exception_row *row)
     item->ordered = row->ordered;
 }
 
-static bool was_tried(const struct exception_row *row,
+static bool was_tried(const struct delivery_row *row,
                       const struct due_range *range)
 {
     const struct attempt_history *history = &row->history;
@@ -127,10 +127,10 @@ static int due_take(struct items *items, struct view *view,
                     const struct due_range *range, struct arena *arena,
                     struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     struct log_walk walk = {0};
-    int rc =
-        exception_get(&view->transaction, publisher_id, position, &row, error);
+    int rc = delivery_row_get(&view->transaction, publisher_id, position, &row,
+                              error);
     if (rc == 0 && was_tried(&row, range))
         return 0;
     if (rc == 0)
@@ -139,7 +139,7 @@ static int due_take(struct items *items, struct view *view,
     if (rc == 0)
         rc = position_take(items, view, &walk, position, arena, error);
     if (rc == 0)
-        item_know(&items->items[items->count - 1], &row);
+        item_fill(&items->items[items->count - 1], &row);
     log_walk_close(&walk);
     if (rc == ERR_NOT_FOUND)
         rc = error_set(error, ERR_CORRUPT,
@@ -191,34 +191,36 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
     return 0;
 }
 
-/* ---- What a publisher knows of what it has not sent ---- */
+/* ---- Messages that are not sent yet ---- */
 
 static int publisher_open(struct view *view, uint32_t publisher_id,
                           struct arena *arena, struct publisher *ret_publisher,
-                          struct hot *ret_hot, struct error *error)
+                          struct progress *ret_progress, struct error *error)
 {
     int rc = view_publisher(view, publisher_id, arena, ret_publisher, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "publisher %u: %s", publisher_id,
                          error_text(rc));
-    return rc == 0 ? view_hot(view, publisher_id, ret_hot, error) : rc;
+    return rc == 0 ? view_progress(view, publisher_id, ret_progress, error)
+                   : rc;
 }
 
-static int ahead_know(struct view *view, const struct publisher *publisher,
-                      const struct hot *hot, struct feed_item *item,
+static int ahead_fill(struct view *view, const struct publisher *publisher,
+                      const struct progress *progress, struct feed_item *item,
                       struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     struct blocked_row blocked;
     int rc = ERR_NOT_FOUND;
-    if (hot->ahead > 0)
-        rc = exception_get(&view->transaction, publisher->id, item->position,
-                           &row, error);
+    if (progress->ahead > 0)
+        rc = delivery_row_get(&view->transaction, publisher->id, item->position,
+                              &row, error);
     item->discarded = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
     if (publisher->options.ordering != ORDERING_KEY || item->key == 0 ||
-        hot->ordered_waits + hot->ordered_stuck + hot->parked == 0)
+        progress->ordered_waits + progress->ordered_stuck + progress->parked ==
+            0)
         return 0;
     rc = blocked_get(&view->transaction, publisher->id, item->key, &blocked,
                      error);
@@ -233,33 +235,34 @@ int query_ahead(struct view *view, uint32_t publisher_id, uint64_t from,
                 struct error *error)
 {
     struct publisher publisher;
-    struct hot hot = {0};
-    int rc = publisher_open(view, publisher_id, arena, &publisher, &hot, error);
+    struct progress progress = {0};
+    int rc =
+        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
         rc = query_feed(view, publisher.topic_id,
-                        from > hot.next ? from : hot.next, count_max, bytes_max,
-                        arena, ret_items, ret_count, error);
+                        from > progress.next ? from : progress.next, count_max,
+                        bytes_max, arena, ret_items, ret_count, error);
     for (uint32_t i = 0; rc == 0 && i < *ret_count; i++)
-        rc = ahead_know(view, &publisher, &hot, &(*ret_items)[i], error);
-    hot_close(&hot);
+        rc = ahead_fill(view, &publisher, &progress, &(*ret_items)[i], error);
+    progress_close(&progress);
     return rc;
 }
 
-static int open_know(struct view *view, uint32_t publisher_id,
+static int open_fill(struct view *view, uint32_t publisher_id,
                      const struct open_position *open, struct feed_item *item,
                      struct error *error)
 {
-    struct exception_row row;
+    struct delivery_row row;
     int rc = 0;
     if (open->recorded)
-        rc = exception_get(&view->transaction, publisher_id, open->position,
-                           &row, error);
+        rc = delivery_row_get(&view->transaction, publisher_id, open->position,
+                              &row, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, ERR_CORRUPT,
                          "database exc lacks position %llu of publisher %u",
                          (unsigned long long)open->position, publisher_id);
     if (rc == 0 && open->recorded)
-        item_know(item, &row);
+        item_fill(item, &row);
     item->attempts = open->attempt - 1;
     item->due_ms = 0;
     item->doubt |= open->doubt;
@@ -275,21 +278,22 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
 {
     struct items items = {.count_max = count_max, .bytes_max = SIZE_MAX};
     struct publisher publisher;
-    struct hot hot = {0};
+    struct progress progress = {0};
     struct log_walk walk = {0};
-    int rc = publisher_open(view, publisher_id, arena, &publisher, &hot, error);
+    int rc =
+        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
         rc = log_walk_open(&view->transaction, publisher.topic_id, from, &walk,
                            error);
-    for (uint32_t i = 0; rc == 0 && i < hot.open_count; i++) {
-        const struct open_position *open = &hot.open[i];
+    for (uint32_t i = 0; rc == 0 && i < progress.open_count; i++) {
+        const struct open_position *open = &progress.open[i];
         if (open->position < from)
             continue;
         if (items_full(&items))
             break;
         rc = position_take(&items, view, &walk, open->position, arena, error);
         if (rc == 0)
-            rc = open_know(view, publisher_id, open,
+            rc = open_fill(view, publisher_id, open,
                            &items.items[items.count - 1], error);
         else if (rc == ERR_NOT_FOUND)
             rc = error_set(error, ERR_CORRUPT,
@@ -297,7 +301,7 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
                            (unsigned long long)open->position);
     }
     log_walk_close(&walk);
-    hot_close(&hot);
+    progress_close(&progress);
     if (rc != 0)
         return rc;
     *ret_items = items.items;
@@ -313,8 +317,9 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key,
     struct items items = {.count_max = count_max, .bytes_max = bytes_max};
     struct publisher publisher;
     struct blocked_row blocked = {0};
-    struct hot hot = {0};
-    int rc = publisher_open(view, publisher_id, arena, &publisher, &hot, error);
+    struct progress progress = {0};
+    int rc =
+        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
         rc =
             blocked_get(&view->transaction, publisher_id, key, &blocked, error);
@@ -323,7 +328,7 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key,
     while (rc == 0 && blocked.parked > items.count && !items_full(&items)) {
         struct log_walk walk = {0};
         uint64_t position;
-        rc = parked_next(&view->transaction, &hot, publisher.topic_id,
+        rc = parked_next(&view->transaction, &progress, publisher.topic_id,
                          publisher_id, key, from, &position, error);
         if (rc == 0)
             rc = log_walk_open(&view->transaction, publisher.topic_id, position,
@@ -333,7 +338,7 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key,
         log_walk_close(&walk);
         from = position + 1;
     }
-    hot_close(&hot);
+    progress_close(&progress);
     if (rc != 0 && rc != ERR_END && rc != ERR_NOT_FOUND)
         return rc;
     *ret_items = items.items;
@@ -418,7 +423,7 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
                          struct pipeline_view *ret, struct error *error)
 {
     struct topic topic = {0};
-    struct hot hot = {0};
+    struct progress progress = {0};
     *ret = (struct pipeline_view){0};
     int rc = view_publisher(view, id, arena, &ret->publisher, error);
     if (rc == 0)
@@ -429,23 +434,24 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
     if (rc == 0)
         rc = view_first_due(view, id, &ret->first_due_ms, error);
     if (rc == 0)
-        rc = view_hot(view, id, &hot, error);
+        rc = view_progress(view, id, &progress, error);
     if (rc != 0)
         return rc;
     ret->publisher.topic = topic.options.name;
-    ret->next = hot.next;
+    ret->next = progress.next;
     ret->last_position = topic.last_position;
-    ret->retrying = hot.retrying;
-    ret->ordered_waits = hot.ordered_waits;
-    ret->ordered_stuck = hot.ordered_stuck;
-    ret->parked = hot.parked;
-    view_circuit(&hot, arena, &ret->circuit);
-    ret->throttled_until_ms = hot.throttled_until_ms;
-    ret->open_count = hot.open_count;
-    ret->open = arena_take(arena, hot.open_count * sizeof *ret->open);
-    if (hot.open_count > 0)
-        memcpy(ret->open, hot.open, hot.open_count * sizeof *ret->open);
-    hot_close(&hot);
+    ret->retrying = progress.retrying;
+    ret->ordered_waits = progress.ordered_waits;
+    ret->ordered_stuck = progress.ordered_stuck;
+    ret->parked = progress.parked;
+    view_circuit(&progress, arena, &ret->circuit);
+    ret->throttled_until_ms = progress.throttled_until_ms;
+    ret->open_count = progress.open_count;
+    ret->open = arena_take(arena, progress.open_count * sizeof *ret->open);
+    if (progress.open_count > 0)
+        memcpy(ret->open, progress.open,
+               progress.open_count * sizeof *ret->open);
+    progress_close(&progress);
     return 0;
 }
 

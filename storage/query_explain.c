@@ -1,18 +1,18 @@
-/* Why a message is where it is, at one publisher.
+/* Explains why a message is in its state at one publisher.
  *
- * What was settled explains itself. Of what waits the first of these is told:
- * a pause, the circuit, Retry-After, what comes before it in the order, its
- * own backoff; and if nothing holds it up, it is queued. */
+ * A settled state is its own reason. For a waiting message, the first of these that
+ * applies is the reason: a pause, the circuit, Retry-After, an earlier message in
+ * the order, its own backoff. If none does, it is queued. */
 #include "storage/blocked.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/position.h"
 #include "storage/query.h"
 #include "storage/view.h"
 
-/* What the parts work on. */
-struct inquiry {
+/* The context of one query. */
+struct context {
     struct view *view;
-    struct hot *hot;
+    struct progress *progress;
     struct arena *arena;
     uint64_t now_ms;
     struct explain *explain;
@@ -44,10 +44,10 @@ static bool is_settled(struct explain *explain)
     return false;
 }
 
-/* What holds the whole publisher. */
-static bool is_held(const struct inquiry *inquiry)
+/* Returns whether something holds up the whole publisher, and sets the reason. */
+static bool is_held(const struct context *context)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     const struct publisher_view *view = &explain->publisher;
     if (view->publisher.paused) {
         explain->reason = REASON_PAUSED;
@@ -56,7 +56,7 @@ static bool is_held(const struct inquiry *inquiry)
         explain->reason = REASON_CIRCUIT_OPEN;
         explain->since_ms = view->circuit.since_ms;
         explain->next_attempt_ms = view->circuit.next_probe_ms;
-    } else if (view->throttled_until_ms > inquiry->now_ms) {
+    } else if (view->throttled_until_ms > context->now_ms) {
         explain->reason = REASON_RETRY_AFTER;
         explain->since_ms = view->counts.last_error_ms;
         explain->next_attempt_ms = view->throttled_until_ms;
@@ -66,18 +66,18 @@ static bool is_held(const struct inquiry *inquiry)
     return true;
 }
 
-/* ---- Orders ---- */
+/* ---- Ordering ---- */
 
-static int blocking_fill(const struct inquiry *inquiry,
+static int blocking_fill(const struct context *context,
                          enum explain_reason reason, uint64_t position,
                          struct error *error)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     struct message message;
     explain->reason = reason;
     explain->blocking_position = position;
     int rc =
-        view_first_message(inquiry->view, explain->publisher.publisher.topic_id,
+        view_first_message(context->view, explain->publisher.publisher.topic_id,
                            position, &message, error);
     if (rc == 0)
         explain->blocking_id = message.id;
@@ -89,38 +89,39 @@ static uint64_t earlier(uint64_t least, uint64_t position)
     return least == 0 || position < least ? position : least;
 }
 
-/* The first ordered one that is open; of a key, or (0) of all. */
-static uint64_t first_open(const struct hot *hot, uint64_t key)
+/* Returns the first ordered open position with this key (0: with any key). */
+static uint64_t first_open(const struct progress *progress, uint64_t key)
 {
-    for (uint32_t i = 0; i < hot->open_count; i++)
-        if (hot->open[i].ordered && (key == 0 || hot->open[i].key == key))
-            return hot->open[i].position;
+    for (uint32_t i = 0; i < progress->open_count; i++)
+        if (progress->open[i].ordered &&
+            (key == 0 || progress->open[i].key == key))
+            return progress->open[i].position;
     return 0;
 }
 
-/* From the key's head on the first that holds the key: the head itself, unless
- * it is ambiguous and that does not block. */
-static int key_head(const struct inquiry *inquiry, uint64_t key,
+/* Finds the first position that holds the key. That is the key's head, unless the
+ * head is ambiguous and does not block. */
+static int key_head(const struct context *context, uint64_t key,
                     const struct blocked_row *row, uint64_t *ret_head,
                     struct error *error)
 {
-    const struct publisher *publisher = &inquiry->explain->publisher.publisher;
+    const struct publisher *publisher = &context->explain->publisher.publisher;
     uint64_t from = row->head;
     *ret_head = row->head;
     if (row->stuck == 0 || publisher->options.on_poison == POISON_BLOCK)
         return 0;
     for (int looks = 0; looks < BOUND_READ_RECORDS; looks++) {
-        struct exception_row exception;
+        struct delivery_row delivery;
         uint64_t position;
         int rc =
-            key_index_next(&inquiry->view->transaction, publisher->topic_id,
+            key_index_next(&context->view->transaction, publisher->topic_id,
                            key, from, &position, error);
         if (rc == 0)
-            rc = exception_get(&inquiry->view->transaction, publisher->id,
-                               position, &exception, error);
-        if (rc == 0 && exception.ordered &&
-            exception.state == DELIVERY_RETRYING &&
-            hot_find(inquiry->hot, position) == NULL) {
+            rc = delivery_row_get(&context->view->transaction, publisher->id,
+                                  position, &delivery, error);
+        if (rc == 0 && delivery.ordered &&
+            delivery.state == DELIVERY_RETRYING &&
+            progress_find_open(context->progress, position) == NULL) {
             *ret_head = position;
             return 0;
         }
@@ -131,19 +132,19 @@ static int key_head(const struct inquiry *inquiry, uint64_t key,
     return 0;
 }
 
-/* The first message of the key that is not settled; 0: there is none. */
-static int key_blocker(const struct inquiry *inquiry, uint64_t key,
+/* Finds the key's first unsettled message; 0: there is none. */
+static int key_blocker(const struct context *context, uint64_t key,
                        uint64_t *ret_position, struct error *error)
 {
-    const struct publisher_view *view = &inquiry->explain->publisher;
+    const struct publisher_view *view = &context->explain->publisher;
     struct blocked_row row;
     uint64_t head = 0;
-    int rc = blocked_get(&inquiry->view->transaction, view->publisher.id, key,
+    int rc = blocked_get(&context->view->transaction, view->publisher.id, key,
                          &row, error);
     if (rc == 0 && row.head != 0 &&
         blocked_waits(&row, view->publisher.options.on_poison))
-        rc = key_head(inquiry, key, &row, &head, error);
-    *ret_position = first_open(inquiry->hot, key);
+        rc = key_head(context, key, &row, &head, error);
+    *ret_position = first_open(context->progress, key);
     if (head != 0)
         *ret_position = earlier(*ret_position, head);
     if (row.parked > 0)
@@ -151,30 +152,30 @@ static int key_blocker(const struct inquiry *inquiry, uint64_t key,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* The first of the publisher's that waits, or is stuck, in a strict order. A
- * few looks: what waits in order was open together. */
-static int first_ordered(const struct inquiry *inquiry,
+/* Finds the publisher's first ordered delivery in this state. The scan is short,
+ * because ordered messages that wait were open together. */
+static int first_ordered(const struct context *context,
                          enum delivery_state state, uint64_t *position,
                          struct error *error)
 {
-    uint32_t id = inquiry->explain->publisher.publisher.id;
+    uint32_t id = context->explain->publisher.publisher.id;
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(id);
     key_u8(&prefix, (uint8_t)state);
     int rc =
-        cursor_open_at(&inquiry->view->transaction, DATABASE_EXCEPTION_STATE,
+        cursor_open_at(&context->view->transaction, DATABASE_DELIVERY_STATE,
                        key_slice(&prefix), &cursor, error);
     for (int looks = 0; rc == 0 && looks < BOUND_READ_RECORDS &&
                         cursor_within(&cursor, key_slice(&prefix));
          looks++) {
-        struct exception_row row;
+        struct delivery_row row;
         if (cursor.key.length != prefix.length + 8) {
-            rc = record_error(error, ERR_CORRUPT, DATABASE_EXCEPTION_STATE,
+            rc = record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE,
                               cursor.key);
             break;
         }
         uint64_t at = get_key_u64(cursor.key.data + prefix.length);
-        rc = exception_get(&inquiry->view->transaction, id, at, &row, error);
+        rc = delivery_row_get(&context->view->transaction, id, at, &row, error);
         if (rc == 0 && row.ordered) {
             *position = earlier(*position, at);
             break;
@@ -186,22 +187,22 @@ static int first_ordered(const struct inquiry *inquiry,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int strict_blocker(const struct inquiry *inquiry, uint64_t *ret_position,
+static int strict_blocker(const struct context *context, uint64_t *ret_position,
                           struct error *error)
 {
-    const struct hot *hot = inquiry->hot;
-    const struct publisher *publisher = &inquiry->explain->publisher.publisher;
+    const struct progress *progress = context->progress;
+    const struct publisher *publisher = &context->explain->publisher.publisher;
     uint64_t key;
     uint64_t parked;
     int rc = 0;
-    *ret_position = first_open(hot, 0);
-    if (hot->ordered_waits > 0)
-        rc = first_ordered(inquiry, DELIVERY_RETRYING, ret_position, error);
-    if (rc == 0 && hot->ordered_stuck > 0 &&
+    *ret_position = first_open(progress, 0);
+    if (progress->ordered_waits > 0)
+        rc = first_ordered(context, DELIVERY_RETRYING, ret_position, error);
+    if (rc == 0 && progress->ordered_stuck > 0 &&
         publisher->options.on_poison == POISON_BLOCK)
-        rc = first_ordered(inquiry, DELIVERY_AMBIGUOUS, ret_position, error);
-    if (rc == 0 && hot->parked > 0) {
-        rc = blocked_first(&inquiry->view->transaction, publisher->id, &key,
+        rc = first_ordered(context, DELIVERY_AMBIGUOUS, ret_position, error);
+    if (rc == 0 && progress->parked > 0) {
+        rc = blocked_first(&context->view->transaction, publisher->id, &key,
                            &parked, error);
         if (rc == 0)
             *ret_position = earlier(*ret_position, parked);
@@ -209,11 +210,11 @@ static int strict_blocker(const struct inquiry *inquiry, uint64_t *ret_position,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* What is outside of the order waits for nobody. */
-static int order_look(const struct inquiry *inquiry, bool *ret_waits,
-                      struct error *error)
+/* Finds the message that this one waits for. An unordered retry waits for none. */
+static int order_check(const struct context *context, bool *ret_waits,
+                       struct error *error)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     enum ordering ordering = explain->publisher.publisher.options.ordering;
     uint64_t key = key_hash(explain->message.key);
     uint64_t blocker = 0;
@@ -223,30 +224,30 @@ static int order_look(const struct inquiry *inquiry, bool *ret_waits,
         !explain->delivery.ordered)
         return 0;
     if (ordering == ORDERING_STRICT)
-        rc = strict_blocker(inquiry, &blocker, error);
+        rc = strict_blocker(context, &blocker, error);
     else if (ordering == ORDERING_KEY && key != 0)
-        rc = key_blocker(inquiry, key, &blocker, error);
+        rc = key_blocker(context, key, &blocker, error);
     if (rc != 0 || blocker == 0 || blocker >= explain->position)
         return rc;
     *ret_waits = true;
-    return blocking_fill(inquiry,
+    return blocking_fill(context,
                          ordering == ORDERING_STRICT ? REASON_WAITING_FOR_ORDER
                                                      : REASON_WAITING_FOR_KEY,
                          blocker, error);
 }
 
-/* ---- What waits ---- */
+/* ---- Waiting messages ---- */
 
-static int count_ahead(const struct inquiry *inquiry, struct error *error)
+static int count_ahead(const struct context *context, struct error *error)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     struct log_walk walk = {0};
     struct log_pair pair;
-    if (explain->position <= inquiry->hot->next)
+    if (explain->position <= context->progress->next)
         return 0;
-    int rc = log_walk_open(&inquiry->view->transaction,
+    int rc = log_walk_open(&context->view->transaction,
                            explain->publisher.publisher.topic_id,
-                           inquiry->hot->next, &walk, error);
+                           context->progress->next, &walk, error);
     while (rc == 0 && explain->ahead < BOUND_READ_RECORDS) {
         rc = log_walk_next(&walk, &pair, error);
         if (rc != 0 || pair.position >= explain->position)
@@ -257,29 +258,29 @@ static int count_ahead(const struct inquiry *inquiry, struct error *error)
     return rc == ERR_END ? 0 : rc;
 }
 
-static int explain_waiting(const struct inquiry *inquiry, struct error *error)
+static int explain_waiting(const struct context *context, struct error *error)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     bool waits;
     if (explain->delivery.open) {
         explain->reason = REASON_IN_FLIGHT;
         return 0;
     }
     explain->next_attempt_ms = explain->delivery.next_attempt_ms;
-    if (is_held(inquiry))
+    if (is_held(context))
         return 0;
-    int rc = order_look(inquiry, &waits, error);
+    int rc = order_check(context, &waits, error);
     if (rc != 0 || waits)
         return rc;
-    explain->reason = explain->next_attempt_ms > inquiry->now_ms
+    explain->reason = explain->next_attempt_ms > context->now_ms
                           ? REASON_BACKING_OFF
                           : REASON_QUEUED;
-    return count_ahead(inquiry, error);
+    return count_ahead(context, error);
 }
 
-static int explain_state(const struct inquiry *inquiry, struct error *error)
+static int explain_state(const struct context *context, struct error *error)
 {
-    struct explain *explain = inquiry->explain;
+    struct explain *explain = context->explain;
     struct delivery *delivery = &explain->delivery;
     if (explain->position == 0) {
         delivery->state = DELIVERY_SCHEDULED;
@@ -288,20 +289,20 @@ static int explain_state(const struct inquiry *inquiry, struct error *error)
         explain->next_attempt_ms = explain->message.schedule_ms;
         return 0;
     }
-    if (explain->position < inquiry->hot->start) {
+    if (explain->position < context->progress->start) {
         explain->reason = REASON_BEFORE_FROM_NOW;
         delivery->state = DELIVERY_FILTERED;
         explain->since_ms = explain->publisher.publisher.created_ms;
         return 0;
     }
-    int rc = view_derive(inquiry->view, inquiry->hot, explain->position,
-                         key_hash(explain->message.key), inquiry->arena,
+    int rc = view_derive(context->view, context->progress, explain->position,
+                         key_hash(explain->message.key), context->arena,
                          delivery, error);
     if (rc != 0)
         return rc;
     explain->since_ms = delivery->since_ms != 0 ? delivery->since_ms
                                                 : explain->message.received_ms;
-    return is_settled(explain) ? 0 : explain_waiting(inquiry, error);
+    return is_settled(explain) ? 0 : explain_waiting(context, error);
 }
 
 int query_explain_message(struct view *view, const struct message_view *message,
@@ -309,9 +310,9 @@ int query_explain_message(struct view *view, const struct message_view *message,
                           struct arena *arena, struct explain *ret,
                           struct error *error)
 {
-    struct hot hot = {0};
-    struct inquiry inquiry = {.view = view,
-                              .hot = &hot,
+    struct progress progress = {0};
+    struct context context = {.view = view,
+                              .progress = &progress,
                               .arena = arena,
                               .now_ms = now_ms,
                               .explain = ret};
@@ -319,7 +320,8 @@ int query_explain_message(struct view *view, const struct message_view *message,
                             .position = message->position};
     int rc = query_publisher(view, publisher_id, arena, &ret->publisher, error);
     const struct publisher *publisher = &ret->publisher.publisher;
-    /* The text does not tell whether another topic has a publisher with this id. */
+    /* The message does not reveal whether another topic has a publisher with this
+     * id. */
     if (rc == ERR_NOT_FOUND ||
         (rc == 0 && publisher->topic_id != ret->message.topic_id))
         return error_set(error, ERR_NOT_FOUND,
@@ -332,10 +334,10 @@ int query_explain_message(struct view *view, const struct message_view *message,
                                       .target = publisher->options.target,
                                       .type = publisher->options.type,
                                       .state = DELIVERY_PENDING};
-    rc = view_hot(view, publisher_id, &hot, error);
+    rc = view_progress(view, publisher_id, &progress, error);
     if (rc == 0)
-        rc = explain_state(&inquiry, error);
-    hot_close(&hot);
+        rc = explain_state(&context, error);
+    progress_close(&progress);
     return rc;
 }
 

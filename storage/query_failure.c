@@ -1,4 +1,4 @@
-/* Why a publisher's attempts failed lately. */
+/* Queries why a publisher's attempts have failed recently. */
 #include "storage/failure.h"
 #include "storage/view.h"
 

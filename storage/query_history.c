@@ -1,8 +1,8 @@
-/* What has happened, newest first. */
+/* Queries the history, newest first. */
 #include "storage/query.h"
 #include "storage/view.h"
 
-/* One of the two tables; at its end the cursor stands nowhere. */
+/* A cursor in one of the two databases. */
 struct stream {
     struct cursor cursor;
     enum database database;
@@ -49,7 +49,8 @@ static bool is_asked(const struct history_query *query,
            (query->to_ms == 0 || row->time_ms <= query->to_ms);
 }
 
-/* Takes the newer one of the two entries. *ret_ended: all others are too old. */
+/* Takes the stream's current entry. Sets *ret_ended if it is too old, like all that
+ * follow. */
 static int take(struct stream *stream, const struct history_query *query,
                 struct arena *arena, struct history_page *page, bool *ret_ended,
                 struct error *error)
@@ -71,8 +72,7 @@ static int take(struct stream *stream, const struct history_query *query,
     return rc == 0 ? stream_back(stream, error) : rc;
 }
 
-/* Looks at all rows if need be: BOUND_HISTORY_ROWS of them take some ten
- * milliseconds. */
+/* May scan all rows; BOUND_HISTORY_ROWS of them take about ten milliseconds. */
 int query_history(struct view *view, const struct history_query *query,
                   struct arena *arena, struct history_page *ret_page,
                   struct error *error)

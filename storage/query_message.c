@@ -1,10 +1,11 @@
-/* One message, and what became of it at each publisher.
+/* Queries one message and its state at each publisher.
  *
- * Nothing is written per message and publisher while all goes well; the state
- * is derived: open, else what `exc` says, else what `out` says, else pending
- * at or behind `next`, else filtered, which has no row. */
+ * The state is derived, because a delivery that succeeds has no row of its own. The
+ * first rule that applies decides: the position is open; it has a row in `exc`; it
+ * is in `out`; it is at or after `next`, and so pending; it is parked or filtered
+ * out. */
 #include "storage/blocked.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/outcome.h"
 #include "storage/position.h"
 #include "storage/query.h"
@@ -21,8 +22,8 @@ static void take_history(struct delivery *delivery,
     }
 }
 
-static void take_exception(struct delivery *delivery,
-                           const struct exception_row *row, struct arena *arena)
+static void take_row(struct delivery *delivery, const struct delivery_row *row,
+                     struct arena *arena)
 {
     delivery->state = row->state;
     delivery->attempts = row->attempts;
@@ -51,7 +52,7 @@ static void take_settled(struct delivery *delivery, const struct settled *item)
     delivery->since_ms = item->processed_ms;
 }
 
-/* Open: the attempt that is under way is not among those made. */
+/* The attempt in flight is not counted yet. */
 static void take_open(struct delivery *delivery,
                       const struct open_position *open)
 {
@@ -64,10 +65,10 @@ static void take_open(struct delivery *delivery,
     delivery->next_attempt_ms = 0;
 }
 
-/* Nothing is written of what is parked or filtered. */
-static int derive_rowless(struct view *view, struct hot *hot, uint64_t position,
-                          uint64_t key, struct delivery *delivery,
-                          struct error *error)
+/* Parked and filtered messages have no row. */
+static int derive_rowless(struct view *view, struct progress *progress,
+                          uint64_t position, uint64_t key,
+                          struct delivery *delivery, struct error *error)
 {
     struct settled item;
     int rc = outcome_find(&view->transaction, delivery->publisher_id, position,
@@ -76,36 +77,36 @@ static int derive_rowless(struct view *view, struct hot *hot, uint64_t position,
         take_settled(delivery, &item);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = parked_is(&view->transaction, hot, delivery->publisher_id, key,
+    rc = parked_is(&view->transaction, progress, delivery->publisher_id, key,
                    position, &delivery->parked, error);
     delivery->state = delivery->parked ? DELIVERY_PENDING : DELIVERY_FILTERED;
     return rc;
 }
 
-int view_derive(struct view *view, struct hot *hot, uint64_t position,
+int view_derive(struct view *view, struct progress *progress, uint64_t position,
                 uint64_t key, struct arena *arena, struct delivery *delivery,
                 struct error *error)
 {
-    struct exception_row row;
-    const struct open_position *open = hot_find(hot, position);
-    int rc = exception_get(&view->transaction, delivery->publisher_id, position,
-                           &row, error);
+    struct delivery_row row;
+    const struct open_position *open = progress_find_open(progress, position);
+    int rc = delivery_row_get(&view->transaction, delivery->publisher_id,
+                              position, &row, error);
     if (rc == 0)
-        take_exception(delivery, &row, arena);
+        take_row(delivery, &row, arena);
     if (open != NULL && (rc == 0 || rc == ERR_NOT_FOUND)) {
         take_open(delivery, open);
         return 0;
     }
     if (rc != ERR_NOT_FOUND)
         return rc;
-    if (position < hot->next)
-        return derive_rowless(view, hot, position, key, delivery, error);
+    if (position < progress->next)
+        return derive_rowless(view, progress, position, key, delivery, error);
     delivery->state = DELIVERY_PENDING;
     return 0;
 }
 
-/* Of all that the publisher's options may hold the target alone is kept: a page
- * of messages has thousands of deliveries. */
+/* Keeps only the target of the publisher's options, because a page of messages has
+ * thousands of deliveries. */
 static int delivery_begin(struct view *view, uint32_t publisher_id,
                           struct arena *arena, struct delivery *ret_delivery,
                           struct error *error)
@@ -127,23 +128,24 @@ static int delivery_begin(struct view *view, uint32_t publisher_id,
     return rc;
 }
 
-/* *ret_wanted: the publisher had started when the message took its place; what
- * is scheduled will stand behind every start. */
+/* Sets *ret_wanted if the position is at or after the publisher's start. A scheduled
+ * message will be. */
 static int delivery_fill(struct view *view, uint32_t publisher_id,
                          uint64_t position, uint64_t key, struct arena *arena,
                          struct delivery *delivery, bool *ret_wanted,
                          struct error *error)
 {
-    struct hot hot;
+    struct progress progress;
     int rc = delivery_begin(view, publisher_id, arena, delivery, error);
     if (rc == 0)
-        rc = view_hot(view, publisher_id, &hot, error);
+        rc = view_progress(view, publisher_id, &progress, error);
     if (rc != 0)
         return rc;
-    *ret_wanted = position == 0 || position >= hot.start;
+    *ret_wanted = position == 0 || position >= progress.start;
     if (*ret_wanted && position != 0)
-        rc = view_derive(view, &hot, position, key, arena, delivery, error);
-    hot_close(&hot);
+        rc =
+            view_derive(view, &progress, position, key, arena, delivery, error);
+    progress_close(&progress);
     return rc;
 }
 
@@ -185,7 +187,7 @@ static int all_deliveries(struct view *view, uint64_t position,
                    : rc;
 }
 
-/* A message whose topic was deleted is gone, though its bytes may be there. */
+/* A message of a deleted topic is not found, although its bytes may still be stored. */
 int query_message(struct view *view, uint64_t id, struct arena *arena,
                   struct message_view *ret, struct error *error)
 {

@@ -1,9 +1,9 @@
-/* Lists of publishers by filter and order, with totals.
+/* Lists publishers by filter and order, with totals.
  *
- * A list of all publishers has its totals from the tally, and reads only the publishers on
- * its page, and the busy ones if it is sorted by a count or by age. A list of some topics
- * reads their publishers. Any other one walks all rows. Of each publisher only its place in
- * the list is kept; those on the page are read in full. */
+ * A list of all publishers takes its totals from the tally. It reads only the
+ * publishers on its page, and the busy ones if it is sorted by a count or by age. A
+ * list of some topics reads their publishers. Any other list scans all rows. The
+ * scan keeps only each publisher's rank; those on the page are then read in full. */
 #include "storage/query.h"
 
 #include "storage/model/command.h"
@@ -16,14 +16,15 @@
 
 struct known_topic {
     uint32_t id;
-    bool named; /* Its name has the text that is searched for. */
+    bool named; /* Its name contains the search text. */
     uint64_t messages;
 };
 struct listing {
     struct view *view;
     const struct publisher_query *query;
-    struct known_topic topic;       /* Of the last publisher; id 0: none. */
-    struct publisher_cursor *found; /* Those behind the cursor. Owned. */
+    struct known_topic topic; /* The last publisher's topic; id 0: none. */
+    /* The publishers after the query's cursor. Owned. */
+    struct publisher_cursor *found;
     uint32_t found_count;
     size_t found_capacity;
     struct publisher_totals totals;
@@ -53,7 +54,7 @@ static int compare_ids(const void *a, const void *b)
 }
 
 /* Reads the topic, unless the last publisher had the same. */
-static int know_topic(struct listing *listing, uint32_t id, struct error *error)
+static int load_topic(struct listing *listing, uint32_t id, struct error *error)
 {
     struct arena scratch = {0};
     struct topic topic;
@@ -97,8 +98,8 @@ static int compare_places(const void *a, const void *b)
 }
 
 static int find_rank(struct listing *listing, const struct publisher *publisher,
-                     const struct hot *hot, uint64_t backlog, uint64_t *ret,
-                     struct error *error)
+                     const struct progress *progress, uint64_t backlog,
+                     uint64_t *ret, struct error *error)
 {
     int rc = 0;
     switch (listing->query->order) {
@@ -108,7 +109,7 @@ static int find_rank(struct listing *listing, const struct publisher *publisher,
     case PUBLISHER_BY_AGE:
         if (backlog > 0)
             rc = view_oldest(listing->view, publisher->id, publisher->topic_id,
-                             hot, ret, error);
+                             progress, ret, error);
         if (*ret == 0)
             *ret = UINT64_MAX;
         break;
@@ -116,7 +117,7 @@ static int find_rank(struct listing *listing, const struct publisher *publisher,
         *ret = UINT64_MAX - backlog;
         break;
     case PUBLISHER_BY_DEAD:
-        *ret = UINT64_MAX - hot->dead - hot->ambiguous;
+        *ret = UINT64_MAX - progress->dead - progress->ambiguous;
         break;
     }
     return rc;
@@ -144,7 +145,7 @@ static int read_row(struct listing *listing, uint32_t id,
         return rc;
     rc = publisher_row_decode(content, ret_row);
     return rc == 0
-               ? know_topic(listing, ret_row->topic_id, error)
+               ? load_topic(listing, ret_row->topic_id, error)
                : record_error(error, rc, DATABASE_PUBLISHER, key_slice(&key));
 }
 
@@ -155,31 +156,31 @@ static int find_place(struct listing *listing, uint32_t id,
 {
     const struct publisher_query *query = listing->query;
     struct publisher_row row = {0};
-    struct hot hot;
+    struct progress progress;
     *ret_place = (struct publisher_cursor){0};
     int rc = read_row(listing, id, &row, error);
     if (rc != 0 ||
         !(listing->topic.named || text_has(row.options.target, query->text) ||
           text_has(row.options.description, query->text)))
         return rc;
-    rc = view_hot(listing->view, id, &hot, error);
+    rc = view_progress(listing->view, id, &progress, error);
     if (rc != 0)
         return rc;
     const struct publisher_view view = {
         .publisher = {.id = id, .topic_id = row.topic_id, .paused = row.paused},
-        .circuit = hot.circuit,
-        .throttled_until_ms = hot.throttled_until_ms};
+        .circuit = progress.circuit,
+        .throttled_until_ms = progress.throttled_until_ms};
     if (is_selected(query, &view)) {
-        uint64_t backlog = hot_backlog(&hot, listing->topic.messages);
+        uint64_t backlog = progress_backlog(&progress, listing->topic.messages);
         listing->totals.publishers++;
         listing->totals.backlog += backlog;
-        listing->totals.dead += hot.dead;
-        listing->totals.ambiguous += hot.ambiguous;
+        listing->totals.dead += progress.dead;
+        listing->totals.ambiguous += progress.ambiguous;
         ret_place->id = id;
-        rc = find_rank(listing, &view.publisher, &hot, backlog,
+        rc = find_rank(listing, &view.publisher, &progress, backlog,
                        &ret_place->rank, error);
     }
-    hot_close(&hot);
+    progress_close(&progress);
     return rc;
 }
 

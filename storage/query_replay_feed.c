@@ -1,9 +1,9 @@
-/* What the next step of a replay takes.
+/* Finds the messages for the next step of a replay.
  *
- * Deliveries that wait, died, are in doubt or were discarded are found by their
- * state, and pending ones behind the publisher's cursor, so that a few dead
- * letters among millions of messages are found at once. Only for what was
- * delivered or filtered the whole log is read. */
+ * Retrying, dead, ambiguous and discarded deliveries are found by their state, and
+ * pending ones after the publisher's cursor. So a few dead letters among millions of
+ * messages are found at once. The whole log is read only for delivered and filtered
+ * messages. */
 #include "storage/query.h"
 
 #include "storage/blocked.h"
@@ -16,7 +16,7 @@ struct feed {
     const struct replay *replay;
     struct arena *arena;
     struct publisher publisher;
-    struct hot hot;
+    struct progress progress;
     struct streams candidates; /* Positions. */
     struct log_walk walk;
     struct encoder readable;
@@ -36,14 +36,14 @@ static int add(struct feed *feed, enum stream_kind kind, enum database database,
                        &stream, database, from == 0 ? 0 : from - 1, error);
 }
 
-/* The first position that may be pending. */
+/* Finds the first position that may be pending. */
 static int first_pending(struct feed *feed, uint64_t *ret_position,
                          struct error *error)
 {
     uint64_t key;
     uint64_t parked;
-    *ret_position = feed->hot.next;
-    if (feed->hot.parked == 0)
+    *ret_position = feed->progress.next;
+    if (feed->progress.parked == 0)
         return 0;
     int rc = blocked_first(&feed->view->transaction, feed->publisher.id, &key,
                            &parked, error);
@@ -67,7 +67,7 @@ static int add_candidates(struct feed *feed, uint64_t from, struct error *error)
         struct key prefix = key_of_u32(feed->publisher.id);
         key_u8(&prefix, (uint8_t)state);
         if (replay_wants(replay, (enum delivery_state)state))
-            rc = add(feed, STREAM_NUMBERS, DATABASE_EXCEPTION_STATE, prefix,
+            rc = add(feed, STREAM_NUMBERS, DATABASE_DELIVERY_STATE, prefix,
                      from, error);
     }
     return rc == 0 && log_from <= replay->upto
@@ -77,7 +77,7 @@ static int add_candidates(struct feed *feed, uint64_t from, struct error *error)
                : rc;
 }
 
-/* ---- Looking ---- */
+/* ---- Examining them ---- */
 
 static bool is_asked(struct feed *feed, const struct message *message)
 {
@@ -87,7 +87,7 @@ static bool is_asked(struct feed *feed, const struct message *message)
            payload_has_text(message->payload, request->text, &feed->readable);
 }
 
-/* Adds the message if the replay wants it. */
+/* Adds the message if the replay selects it. */
 static int look(struct feed *feed, struct log_pair pair, struct error *error)
 {
     const struct replay *replay = feed->replay;
@@ -101,8 +101,8 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (rc != 0 || !is_asked(feed, &message))
         return rc;
     uint64_t key = key_hash(message.key);
-    rc = view_derive(feed->view, &feed->hot, pair.position, key, feed->arena,
-                     &delivery, error);
+    rc = view_derive(feed->view, &feed->progress, pair.position, key,
+                     feed->arena, &delivery, error);
     if (rc != 0 || delivery.open || !replay_wants(replay, delivery.state) ||
         !failure_filter_match(replay->request.failure, &delivery))
         return rc;
@@ -167,10 +167,9 @@ int query_replay_feed(struct view *view, const struct replay *replay,
         return error_set(error, rc, "publisher %u: %s", replay->publisher_id,
                          error_text(rc));
     if (rc == 0)
-        rc = view_hot(view, replay->publisher_id, &feed.hot, error);
-    if (rc == 0 && from < feed.hot.start)
-        from =
-            feed.hot.start; /* A replay that is only tried may begin before. */
+        rc = view_progress(view, replay->publisher_id, &feed.progress, error);
+    if (rc == 0 && from < feed.progress.start)
+        from = feed.progress.start; /* A dry run may begin earlier. */
     if (rc == 0)
         rc = log_walk_open(&view->transaction, feed.publisher.topic_id, from,
                            &feed.walk, error);
@@ -180,7 +179,7 @@ int query_replay_feed(struct view *view, const struct replay *replay,
         rc = fill(&feed, count_max, bytes_max, ret_upto, error);
     log_walk_close(&feed.walk);
     streams_close(&feed.candidates);
-    hot_close(&feed.hot);
+    progress_close(&feed.progress);
     encoder_close(&feed.readable);
     *ret_items = feed.items;
     *ret_count = feed.count;

@@ -1,4 +1,4 @@
-/* Replays: single ones and lists. */
+/* Queries single replays and lists of them. */
 #include "storage/query.h"
 
 #include "storage/view.h"
@@ -63,7 +63,7 @@ int query_replays(struct view *view, bool running, uint32_t after_id,
 
 /* ---- Lists ---- */
 
-/* Finds the topic of a publisher by name; empty: the publisher was deleted. */
+/* Finds the name of a publisher's topic; it is empty if the publisher was deleted. */
 static int topic_of(struct view *view, uint32_t publisher_id,
                     struct arena *arena, struct slice *ret_name,
                     struct error *error)
@@ -80,9 +80,9 @@ static int topic_of(struct view *view, uint32_t publisher_id,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Completes the replay behind the last one of the page, and adds it if the query
- * selects it. Only of one that runs the publisher is told, whose counts may take
- * milliseconds. Deleting a publisher cancels its replays, so that it is there. */
+/* Completes the page's next replay, and adds it if the query selects it. The
+ * publisher is read only for a running replay, because its counts may take
+ * milliseconds. It exists then, because deleting a publisher cancels its replays. */
 static int page_add(struct view *view, const struct replay_query *query,
                     struct arena *arena, struct replay_page *page,
                     struct error *error)

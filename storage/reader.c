@@ -18,7 +18,8 @@ struct readers {
     void *context;
     struct queue todo;
     struct queue done;
-    unsigned in_flight; /* Submitted and not taken back. The loop's. */
+    /* Jobs that were submitted and not taken back. Only the loop uses it. */
+    unsigned in_flight;
     int niceness;
     unsigned thread_count;
     pthread_t threads[];
@@ -114,7 +115,7 @@ void readers_stop(struct readers *readers)
         pthread_join(readers->threads[i], NULL);
     while ((item = queue_items_pop(&left)) != NULL) {
         struct read_job *job = container_of(item, struct read_job, link);
-        job->code = error_set(&job->error, ERR_BUSY, "the readers end");
+        job->code = error_set(&job->error, ERR_BUSY, "the node is stopping");
         queue_push(&readers->done, item);
     }
 }

@@ -1,6 +1,6 @@
-/* The one place that puts, deletes and verifies. A term is added to the state
- * hash where a record is sealed and taken out where the old one was verified,
- * so that the sum cannot drift from the records. */
+/* Only this file writes, deletes and verifies records. A record's hash is added to
+ * the state hash when it is written, and subtracted when the old one has been
+ * verified, so that the sum always matches the records. */
 #include "storage/record.h"
 
 #include "base/bounds.h"
@@ -21,15 +21,15 @@ static struct slice slice_of_val(MDB_val val)
     return slice_of(val.mv_data, val.mv_size);
 }
 
-/* ---- Words ---- */
+/* ---- Error messages ---- */
 
-enum { KEY_WORDS_BYTES = 48 };
+enum { KEY_SHOWN_BYTES = 48 };
 
 static int name_record(struct error *error, int code, enum database database,
                        struct slice key, const char *what)
 {
-    char hex[2 * KEY_WORDS_BYTES + 1] = "";
-    for (size_t i = 0; i < key.length && i < KEY_WORDS_BYTES; i++)
+    char hex[2 * KEY_SHOWN_BYTES + 1] = "";
+    for (size_t i = 0; i < key.length && i < KEY_SHOWN_BYTES; i++)
         snprintf(hex + 2 * i, 3, "%02x", key.data[i]);
     return error_set(error, code, "database %s, key %s: %s",
                      database_name(database), hex, what);
@@ -50,7 +50,7 @@ static int lmdb_error(struct error *error, int rc, enum database database,
     snprintf(words, sizeof words, "database %s", database_name(database));
     if (rc == MDB_KEYEXIST)
         return name_record(error, ERR_CORRUPT, database, key,
-                           "a new record is there already");
+                           "the key exists already");
     return environment_error(error, rc, words);
 }
 
@@ -63,7 +63,7 @@ static int verify(enum database database, struct slice key, MDB_val value,
 {
     if (value.mv_size < RECORD_CHECK_SIZE)
         return name_record(error, ERR_CORRUPT, database, key,
-                           "the record is cut");
+                           "the record is truncated");
     struct slice content =
         slice_of(value.mv_data, value.mv_size - RECORD_CHECK_SIZE);
     struct state_hash term = state_hash_term((uint8_t)database, key, content);
@@ -91,7 +91,7 @@ static void count_out(struct transaction *transaction, enum database database,
 
 /* ---- Single records ---- */
 
-/* Waits for the commit before, if one is under way. */
+/* Waits for the previous commit, if it is still under way. */
 static int open_for_reads(struct transaction *transaction, struct error *error)
 {
     return transaction->deferred == NULL
@@ -305,7 +305,7 @@ int record_delete(struct transaction *transaction, enum database database,
     return rc == 0 ? 0 : lmdb_error(error, rc, database, key);
 }
 
-/* Only where nothing is counted: what goes is not looked at. */
+/* The records are not read, so the database must be outside the state hash. */
 int record_clear(struct transaction *transaction, enum database database,
                  struct error *error)
 {
@@ -380,7 +380,7 @@ void cursor_close(struct cursor *cursor)
     cursor->cursor = NULL;
 }
 
-/* Takes in where LMDB's cursor stands after a move. */
+/* Verifies the record at which LMDB's cursor has arrived. */
 static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value,
                   struct error *error)
 {

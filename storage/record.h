@@ -1,16 +1,16 @@
-/* record.h - checked records: what a database holds under a key is its
- * content and 8 bytes of checksum (state_hash.h), written with each put and
- * verified with each read.
+/* record.h - records with checksums. A database holds a record's content followed by
+ * 8 bytes of checksum (state_hash.h), which each write computes and each read
+ * verifies.
  *
- * Content that was read is borrowed: until the transaction ends, and in a
- * write transaction only until its next put or delete. Never hand borrowed
- * content back to a put.
+ * Content that was read is borrowed until the transaction ends, and in a write
+ * transaction only until its next put or delete. Never pass borrowed content to a
+ * put.
  *
- * While the transaction before is being committed, record_insert(),
+ * While the previous transaction is being committed, record_insert(),
  * record_reserve() and record_replace() do not wait: their writes are deferred
- * (deferred.h). Everything else waits for that commit.
- * Errors: ERR_CORRUPT names the database and the key. ERR_NOT_FOUND and
- * ERR_END come without words: they are answers.
+ * (deferred.h). All other functions wait for that commit.
+ * Errors: ERR_CORRUPT names the database and the key. ERR_NOT_FOUND and ERR_END are
+ * ordinary results and have no message.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_RECORD_H
 #define POSTOFFICE_STORAGE_RECORD_H
@@ -21,7 +21,7 @@
 
 enum { RECORD_CHECK_SIZE = 8 };
 
-/* ERR_NOT_FOUND. */
+/* Errors: ERR_NOT_FOUND. */
 int record_get(struct transaction *transaction, enum database database,
                struct slice key, struct slice *ret_content,
                struct error *error);
@@ -38,71 +38,71 @@ int record_get_id_spaces(struct transaction *transaction,
 /* Puts or replaces. */
 int record_put(struct transaction *transaction, enum database database,
                struct slice key, struct slice content, struct error *error);
-/* A new key: spares the look for an old record. One that is there after all
- * is corruption. */
+/* Writes a new key without looking for an old record. If there is one, that is
+ * corruption. */
 int record_insert(struct transaction *transaction, enum database database,
                   struct slice key, struct slice content, struct error *error);
 
-/* What the holder of a decoded record remembers of the stored one, so that it can
- * be replaced without being read. Zeroed: nothing yet. */
+/* The hash of a stored record, so that its owner can replace it without reading it.
+ * Zeroed: not known yet. */
 struct record_memory {
     bool known;
     struct state_hash term;
 };
-/* Puts or replaces a record that is written by nobody else. */
+/* Puts or replaces a record that only the owner of `memory` writes. */
 int record_replace(struct transaction *transaction, enum database database,
                    struct slice key, struct slice content,
                    struct record_memory *memory, struct error *error);
 
-/* Deletes what must be there: ERR_CORRUPT when it is not. */
+/* Deletes a record. Errors: ERR_CORRUPT if it does not exist. */
 int record_delete(struct transaction *transaction, enum database database,
                   struct slice key, struct error *error);
 
-/* Deletes all that the database holds. */
+/* Deletes all records of the database. */
 int record_clear(struct transaction *transaction, enum database database,
                  struct error *error);
 
-/* How many records there are; LMDB keeps the number, nothing is walked. */
+/* Finds the number of records, without a scan. */
 int record_count(struct transaction *transaction, enum database database,
                  uint64_t *ret_count, struct error *error);
 
-/* Carries out a write that was deferred; its term is in the hash. */
+/* Carries out a deferred write, which the state hash includes already. */
 int record_write(struct transaction *transaction,
                  const struct deferred_write *write, struct error *error);
 
-/* A new record in two steps: first room for its content, which the caller fills in
- * place, then the seal. Nothing else may be done in the transaction between the
- * two. `last`: it is behind all others of its database, which is quicker. */
+/* Write a new record in two steps: record_reserve() makes room, the caller fills it,
+ * and record_seal() adds the checksum. The transaction must not be used in between.
+ * `last` says that the key is above all others, which is faster. */
 int record_reserve(struct transaction *transaction, enum database database,
                    struct slice key, size_t length, bool last,
                    uint8_t **ret_content, struct error *error);
 void record_seal(struct transaction *transaction, enum database database,
                  struct slice key, uint8_t *content, size_t length);
 
-/* Bytes of the pages that the database fills; nothing is walked. */
+/* Finds the size of the database's pages, without a scan. */
 int record_space(struct transaction *transaction, enum database database,
                  uint64_t *ret_bytes, struct error *error);
 
-/* Puts a record behind all others of its database as another store had it: with
- * its check, which the caller has verified. The state hash is the caller's, too. */
+/* Appends a record from another store after all others. `value` includes the
+ * checksum. The caller verifies it and maintains the state hash. */
 int record_append(struct transaction *transaction, enum database database,
                   struct slice key, struct slice value, struct error *error);
 
-/* A place in a database. In a write transaction, close it before the next put
- * or delete by other means than itself. */
+/* A position in a database. In a write transaction, close it before any put or
+ * delete that does not go through it. */
 struct cursor {
     struct transaction *transaction;
     struct MDB_cursor *cursor;
     enum database database;
-    struct slice key; /* Of the record it stands on. */
+    struct slice key; /* The current record. */
     struct slice content;
 };
 
 int cursor_open(struct transaction *transaction, enum database database,
                 struct cursor *cursor, struct error *error);
 void cursor_close(struct cursor *cursor); /* A zeroed one is fine. */
-/* The first record at or behind the key; the last one at or before it. Moves
- * return 0, ERR_END or ERR_CORRUPT. */
+/* Seek to the first record at or after the key, or to the last one at or before it.
+ * All moves return 0, ERR_END or ERR_CORRUPT. */
 int cursor_seek(struct cursor *cursor, struct slice key, struct error *error);
 int cursor_seek_back(struct cursor *cursor, struct slice key,
                      struct error *error);
@@ -112,18 +112,17 @@ int cursor_open_at(struct transaction *transaction, enum database database,
                    struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
-/* Deletes the record it stands on; cursor_next() then goes to the one behind
- * it. */
+/* Deletes the current record; cursor_next() then moves to the one after it. */
 int cursor_delete(struct cursor *cursor, struct error *error);
 
-/* The record's content and its check, as the store has them. */
+/* Returns the record's content and checksum, as they are stored. */
 static inline struct slice cursor_value(const struct cursor *cursor)
 {
     return slice_of(cursor->content.data,
                     cursor->content.length + RECORD_CHECK_SIZE);
 }
 
-/* The record's key begins with these bytes. */
+/* Returns whether the record's key begins with the prefix. */
 static inline bool cursor_within(const struct cursor *cursor,
                                  struct slice prefix)
 {
@@ -131,8 +130,8 @@ static inline bool cursor_within(const struct cursor *cursor,
            memcmp(cursor->key.data, prefix.data, prefix.length) == 0;
 }
 
-/* ERR_CORRUPT or ERR_VERSION with the words for a record whose content cannot
- * be decoded. */
+/* Describes a record that cannot be decoded, and returns `code`: ERR_CORRUPT or
+ * ERR_VERSION. */
 int record_error(struct error *error, int code, enum database database,
                  struct slice key);
 

@@ -1,5 +1,5 @@
-/* What commands can do is done by commands, so that the audit log and the history
- * tell it. */
+/* Changes are made by commands where possible, so that the audit log and the history
+ * show them. */
 #include "storage/restore.h"
 
 #include "storage/apply.h"
@@ -7,7 +7,7 @@
 #define AUTHOR "postoffice restore"
 enum { ENTRY_COMMANDS = 1000, CLOCK_AHEAD_MS = 60 * 1000 };
 
-/* Commands on their way into the store. */
+/* Collects commands and applies them to the store. */
 struct journal {
     struct store *store;
     struct encoder entry;
@@ -36,7 +36,7 @@ static int journal_flush(struct journal *journal, struct error *error)
     return rc;
 }
 
-/* The command that begins there is complete. */
+/* Signs the finished command that starts at `begun`. */
 static int journal_sign(struct journal *journal, size_t begun,
                         struct error *error)
 {
@@ -103,7 +103,7 @@ static int change_identity(struct store *store,
                            struct error *error)
 {
     if (store->global.id_space == 0)
-        return error_set(error, ERR_INVALID, "the state is that of no cluster");
+        return error_set(error, ERR_INVALID, "the state belongs to no cluster");
     int rc = machine_begin(store, error);
     if (rc == 0)
         rc = put_identity(store, restoration, error);
@@ -129,8 +129,8 @@ static int clock_put(struct store *store, uint64_t now_ms, struct error *error)
     return rc == 0 ? machine_flush(store, error) : rc;
 }
 
-/* The log's clock never goes back, so that a leader whose clock was ahead for a
- * moment has stopped retention until then. Here is the way back. */
+/* The log's clock never runs back, so a leader whose clock was briefly ahead stops
+ * retention until that time. A restore is the way to undo that. */
 static int set_clock_back(struct journal *journal, struct error *error)
 {
     struct store *store = journal->store;
@@ -145,7 +145,7 @@ static int set_clock_back(struct journal *journal, struct error *error)
     return rc;
 }
 
-/* ---- What must not go on by itself ---- */
+/* ---- Holding delivery and recovery ---- */
 
 static int pause_all(struct journal *journal, struct restored *restored,
                      struct error *error)
@@ -211,7 +211,7 @@ static int mark_hold(struct journal *journal, struct restored *restored,
     return rc == 0 ? journal_flush(journal, error) : rc;
 }
 
-/* ---- All of it ---- */
+/* ---- The restore ---- */
 
 static void count(const struct store *store, struct restored *restored)
 {

@@ -1,5 +1,6 @@
-/* Tables of fixed width, so that any item can be found without reading those
- * before it. Decoding checks the whole table once; access then trusts it. */
+/* The tables have a fixed width, so that any item can be read directly. Decoding
+ * checks the whole table once, and access then trusts it. Runs are encoded by hand,
+ * not by base/serialize.h, because they are read in place or for every delivery. */
 #include "storage/run.h"
 
 #include "base/error.h"
@@ -70,7 +71,7 @@ static size_t log_item_size(uint8_t form)
 uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count,
                      size_t bytes_max)
 {
-    /* A run without gaps takes less, until one of its messages goes. */
+    /* A run without gaps is smaller, but only until one of its messages is removed. */
     uint8_t form = FORM_POSITIONS;
     uint32_t fit = 0;
     while (fit < count && fit < RUN_POSITIONS_MAX &&

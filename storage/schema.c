@@ -1,5 +1,5 @@
-/* Rows are decoded strictly: a field too few or a byte too many is corruption,
- * because the checksum has already said that the bytes are those written. */
+/* Rows are decoded strictly: a missing field or an extra byte is corruption, because
+ * the checksum has already shown that these are the bytes that were written. */
 #include "storage/schema.h"
 
 #include "base/error.h"
@@ -126,7 +126,7 @@ struct key key_of_schedule(uint32_t topic_id, uint64_t due_ms, uint64_t id)
     return key_of_due(topic_id, due_ms, id);
 }
 
-struct key key_of_triple(uint32_t topic_id, enum publisher_type type,
+struct key key_of_target(uint32_t topic_id, enum publisher_type type,
                          struct slice target)
 {
     XXH128_canonical_t hash;
@@ -143,8 +143,7 @@ static void key_bytes(struct key *key, struct slice bytes)
     memcpy(key_extend(key, bytes.length), bytes.data, bytes.length);
 }
 
-/* The client's key as it is and not its hash: two keys are never taken for
- * one. */
+/* Uses the client's key itself and not its hash, so that two keys never collide. */
 struct key key_of_idempotency(const struct idempotency *request)
 {
     struct key key = key_of_u32(request->scope);
@@ -274,8 +273,8 @@ DEFINE_ENCODER(idempotency_row_encode, struct idempotency_row,
 DEFINE_DECODER(idempotency_row_decode, struct idempotency_row,
                idempotency_row_serialize)
 
-static void exception_row_serialize(struct serializer *s,
-                                    struct exception_row *row)
+static void delivery_row_serialize(struct serializer *s,
+                                   struct delivery_row *row)
 {
     serialize_enum(s, &row->state, DELIVERY_FILTERED);
     SERIALIZE_FLAGS(s, &row->doubt, &row->ordered);
@@ -288,10 +287,8 @@ static void exception_row_serialize(struct serializer *s,
     serialize_u64(s, &row->due_ms);
     attempt_history_serialize(s, &row->history);
 }
-DEFINE_ENCODER(exception_row_encode, struct exception_row,
-               exception_row_serialize)
-DEFINE_DECODER(exception_row_decode, struct exception_row,
-               exception_row_serialize)
+DEFINE_ENCODER(delivery_row_encode, struct delivery_row, delivery_row_serialize)
+DEFINE_DECODER(delivery_row_decode, struct delivery_row, delivery_row_serialize)
 
 static void blocked_row_serialize(struct serializer *s, struct blocked_row *row)
 {

@@ -4,8 +4,8 @@
 #include "storage/machine.h"
 #include "storage/record.h"
 
-/* The next key that there can be. */
-static void go_behind(struct scrub *scrub, struct slice key)
+/* Moves to the smallest key after this one. */
+static void move_past(struct scrub *scrub, struct slice key)
 {
     scrub->from.length = 0;
     memcpy(scrub->from.bytes, key.data, key.length);
@@ -13,14 +13,13 @@ static void go_behind(struct scrub *scrub, struct slice key)
     key_u8(&scrub->from, 0);
 }
 
-/* Begins a database. ERR_END: it is empty. */
+/* Notes the database's last key. Errors: ERR_END if it is empty. */
 static int find_last(struct cursor *cursor, struct scrub *scrub,
                      struct error *error)
 {
-    static const uint8_t behind_all[KEY_SIZE_MAX] = {[0 ... KEY_SIZE_MAX - 1] =
-                                                         0xff};
-    int rc =
-        cursor_seek_back(cursor, slice_of(behind_all, KEY_SIZE_MAX), error);
+    static const uint8_t highest[KEY_SIZE_MAX] = {[0 ... KEY_SIZE_MAX - 1] =
+                                                      0xff};
+    int rc = cursor_seek_back(cursor, slice_of(highest, KEY_SIZE_MAX), error);
     /* A damaged record has a key, too. */
     if (rc != 0 && rc != ERR_CORRUPT)
         return rc;
@@ -29,7 +28,7 @@ static int find_last(struct cursor *cursor, struct scrub *scrub,
     return 0;
 }
 
-static bool is_behind(struct slice key, struct slice last)
+static bool is_after(struct slice key, struct slice last)
 {
     size_t common = key.length < last.length ? key.length : last.length;
     int order = memcmp(key.data, last.data, common);
@@ -47,19 +46,19 @@ static int scrub_database(struct transaction *transaction, struct scrub *scrub,
     if (rc == 0)
         rc = cursor_seek(&cursor, key_slice(&scrub->from), error);
     while (rc == 0) {
-        if (is_behind(cursor.key, key_slice(&scrub->last))) {
+        if (is_after(cursor.key, key_slice(&scrub->last))) {
             rc = ERR_END;
             break;
         }
         scrub->records++;
         scrub->bytes += cursor.key.length + cursor.content.length;
-        go_behind(scrub, cursor.key);
+        move_past(scrub, cursor.key);
         if (scrub->bytes >= until)
             break;
         rc = cursor_next(&cursor, error);
     }
     if (rc == ERR_CORRUPT && cursor.key.length > 0)
-        go_behind(scrub, cursor.key);
+        move_past(scrub, cursor.key);
     cursor_close(&cursor);
     return rc;
 }
@@ -83,7 +82,8 @@ int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes,
             break;
         }
         rc = scrub_database(&transaction, scrub, until, error);
-        /* A damaged page, and no record, has nothing behind it that can be found. */
+        /* After a damaged page, unlike a damaged record, the rest of the database
+         * cannot be found. */
         if (rc == ERR_END ||
             (rc == ERR_CORRUPT &&
              slice_equal(key_slice(&before), key_slice(&scrub->from))))

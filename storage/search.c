@@ -7,18 +7,18 @@
 
 /* The spent() callback reads the clock, which costs about as much as examining
  * one message. */
-enum { LOOKS_PER_QUESTION = 16 };
+enum { LOOKS_PER_CHECK = 16 };
 
 bool search_spend(struct search *search, uint32_t looks)
 {
     const struct message_query *query = search->query;
     search->looks += looks;
-    search->unasked_looks += looks;
+    search->unchecked_looks += looks;
     if (query->looks_max != 0 && search->looks >= query->looks_max)
         return true;
-    if (query->spent == NULL || search->unasked_looks < LOOKS_PER_QUESTION)
+    if (query->spent == NULL || search->unchecked_looks < LOOKS_PER_CHECK)
         return false;
-    search->unasked_looks = 0;
+    search->unchecked_looks = 0;
     return query->spent(query->spent_context);
 }
 
@@ -65,7 +65,7 @@ int search_take(struct search *search, uint64_t id, struct arena *arena,
     search->bytes +=
         message->message.payload.length + message->message.attributes.length;
     search->page_bytes = arena->total;
-    search->unasked_looks += message->delivery_count;
+    search->unchecked_looks += message->delivery_count;
     page->count++;
     return 0;
 }
@@ -112,7 +112,7 @@ static int by_id(struct search *search, struct arena *arena,
             return search_time_at(search->view, top->number + !rises,
                                   &page->searched_ms, error);
         }
-        if (!top->hollow)
+        if (!top->position_only)
             rc = look(search, top->number, arena, page, error);
         spent = search_spend(search, 1);
         if (rc == 0)
@@ -121,7 +121,7 @@ static int by_id(struct search *search, struct arena *arena,
     return rc;
 }
 
-/* ---- The subject ---- */
+/* ---- Topics and publishers of the query ---- */
 
 static int find_topic(struct search *search, struct error *error)
 {
@@ -173,7 +173,7 @@ static int find_publishers(struct search *search, struct error *error)
         struct arena scratch = {0};
         rc = view_publisher(view, ids[i], &scratch, &row, error);
         if (rc == 0)
-            rc = view_hot(view, ids[i], &publisher->hot, error);
+            rc = view_progress(view, ids[i], &publisher->progress, error);
         if (rc == 0) {
             publisher->id = ids[i];
             publisher->topic_id = row.topic_id;
@@ -184,7 +184,7 @@ static int find_publishers(struct search *search, struct error *error)
     return rc;
 }
 
-/* Ids follow the times of receipt. */
+/* Converts the range of arrival times to ids, which rise with the time. */
 static int find_ids(struct search *search, struct error *error)
 {
     const struct message_query *query = search->query;
@@ -206,7 +206,7 @@ static void search_close(struct search *search)
     streams_close(&search->streams);
     encoder_close(&search->readable);
     for (uint32_t i = 0; i < search->publisher_count; i++)
-        hot_close(&search->publishers[i].hot);
+        progress_close(&search->publishers[i].progress);
     arena_close(&search->arena);
 }
 

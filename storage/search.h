@@ -25,9 +25,10 @@ struct message_query {
     uint32_t reach_count;
     uint32_t topic_id;
     uint32_t publisher_id;
-    uint32_t states; /* Set of 1 << enum delivery_state: a delivery is in one;
-                      * 0: in any. */
-    struct failure_filter failure; /* Of that delivery. */
+    /* Set of 1 << enum delivery_state: a delivery is in one; 0: in any. */
+    uint32_t states;
+    /* Selects by the last failure of that delivery. */
+    struct failure_filter failure;
     struct slice key;
     const struct search_term *terms;
     uint32_t term_count; /* At most BOUND_SEARCH_TERMS. */
@@ -39,8 +40,8 @@ struct message_query {
     bool oldest_first;           /* Not in a search by processed time. */
     struct search_cursor cursor; /* `next` of the previous page. */
     uint32_t limit;
-    /* Of a topic with more publishers, a message gets only the first so many deliveries
-     * that match; 0: all. */
+    /* If the topic has more publishers, a message gets only so many matching
+     * deliveries; 0: all. */
     uint32_t deliveries_max;
     /* Budgets; 0 or NULL: unlimited. At least one message is examined. */
     uint32_t looks_max; /* Messages and rows examined. */

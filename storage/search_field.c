@@ -1,6 +1,6 @@
-/* Level by level: the value that was found is the text that the next token
- * looks into, so that nothing is built and what lies beside the way is only
- * passed over. */
+/* A pointer is followed level by level: each token searches the text of the value
+ * that the previous one has found. No tree is built, and other values are only
+ * skipped. */
 #include "storage/search_field.h"
 
 static bool find_member(struct slice text, struct slice name,
@@ -51,7 +51,7 @@ bool field_find(struct slice payload, const struct json_token *tokens,
     return true;
 }
 
-/* What stands between the quotes. */
+/* Returns the text between a string's quotes. */
 static struct slice inside(const struct json_value *value)
 {
     return value->kind == KIND_STRING

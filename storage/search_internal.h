@@ -1,5 +1,5 @@
 /* search_internal.h - shared by the files of a search: search.c (pages),
- * search_plan.c (chooses the streams to read), search_lead.c (chooses a term of
+ * search_plan.c (chooses the streams to read), search_choice.c (chooses a term of
  * the index), search_settled.c (searches by processed time), search_match.c
  * (checks one message). Thread: the view's. */
 #ifndef POSTOFFICE_STORAGE_SEARCH_INTERNAL_H
@@ -15,7 +15,7 @@
 struct search_publisher {
     uint32_t id;
     uint32_t topic_id;
-    struct hot hot;
+    struct progress progress;
 };
 
 struct search {
@@ -23,20 +23,21 @@ struct search {
     struct index_view *index;
     const struct message_query *query;
     struct arena arena; /* Holds the plan. */
-    uint32_t topic_id;  /* Of the query or its publisher; 0: all. */
-    struct search_pointer
-        *pointers;     /* One for each term; empty for attributes. */
-    uint64_t first_id; /* Range of ids that can match, */
-    uint64_t last_id;  /* by time of receipt. */
+    uint32_t topic_id; /* The topic of the query or of its publisher; 0: all. */
+    /* One for each term; empty for attributes. */
+    struct search_pointer *pointers;
+    /* The range of ids that can match the times of arrival. */
+    uint64_t first_id;
+    uint64_t last_id;
     struct search_publisher *publishers; /* If the query selects deliveries. */
     uint32_t publisher_count;
     struct streams streams;
-    struct encoder readable; /* For one payload. */
+    struct encoder readable; /* Scratch for one payload. */
     uint64_t looks;          /* Used part of the budget. */
-    size_t bytes;            /* Of the page's payloads and attributes. */
-    size_t page_bytes;       /* Memory of the page. */
-    uint64_t unasked_looks;  /* Since the last call of spent(), including
-                              * deliveries. */
+    size_t bytes;      /* The size of the page's payloads and attributes. */
+    size_t page_bytes; /* Memory of the page. */
+    /* Since the last call of spent(), including deliveries. */
+    uint64_t unchecked_looks;
 };
 
 struct search_pointer {
@@ -84,22 +85,22 @@ int search_add(struct search *search, enum stream_kind kind,
                enum database database, struct key prefix, uint64_t floor,
                uint64_t ceiling, struct error *error);
 
-/* ---- search_lead.c ---- */
+/* ---- search_choice.c ---- */
 
 /* A term of the index that every match has. */
-struct search_lead {
+struct search_choice {
     bool found;
-    double guess; /* Estimated number of messages. */
+    double estimate; /* Estimated number of messages. */
     uint64_t hash;
     struct slice pointer; /* For fields, which not every topic indexes. */
 };
 /* Finds the term with the fewest messages, if they are fewer than
- * lead->guess. */
-int search_lead_find(struct search *search, const struct search_scope *scope,
-                     struct search_lead *lead, struct error *error);
+ * choice->estimate. */
+int search_choose_term(struct search *search, const struct search_scope *scope,
+                       struct search_choice *choice, struct error *error);
 /* Adds streams with all candidates among the indexed messages. */
-int search_lead_add(struct search *search, const struct search_scope *scope,
-                    const struct search_lead *lead, struct error *error);
+int search_add_choice(struct search *search, const struct search_scope *scope,
+                      const struct search_choice *choice, struct error *error);
 /* Adds the index entries of one term of one topic. */
 int search_add_term(struct search *search, uint32_t topic_id, uint64_t hash,
                     struct error *error);

@@ -1,5 +1,5 @@
-/* What is asked of one message: what needs least comes first, and deliveries,
- * of which each must be derived from several rows, come last. */
+/* Checks one message against the query. The cheapest conditions come first.
+ * Deliveries come last, because each is derived from several rows. */
 #include "search_internal.h"
 #include "storage/search_field.h"
 
@@ -97,7 +97,7 @@ static bool is_asked(const struct message_query *query,
            (upto == 0 || delivery->processed_ms <= upto);
 }
 
-/* ERR_NOT_FOUND: the publisher had not started then. */
+/* Errors: ERR_NOT_FOUND if the publisher has no delivery of the message. */
 static int derive(struct search *search, struct search_publisher *publisher,
                   const struct message *message, uint64_t position,
                   struct arena *arena, struct delivery *delivery,
@@ -109,9 +109,9 @@ static int derive(struct search *search, struct search_publisher *publisher,
         return ERR_NOT_FOUND;
     if (position == 0)
         return 0;
-    if (position < publisher->hot.start)
+    if (position < publisher->progress.start)
         return ERR_NOT_FOUND;
-    return view_derive(search->view, &publisher->hot, position,
+    return view_derive(search->view, &publisher->progress, position,
                        key_hash(message->key), arena, delivery, error);
 }
 
@@ -122,9 +122,8 @@ int search_match_deliveries(struct search *search,
 {
     const struct message_query *query = search->query;
     *ret_processed_ms = 0;
-    search->unasked_looks += search->publisher_count;
-    /* Waiting for its time is the message's own state: also without
-     * publishers. */
+    search->unchecked_looks += search->publisher_count;
+    /* A message is scheduled even if its topic has no publishers. */
     *ret_matches = (query->states >> DELIVERY_SCHEDULED & 1u) != 0 &&
                    position == 0 && !failure_filter_is_set(query->failure) &&
                    !message_query_by_processed(query);

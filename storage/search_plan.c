@@ -1,19 +1,20 @@
-/* What a search walks. Whatever the filters, the streams of a plan hold
- * together every message that can match; and each costs its look only.
+/* Chooses the streams that a search reads. Together they hold every message that can
+ * match.
  *
- *     a term of the index      its runs, and above what   of each topic
- *                              is indexed all messages
- *     a state with an index    `exs`, and what is open    of each publisher
- *     an error                 `exc`                      of each publisher
- *     scheduled                `sid`                      of each topic
+ *     condition                streams
+ *     a term of the index      its runs in each topic, and all messages after `upto`
+ *     a state with an index    `exs` and the open positions of each publisher
+ *     an error                 `exc` of each publisher
+ *     scheduled                `sid` of each topic
  *     another state            the log, between the publishers' cursors
  *     a topic                  its log
- *     nothing of these         all messages
+ *     none of these            all messages
  *
- * Of several terms, and a state, the one that seems to lead to the fewest.
- * Positions are ids save for what was scheduled for later. Such messages are
- * found by `sid` while they wait and by `spos` after that (the index knows
- * those of one topic): these stand beside every stream of positions. */
+ * Among several terms and a state, the plan takes the one with the lowest estimate.
+ *
+ * Positions are ids, except for scheduled messages. Those are found in `sid` while
+ * they wait, and later in `spos` or, for one topic, in the index. So these streams
+ * accompany every stream of positions. */
 #include "search_internal.h"
 
 #include "storage/blocked.h"
@@ -42,7 +43,7 @@ static int scope_find(struct search *search, struct search_scope *scope,
 
 static const struct key no_prefix = {.length = 0};
 
-/* Where the page begins. */
+/* Returns the id after which the page begins. */
 static uint64_t stream_from(const struct message_query *query)
 {
     return query->cursor.id == 0 && !query->oldest_first ? UINT64_MAX
@@ -82,8 +83,8 @@ static int add_scheduled(struct search *search,
     return rc;
 }
 
-/* What was scheduled once and stands elsewhere than at its id. `spos` has those
- * of all topics. */
+/* Adds the messages that were scheduled and released, whose position is not their
+ * id. `spos` has those of all topics. */
 static int add_released(struct search *search, struct error *error)
 {
     static const struct slice none = {0};
@@ -104,7 +105,7 @@ static int add_released(struct search *search, struct error *error)
 static const uint32_t states_indexed =
     1u << DELIVERY_RETRYING | 1u << DELIVERY_DEAD | 1u << DELIVERY_AMBIGUOUS |
     1u << DELIVERY_DISCARDED;
-/* Those of positions that a publisher has examined. */
+/* The states of positions that a publisher has examined. */
 static const uint32_t states_examined =
     1u << DELIVERY_RETRYING | 1u << DELIVERY_DEAD | 1u << DELIVERY_AMBIGUOUS |
     1u << DELIVERY_DELIVERED | 1u << DELIVERY_FILTERED;
@@ -114,20 +115,20 @@ static bool has_index(const struct message_query *query)
     return query->states != 0 && (query->states & ~states_indexed) == 0;
 }
 
-static int add_open(struct search *search, const struct hot *hot,
+static int add_open(struct search *search, const struct progress *progress,
                     struct error *error)
 {
     struct stream stream = {.kind = STREAM_OPEN,
                             .floor = search->first_id,
                             .ceiling = search->last_id,
-                            .hot = hot};
+                            .progress = progress};
     return streams_add(&search->streams, &search->view->transaction,
-                       &search->arena, &stream, DATABASE_HOT,
+                       &search->arena, &stream, DATABASE_PROGRESS,
                        stream_from(search->query), error);
 }
 
-/* Adds what is in these states, which are indexed. A retry that is open is
- * not. */
+/* Adds the deliveries in these indexed states, and open retries, which are not
+ * indexed. */
 static int add_states(struct search *search, uint32_t states,
                       struct error *error)
 {
@@ -139,24 +140,23 @@ static int add_states(struct search *search, uint32_t states,
             struct key prefix = key_of_u32(publisher->id);
             key_u8(&prefix, (uint8_t)state);
             if ((states >> state & 1u) != 0)
-                rc =
-                    search_add(search, STREAM_NUMBERS, DATABASE_EXCEPTION_STATE,
-                               prefix, 0, UINT64_MAX, error);
+                rc = search_add(search, STREAM_NUMBERS, DATABASE_DELIVERY_STATE,
+                                prefix, 0, UINT64_MAX, error);
         }
         if (rc == 0 && (states >> DELIVERY_RETRYING & 1u) != 0)
-            rc = add_open(search, &publisher->hot, error);
+            rc = add_open(search, &publisher->progress, error);
         if (rc != 0)
             return rc;
     }
     return 0;
 }
 
-/* Adds all deliveries that did not go through at once: no others have failed. */
+/* Adds all deliveries that have a row; no others have failed. */
 static int add_failed(struct search *search, struct error *error)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < search->publisher_count; i++)
-        rc = search_add(search, STREAM_NUMBERS, DATABASE_EXCEPTION,
+        rc = search_add(search, STREAM_NUMBERS, DATABASE_DELIVERY,
                         key_of_u32(search->publishers[i].id), 0, UINT64_MAX,
                         error);
     return rc;
@@ -164,25 +164,26 @@ static int add_failed(struct search *search, struct error *error)
 
 /* ---- By topic ---- */
 
-/* Where deliveries of the publisher in one of the states (0: any) may lie. */
+/* Finds the range of positions at which the publisher may have a delivery in one of
+ * the states (0: any). */
 static int narrow(struct search *search,
                   const struct search_publisher *publisher, uint32_t states,
                   uint64_t *ret_floor, uint64_t *ret_ceiling,
                   struct error *error)
 {
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     uint64_t key;
     uint64_t parked;
-    *ret_floor = hot->start;
+    *ret_floor = progress->start;
     *ret_ceiling = UINT64_MAX;
     if (states != 0 && (states & ~states_examined) == 0)
-        *ret_ceiling = hot->next - 1;
+        *ret_ceiling = progress->next - 1;
     if (states != 1u << DELIVERY_PENDING)
         return 0;
-    *ret_floor = hot->next;
-    if (hot->open_count > 0 && hot->open[0].position < *ret_floor)
-        *ret_floor = hot->open[0].position;
-    if (hot->parked == 0)
+    *ret_floor = progress->next;
+    if (progress->open_count > 0 && progress->open[0].position < *ret_floor)
+        *ret_floor = progress->open[0].position;
+    if (progress->parked == 0)
         return 0;
     int rc = blocked_first(&search->view->transaction, publisher->id, &key,
                            &parked, error);
@@ -191,7 +192,7 @@ static int narrow(struct search *search,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* The topic's publishers together. */
+/* Finds that range for all publishers of the topic. */
 static int narrow_topic(struct search *search, uint32_t topic_id,
                         uint32_t states, uint64_t *ret_floor,
                         uint64_t *ret_ceiling, struct error *error)
@@ -241,22 +242,21 @@ static uint64_t in_states(const struct search *search)
     uint32_t states = search->query->states;
     uint64_t count = 0;
     for (uint32_t i = 0; i < search->publisher_count; i++) {
-        const struct hot *hot = &search->publishers[i].hot;
+        const struct progress *progress = &search->publishers[i].progress;
         if ((states >> DELIVERY_RETRYING & 1u) != 0)
-            count += hot->retrying + hot->open_count;
+            count += progress->retrying + progress->open_count;
         if ((states >> DELIVERY_DEAD & 1u) != 0)
-            count += hot->dead;
+            count += progress->dead;
         if ((states >> DELIVERY_AMBIGUOUS & 1u) != 0)
-            count += hot->ambiguous;
+            count += progress->ambiguous;
         if ((states >> DELIVERY_DISCARDED & 1u) != 0)
-            count += hot->discarded;
+            count += progress->discarded;
     }
     return count;
 }
 
-/* Adds streams for the states: their index where there is one, else the part of
- * the log where they may lie. If that is nearly all of it, the index adds
- * nothing. */
+/* Adds streams for the states: their index if they have one, else the part of the
+ * log in which they may lie. If that is nearly the whole log, the index is not used. */
 static int plan_states(struct search *search, const struct search_scope *scope,
                        struct error *error)
 {
@@ -292,7 +292,7 @@ static int plan_rest(struct search *search, const struct search_scope *scope,
     return plan_states(search, scope, error);
 }
 
-/* What is not indexed yet, of one topic or all. */
+/* Adds the messages that are not indexed yet, of one topic or of all. */
 static int add_tail(struct search *search, const struct search_scope *scope,
                     struct error *error)
 {
@@ -311,15 +311,16 @@ static int add_tail(struct search *search, const struct search_scope *scope,
 int search_plan(struct search *search, struct error *error)
 {
     struct search_scope scope;
-    struct search_lead lead = {
-        .guess = has_index(search->query) ? (double)in_states(search) : 1e300};
+    struct search_choice choice = {.estimate = has_index(search->query)
+                                                   ? (double)in_states(search)
+                                                   : 1e300};
     int rc = scope_find(search, &scope, error);
     if (rc == 0 && search->index->upto > 0 && !scope.too_many)
-        rc = search_lead_find(search, &scope, &lead, error);
+        rc = search_choose_term(search, &scope, &choice, error);
     if (rc != 0)
         return rc;
-    if (!lead.found)
+    if (!choice.found)
         return plan_rest(search, &scope, error);
-    rc = search_lead_add(search, &scope, &lead, error);
+    rc = search_add_choice(search, &scope, &choice, error);
     return rc == 0 ? add_tail(search, &scope, error) : rc;
 }

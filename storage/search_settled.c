@@ -1,11 +1,10 @@
-/* A search by processed time follows `done` from the newest to the oldest.
+/* A search by processed time follows `done` from the newest entry to the oldest.
  *
- * What was settled at one moment is taken together, in order of position,
- * since pages must have an order that does not depend on how commits cut the
- * runs: the highest MOMENT_MAX below where the page began, and again as many
- * below those. An entry counts when the message's latest delivery that is
- * asked for was processed at that very time: so a message comes once, and what
- * has changed since does not come at all. */
+ * The order of pages must not depend on how commits have cut the runs. So all
+ * entries with the same time are taken together and sorted by position, MOMENT_MAX
+ * at a time, from the highest down. An entry counts only if the message's latest
+ * matching delivery was processed at exactly that time. So each message is listed
+ * once, and an outdated entry is ignored. */
 #include "search_internal.h"
 
 #include "storage/position.h"
@@ -31,7 +30,7 @@ static int by_position_down(const void *a, const void *b)
     return left > right ? -1 : left < right;
 }
 
-/* Sorts, keeps one of each position, and at most MOMENT_MAX. */
+/* Sorts the items, drops duplicates, and keeps at most MOMENT_MAX. */
 static void moment_settle(struct moment *moment)
 {
     uint32_t kept = 0;
@@ -88,9 +87,9 @@ static uint64_t publisher_bits(const struct search *search)
 
 /* ---- Walking ---- */
 
-/* The next entry of a publisher that is asked for; `spent` when the budget is,
- * with ret->ms the time so far, which is before the walk's beginning. ERR_END.
- */
+/* Finds the next entry of a selected publisher. If the budget runs out first, sets
+ * *spent, and ret->ms to the time reached, which is before begin_ms. Errors:
+ * ERR_END. */
 static int next_asked(struct search *search, struct settlement_walk *walk,
                       uint64_t begin_ms, struct settlement *ret, bool *spent,
                       struct error *error)
@@ -117,8 +116,7 @@ static int next_asked(struct search *search, struct settlement_walk *walk,
     return rc;
 }
 
-/* All of one moment; the walk ends behind the first entry of another one, or
- * at the end. */
+/* Collects the entries of one moment. */
 static int moment_fill(struct search *search, struct moment *moment,
                        struct error *error)
 {
@@ -137,10 +135,10 @@ static int moment_fill(struct search *search, struct moment *moment,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* ---- Looking ---- */
+/* ---- Examining entries ---- */
 
-/* The message at the position, which is its id save for what was scheduled.
- * ERR_NOT_FOUND: it is gone. */
+/* Reads the message at the position, which is its id unless it was scheduled.
+ * Errors: ERR_NOT_FOUND if it was removed. */
 static int message_at(struct search *search, const struct settlement *item,
                       struct message *ret_message, struct error *error)
 {
@@ -187,8 +185,9 @@ static void page_ends(struct search *search, struct message_page *page,
     page->searched_ms = ms;
 }
 
-/* *spent: the budget is, by this moment or those before: most hold a single
- * entry. *ret_ended: the page is. */
+/* Adds the matches of one moment to the page. *spent says that the budget is used
+ * up; it carries over, because most moments have one entry. *ret_ended says that the
+ * page has ended. */
 static int take_moment(struct search *search, struct moment *moment,
                        struct arena *arena, struct message_page *page,
                        bool *spent, bool *ret_ended, struct error *error)
@@ -224,7 +223,7 @@ static int walk_moments(struct search *search, struct moment *moment,
     while (rc == 0 && !ended) {
         struct settlement_walk walk;
         struct settlement item = {0};
-        bool passed = false; /* So many runs that the page must end. */
+        bool passed = false; /* The budget ran out while runs were skipped. */
         rc = settlement_walk_open(&search->view->transaction, moment->ms, &walk,
                                   error);
         if (rc == 0)

@@ -1,13 +1,13 @@
-/* A run is verified as a whole when the cursor comes to it, so that it stays
- * at hand until its last number was taken. */
+/* A run is verified as a whole when the cursor reaches it, so it is kept until its
+ * last number has been taken. */
 #include "storage/search_stream.h"
 
 #include <assert.h>
 
 /* ---- One stream ---- */
 
-/* What the key that the cursor stands on says behind the prefix. ERR_END: it is
- * of another one. */
+/* Reads the number after the prefix in the cursor's key. Errors: ERR_END if the key
+ * has another prefix. */
 static int key_number(struct stream *stream, uint64_t *ret_number,
                       struct error *error)
 {
@@ -21,7 +21,7 @@ static int key_number(struct stream *stream, uint64_t *ret_number,
     return 0;
 }
 
-/* The cursor on the last key below the prefix and `before`. */
+/* Moves the cursor to the prefix's last key below `before`. */
 static int seek_below(struct stream *stream, uint64_t before,
                       uint64_t *ret_number, struct error *error)
 {
@@ -49,7 +49,7 @@ static int run_decode(struct stream *stream, uint64_t first)
                                     &stream->run.messages);
 }
 
-/* The run under the cursor, which begins at `first`, at hand. */
+/* Makes the run under the cursor, which begins at `first`, the current one. */
 static int run_take(struct stream *stream, uint64_t first, struct error *error)
 {
     int rc = run_decode(stream, first);
@@ -61,7 +61,7 @@ static int run_take(struct stream *stream, uint64_t first, struct error *error)
     return 0;
 }
 
-/* The run that holds what is next below `before`, at hand. */
+/* Makes the run with the next number below `before` the current one. */
 static int run_below(struct stream *stream, uint64_t before,
                      struct error *error)
 {
@@ -73,7 +73,7 @@ static int run_below(struct stream *stream, uint64_t before,
     return rc == 0 ? run_take(stream, first, error) : rc;
 }
 
-/* What was removed from a run left an empty place; never all of them. */
+/* Skips the empty places of removed messages. No run consists of those alone. */
 static int bodies_step(struct stream *stream, uint64_t before,
                        struct error *error)
 {
@@ -105,7 +105,7 @@ static int log_step(struct stream *stream, uint64_t before, struct error *error)
     const struct log_run *run = &stream->run.log;
     struct log_pair pair = log_run_pair(run, log_run_find(run, before) - 1);
     stream->number = pair.position;
-    stream->hollow = pair.id != pair.position;
+    stream->position_only = pair.id != pair.position;
     return 0;
 }
 
@@ -120,9 +120,9 @@ static int term_step(struct stream *stream, uint64_t before,
 
 static int open_step(struct stream *stream, uint64_t before)
 {
-    for (uint32_t i = stream->hot->open_count; i > 0; i--)
-        if (stream->hot->open[i - 1].position < before) {
-            stream->number = stream->hot->open[i - 1].position;
+    for (uint32_t i = stream->progress->open_count; i > 0; i--)
+        if (stream->progress->open[i - 1].position < before) {
+            stream->number = stream->progress->open[i - 1].position;
             return 0;
         }
     return ERR_END;
@@ -146,9 +146,9 @@ static int kind_step(struct stream *stream, uint64_t before,
     return ERR_END;
 }
 
-/* ---- One stream, upwards ---- */
+/* ---- One stream, ascending ---- */
 
-/* The cursor on the first key of the prefix above `after`. */
+/* Moves the cursor to the prefix's first key above `after`. */
 static int seek_above(struct stream *stream, uint64_t after,
                       uint64_t *ret_number, struct error *error)
 {
@@ -158,7 +158,8 @@ static int seek_above(struct stream *stream, uint64_t after,
     return rc == 0 ? key_number(stream, ret_number, error) : rc;
 }
 
-/* The first number above `after` of the run at hand; false: there is none. */
+/* Moves to the current run's first number above `after`. Returns false if there is
+ * none. */
 static bool run_above(struct stream *stream, uint64_t after)
 {
     uint64_t first = stream->run_first;
@@ -174,7 +175,7 @@ static bool run_above(struct stream *stream, uint64_t after)
             return false;
         struct log_pair pair = log_run_pair(run, at);
         stream->number = pair.position;
-        stream->hollow = pair.id != pair.position;
+        stream->position_only = pair.id != pair.position;
         return true;
     }
     const struct message_run *run = &stream->run.messages;
@@ -185,8 +186,7 @@ static bool run_above(struct stream *stream, uint64_t after)
     return least < first + run->count;
 }
 
-/* The run that begins at or before the number that is looked for may hold it;
- * else the next one does, unless all of that was removed. */
+/* The next number is in the run that begins at or before it, or else in a later run. */
 static int runs_above(struct stream *stream, uint64_t after,
                       struct error *error)
 {
@@ -212,20 +212,19 @@ static int runs_above(struct stream *stream, uint64_t after,
 
 static int open_above(struct stream *stream, uint64_t after)
 {
-    for (uint32_t i = 0; i < stream->hot->open_count; i++)
-        if (stream->hot->open[i].position > after) {
-            stream->number = stream->hot->open[i].position;
+    for (uint32_t i = 0; i < stream->progress->open_count; i++)
+        if (stream->progress->open[i].position > after) {
+            stream->number = stream->progress->open[i].position;
             return 0;
         }
     return ERR_END;
 }
 
-static int rise_above(struct stream *stream, uint64_t after,
-                      struct error *error)
+static int step_up(struct stream *stream, uint64_t after, struct error *error)
 {
     int rc = ERR_END;
     stream->number = 0;
-    stream->hollow = false;
+    stream->position_only = false;
     if (after + 1 < stream->floor)
         after = stream->floor - 1;
     if (after >= stream->ceiling || after >= UINT64_MAX - 2)
@@ -241,14 +240,14 @@ static int rise_above(struct stream *stream, uint64_t after,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* ---- One stream, downwards ---- */
+/* ---- One stream, descending ---- */
 
-static int fall_below(struct stream *stream, uint64_t before,
-                      struct error *error)
+static int step_down(struct stream *stream, uint64_t before,
+                     struct error *error)
 {
     int rc = ERR_END;
     stream->number = 0;
-    stream->hollow = false;
+    stream->position_only = false;
     if (before > stream->ceiling && stream->ceiling < UINT64_MAX)
         before = stream->ceiling + 1;
     if (before > stream->floor && before > 1)
@@ -263,8 +262,8 @@ static int fall_below(struct stream *stream, uint64_t before,
 static int stream_step(const struct streams *streams, struct stream *stream,
                        uint64_t from, struct error *error)
 {
-    return streams->rising ? rise_above(stream, from, error)
-                           : fall_below(stream, from, error);
+    return streams->rising ? step_up(stream, from, error)
+                           : step_down(stream, from, error);
 }
 
 static bool leads(const struct streams *streams, const struct stream *a,
@@ -273,7 +272,7 @@ static bool leads(const struct streams *streams, const struct stream *a,
     return streams->rising ? a->number < b->number : a->number > b->number;
 }
 
-static void sink(struct streams *streams, uint32_t at)
+static void sift_down(struct streams *streams, uint32_t at)
 {
     struct stream **heap = streams->heap;
     for (;;) {
@@ -291,7 +290,7 @@ static void sink(struct streams *streams, uint32_t at)
     }
 }
 
-static void rise(struct streams *streams, uint32_t at)
+static void sift_up(struct streams *streams, uint32_t at)
 {
     struct stream **heap = streams->heap;
     while (at > 0 && leads(streams, heap[at], heap[(at - 1) / 2])) {
@@ -306,7 +305,7 @@ static void drop_top(struct streams *streams)
 {
     cursor_close(&streams->heap[0]->cursor);
     streams->heap[0] = streams->heap[--streams->count];
-    sink(streams, 0);
+    sift_down(streams, 0);
 }
 
 static void make_room(struct streams *streams, struct arena *arena)
@@ -340,7 +339,7 @@ int streams_add(struct streams *streams, struct transaction *transaction,
     }
     make_room(streams, arena);
     streams->heap[streams->count++] = kept;
-    rise(streams, streams->count - 1);
+    sift_up(streams, streams->count - 1);
     return 0;
 }
 
@@ -355,7 +354,7 @@ int streams_step(struct streams *streams, struct error *error)
         if (streams->heap[0]->number == 0)
             drop_top(streams);
         else
-            sink(streams, 0);
+            sift_down(streams, 0);
     }
     return 0;
 }

@@ -1,18 +1,16 @@
-/* search_stream.h - numbers that fall or rise, from where they are kept.
+/* search_stream.h - sorted streams of candidate ids, and their merge.
  *
- * A stream gives candidates: ids of messages, each below the one before, or each
- * above it. All streams of a search go the same way.
- * Streams are merged, so that what two of them hold comes once. A number need
- * not lead to a message that exists, since positions and ids come from one
- * sequence and what stands at a position of its own (a scheduled message) is
- * found by another stream under its id; one that is known to be no id is
- * *hollow*.
+ * A stream yields message ids in descending or ascending order; all streams of a
+ * search have the same direction. They are merged, so that an id in two streams
+ * comes once. A number need not be the id of a message, because positions and ids
+ * share one sequence. A scheduled message has a position of its own, and another
+ * stream finds it by its id; such a position is marked `position_only`.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_SEARCH_STREAM_H
 #define POSTOFFICE_STORAGE_SEARCH_STREAM_H
 
 #include "base/memory.h"
-#include "storage/hot.h"
+#include "storage/progress.h"
 #include "storage/record.h"
 #include "storage/run.h"
 #include "storage/search_term.h"
@@ -20,30 +18,29 @@
 enum stream_kind {
     STREAM_BODIES,  /* All messages. */
     STREAM_LOG,     /* Positions of a topic; the prefix names it. */
-    STREAM_NUMBERS, /* Keys that end with the number, behind the prefix. */
-    STREAM_OPEN,    /* What a publisher has open. */
-    STREAM_TERM,    /* Runs of the index's; the prefix is the term. */
+    STREAM_NUMBERS, /* Keys that consist of the prefix and the number. */
+    STREAM_OPEN,    /* A publisher's open positions. */
+    STREAM_TERM,    /* Runs of the index; the prefix is the term. */
 };
 
 struct stream {
     enum stream_kind kind;
     uint64_t number; /* 0: at the end. */
-    bool hollow;
-    uint64_t floor; /* Only numbers within. */
+    bool position_only;
+    uint64_t floor; /* The stream yields only numbers from floor to ceiling. */
     uint64_t ceiling;
     struct key prefix;
     struct cursor cursor;
-    uint64_t run_first; /* Of the run at hand; 0: none is. */
+    uint64_t run_first; /* The first number of the current run; 0: none. */
     union {
         struct message_run messages;
         struct log_run log;
         struct term_run term;
     } run;
-    const struct hot *hot;
+    const struct progress *progress;
 };
 
-/* Streams merged: a heap, the highest number on top, or the lowest if they
- * rise. */
+/* Merged streams: a heap with the next number on top. */
 struct streams {
     bool rising;
     struct stream **heap; /* In the arena, like the streams. */
@@ -51,18 +48,18 @@ struct streams {
     uint32_t capacity;
 };
 
-/* Adds one that goes on behind `from`, down or up; its members from `kind` to
- * `prefix` are set, and `hot` for what is open. The transaction is the store's or
- * the index's. Nothing in it: it is not kept. */
+/* Adds a stream that begins after `from`, unless it is empty. The caller sets its
+ * members from `kind` to `prefix`, and `progress` for STREAM_OPEN. The transaction is the
+ * store's or the index's. */
 int streams_add(struct streams *streams, struct transaction *transaction,
                 struct arena *arena, const struct stream *stream,
                 enum database database, uint64_t from, struct error *error);
-/* NULL: all are at their end. */
+/* Returns NULL when all streams have ended. */
 static inline const struct stream *streams_top(const struct streams *streams)
 {
     return streams->count == 0 ? NULL : streams->heap[0];
 }
-/* All go behind the number on top. */
+/* Advances all streams past the number on top. */
 int streams_step(struct streams *streams, struct error *error);
 void streams_close(struct streams *streams);
 

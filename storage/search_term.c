@@ -1,5 +1,5 @@
-/* A name seeds the hash of its value, and the kind that of the name: what is
- * indexed under one name is never found under another. */
+/* The kind seeds the hash of the name, which seeds that of the value. So a value
+ * under one name is not found under another. */
 #include "storage/search_term.h"
 
 #include "base/bounds.h"
@@ -131,7 +131,7 @@ uint64_t term_run_id(const struct term_run *run, uint32_t index)
 
 uint64_t term_run_below(const struct term_run *run, uint64_t before)
 {
-    uint32_t low = 0; /* Below `before`; the first one is. */
+    uint32_t low = 0; /* The id at `low` is below `before`. */
     uint32_t high = run->count;
     while (high - low > 1) {
         uint32_t middle = low + (high - low) / 2;
@@ -146,7 +146,8 @@ uint64_t term_run_below(const struct term_run *run, uint64_t before)
 uint64_t term_run_above(const struct term_run *run, uint64_t after)
 {
     uint32_t low = 0;
-    uint32_t high = run->count; /* Above `after`; none is when it is count. */
+    uint32_t high =
+        run->count; /* The id at `high`, if any, is above `after`. */
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         if (term_run_id(run, middle) <= after)

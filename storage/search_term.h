@@ -1,8 +1,8 @@
-/* search_term.h - what messages are indexed by: attributes, keys, fields of
- * the payload that their topic names, and whether they were scheduled.
+/* search_term.h - the terms by which messages are indexed: attributes, keys, the
+ * payload's fields that their topic names, and whether they were scheduled.
  *
- * A term stands in the index as a hash of 64 bits. Two that share one give
- * candidates in vain, never a wrong answer: each candidate is looked at.
+ * The index stores a term as a hash of 64 bits. A collision gives needless
+ * candidates but never a wrong answer, because each candidate is examined.
  *
  *     term  topic u32, hash u64, first id u64     run of ids
  *     run   count u16 | offset u32 [count]        from the first id
@@ -35,27 +35,27 @@ struct term_fields {
         uint32_t token_count;
     } fields[BOUND_INDEXED_FIELDS];
 };
-/* From a topic's indexed_fields; what is no pointer is left out. */
+/* Parses a topic's indexed_fields, and skips invalid pointers. */
 void term_fields_of(struct slice indexed_fields, struct arena *arena,
                     struct term_fields *ret_fields);
 
-/* The most entries that one message makes: attributes, a key, that it was
- * scheduled, and two texts of each field. */
+/* The most entries that one message has: its attributes, its key, the mark of a
+ * scheduled message, and two texts for each field. */
 enum {
     TERM_ENTRIES_MAX = BOUND_ATTRIBUTES + 2 + 2 * BOUND_INDEXED_FIELDS,
 };
-/* How many; ids are the message's. `entries` has room for all. */
+/* Fills `entries`, which has room for TERM_ENTRIES_MAX, and returns their number. */
 uint32_t term_entries(const struct message *message,
                       const struct term_fields *fields, struct arena *arena,
                       struct term_entry *entries);
 
 /* ---- Runs ---- */
 
-/* Verified as a whole when it is read. */
+/* A run is verified as a whole when it is read. */
 enum { RUN_TERM_MAX = 1024 };
 
 struct key term_key(uint32_t topic_id, uint64_t hash);
-/* How many of these (one term's, ascending) make a run. */
+/* Returns how many of the sorted entries fit into one run. */
 uint32_t term_run_fit(const struct term_entry *entries, uint32_t count);
 void term_run_encode(struct encoder *out, const struct term_entry *entries,
                      uint32_t count);
@@ -65,13 +65,13 @@ struct term_run {
     uint32_t count; /* At least 1. */
     const uint8_t *table;
 };
-/* 0 or ERR_CORRUPT, without words. */
+/* Returns 0 or ERR_CORRUPT. */
 int term_run_decode(uint64_t first, struct slice content,
                     struct term_run *ret_run);
 uint64_t term_run_id(const struct term_run *run, uint32_t index);
-/* The lowest id above `after`; 0: none. */
+/* Returns the lowest id above `after`; 0: none. */
 uint64_t term_run_above(const struct term_run *run, uint64_t after);
-/* The highest id below `before`, which is above the first. */
+/* Returns the highest id below `before`, which must be above the first id. */
 uint64_t term_run_below(const struct term_run *run, uint64_t before);
 
 #endif

@@ -1,16 +1,17 @@
-/* Runs lie on no grid: each probe takes the run that begins at or before the
- * middle, and goes on beside it. */
+/* This is a binary search over runs of different lengths: each probe takes the run
+ * that begins at or before the middle. */
 #include "storage/search_time.h"
 
 #include "storage/body.h"
 
-/* Of the run that the cursor stands on: its first id, how many places, and
- * which of them holds the first message at or after `ms` (count: none). */
+/* The result of probing one run: its first id, its length, and the index of its
+ * first message at or after `ms` (count: none). */
 struct probe {
     uint64_t first_id;
     uint32_t count;
     uint32_t found;
-    uint64_t last_ms; /* Of the last message before that; 0: none. */
+    /* The arrival of the last message before that; 0: none. */
+    uint64_t last_ms;
 };
 
 static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below,
@@ -40,15 +41,15 @@ static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below,
     return 0;
 }
 
-/* Runs that begin in [low, high) are left to look at; *best is the first
- * message at or after `ms` behind them. */
+/* Halves the range [low, high) in which runs are left to probe. *best is the first
+ * message at or after `ms` above that range. */
 static int narrow(struct body_reader *reader, uint64_t ms, uint64_t *low,
                   uint64_t *high, uint64_t *best, struct error *error)
 {
     struct probe probe;
     uint64_t middle = *low + (*high - *low) / 2;
     int rc = probe_at(reader, middle, UINT64_MAX, ms, &probe, error);
-    if (rc == ERR_END) { /* Nothing begins so early. */
+    if (rc == ERR_END) { /* No run begins so early. */
         *low = middle + 1;
         return 0;
     }

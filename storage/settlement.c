@@ -1,6 +1,5 @@
-/* Times never run back within a commit, nor from one to the next: the log's
- * clock does not. So runs follow each other by their keys, and one run ends
- * before the next begins. */
+/* The log's clock never runs back, so runs are in the order of their keys, and each
+ * ends before the next begins. */
 #include "storage/settlement.h"
 
 #include "base/memory.h"
@@ -51,7 +50,7 @@ static uint16_t run_fit(const struct settlement *items, size_t count)
     return fit;
 }
 
-/* Times count from that in the run's key. */
+/* Times are stored as offsets from the time in the run's key. */
 static void run_encode(struct encoder *out, uint64_t first_ms,
                        const struct settlement *items, uint16_t count)
 {

@@ -1,30 +1,29 @@
-/* Entries of `done` go when they are true no more: a run is written again without
- * them once they are the larger part of it, and goes with the last one.
+/* Removes outdated entries from `done`. A run is rewritten once most of its entries
+ * are outdated, and deleted with its last entry.
  *
- * A part of the runs is looked at with each commit, from the oldest on and
- * round again: two entries for each that has ceased to be true, so that `done`
- * shrinks no slower than what it leads to, however many publishers a message
- * had. What one commit has no time for is left to the next ones. An entry of a
- * message that goes by the rule of its topic is known to be gone without a
- * look at its row. */
+ * Each commit examines some runs, going round from the oldest. It examines two
+ * entries for each one that has become outdated, so that `done` shrinks at least as
+ * fast as the deliveries, however many publishers a message had. Work that one
+ * commit has no time for is left to the next. An entry below its topic's first
+ * position is outdated without a lookup. */
 #include "storage/apply.h"
-#include "storage/exception.h"
+#include "storage/delivery_row.h"
 #include "storage/outcome.h"
 
 enum {
     ENTRIES_EACH = 2,
-    /* With one commit: some milliseconds, in which nothing is applied. */
+    /* The limit of one commit: some milliseconds, during which nothing is applied. */
     SWEEP_ENTRIES_MAX = 4096,
-    SAMPLES = 8, /* Entries that tell whether a run is worth more looks. */
+    SAMPLES = 8, /* So many entries decide whether a run is examined in full. */
 };
 
-/* *ret_true: the delivery was last settled at that time. */
+/* Sets *ret_true if the delivery was last settled at the entry's time. */
 static int item_check(struct store *store, const struct settlement *item,
                       bool *ret_true, struct error *error)
 {
     const struct publisher_state *publisher =
         machine_publisher(store, item->publisher_id);
-    struct exception_row row;
+    struct delivery_row row;
     struct settled settled;
     *ret_true = false;
     if (publisher == NULL)
@@ -33,8 +32,8 @@ static int item_check(struct store *store, const struct settlement *item,
     if (topic == NULL || topic->row.first_position == 0 ||
         item->position < topic->row.first_position)
         return 0;
-    int rc = exception_get(&store->transaction, publisher->id, item->position,
-                           &row, error);
+    int rc = delivery_row_get(&store->transaction, publisher->id,
+                              item->position, &row, error);
     if (rc == 0) {
         *ret_true = row.state != DELIVERY_RETRYING && row.since_ms == item->ms;
         return 0;
@@ -47,11 +46,11 @@ static int item_check(struct store *store, const struct settlement *item,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* What the sweep has found in the run under the cursor. */
+/* The state of one sweep. */
 struct sweep {
     struct store *store;
-    uint64_t budget;         /* Entries to look at. */
-    struct settlement *kept; /* Those that are true. */
+    uint64_t budget;         /* Entries left to examine. */
+    struct settlement *kept; /* The current run's valid entries. */
     uint32_t kept_count;
 };
 
@@ -66,9 +65,10 @@ static int look_at(struct sweep *sweep, const struct settlement *item,
     return rc;
 }
 
-/* Looks at a few entries, and at all of them if most of the few are not true. */
+/* Examines a sample of the entries, and all of them if most of the sample is
+ * outdated. */
 static int run_check(struct sweep *sweep, const struct settlement_run *run,
-                     bool *ret_worth_it, struct error *error)
+                     bool *ret_rewrite, struct error *error)
 {
     uint32_t step = run->count > SAMPLES ? run->count / SAMPLES : 1;
     uint32_t samples = 0;
@@ -78,19 +78,19 @@ static int run_check(struct sweep *sweep, const struct settlement_run *run,
         struct settlement item = settlement_run_at(run, i);
         rc = look_at(sweep, &item, error);
     }
-    *ret_worth_it = 2 * sweep->kept_count < samples;
-    if (!*ret_worth_it || step == 1)
+    *ret_rewrite = 2 * sweep->kept_count < samples;
+    if (!*ret_rewrite || step == 1)
         return rc;
     sweep->kept_count = 0;
     for (uint32_t i = 0; rc == 0 && i < run->count; i++) {
         struct settlement item = settlement_run_at(run, i);
         rc = look_at(sweep, &item, error);
     }
-    *ret_worth_it = 2 * sweep->kept_count < run->count;
+    *ret_rewrite = 2 * sweep->kept_count < run->count;
     return rc;
 }
 
-/* Sweeps the run at or behind store->sweep_from, and moves that behind it.
+/* Sweeps the run at or after store->sweep_from, and moves that past it. Errors:
  * ERR_END. */
 static int run_sweep(struct sweep *sweep, struct error *error)
 {
@@ -98,7 +98,7 @@ static int run_sweep(struct sweep *sweep, struct error *error)
     struct cursor cursor = {0};
     struct settlement_run run;
     struct key key = {0};
-    bool worth_it = false;
+    bool rewrite = false;
     int rc = cursor_open_at(&store->transaction, DATABASE_SETTLED,
                             key_slice(&store->sweep_from), &cursor, error);
     if (rc == 0 && settlement_run_decode(cursor.key, cursor.content, &run) != 0)
@@ -108,10 +108,10 @@ static int run_sweep(struct sweep *sweep, struct error *error)
         key.length = cursor.key.length;
         sweep->kept =
             arena_take(&store->arena, run.count * sizeof *sweep->kept);
-        rc = run_check(sweep, &run, &worth_it, error);
+        rc = run_check(sweep, &run, &rewrite, error);
     }
     cursor_close(&cursor);
-    if (rc == 0 && worth_it)
+    if (rc == 0 && rewrite)
         rc = sweep->kept_count == 0
                  ? record_delete(&store->transaction, DATABASE_SETTLED,
                                  key_slice(&key), error)
@@ -120,7 +120,7 @@ static int run_sweep(struct sweep *sweep, struct error *error)
                        key_slice(&key), sweep->kept, sweep->kept_count, error);
     store->sweep_from = key;
     if (rc == 0)
-        key_u8(&store->sweep_from, 0); /* The next key that there can be. */
+        key_u8(&store->sweep_from, 0); /* This gives the smallest later key. */
     arena_close(&store->arena);
     return rc;
 }

@@ -1,5 +1,5 @@
-/* 128-bit sums with carry: the terms commute, so the order in which records
- * were put leaves no trace. */
+/* Addition commutes, so the sum does not depend on the order in which records were
+ * written. */
 #include "storage/state_hash.h"
 
 #include <xxhash.h>

@@ -1,9 +1,9 @@
-/* The driver: entry by entry, commit by commit. Between the two lies only
- * memory that can be had again from the log.
+/* Applies entries and commits them. What is applied but not committed can be
+ * recovered from the log.
  *
- * While a commit is under way, `transaction` is not open, and what is applied
- * writes to `deferred`. The first read, or the commit's end, opens the next one
- * and writes that there (resume()). */
+ * While a commit is under way, `transaction` is not open, and apply writes to
+ * `deferred`. The first read, or the commit's end, opens the next transaction and
+ * writes the deferred list to it (resume()). */
 #include "base/list.h"
 #include "storage/apply.h"
 #include "storage/meta.h"
@@ -86,8 +86,7 @@ int store_open(const char *directory, const struct store_options *options,
         rc = load(store, error);
         if (rc == ERR_NOT_FOUND)
             rc = fill(store, error);
-        /* What was read came from the disk; what was filled is not there
-         * yet. */
+        /* A loaded store came from the disk; a new one is not there yet. */
         if (rc == 0)
             rc = store_sync(store, error);
         if (rc != 0)
@@ -166,8 +165,8 @@ static int apply_entry(struct store *store, struct slice entry,
     return machine_flush(store, error);
 }
 
-/* Waits for the end of the commit under way, and tells of it. Without a thread,
- * no transaction is open then. */
+/* Waits for the commit under way, and publishes its index. Without a thread, no
+ * transaction is open afterwards. */
 static int take_end(struct store *store, struct error *error)
 {
     store->transaction.deferred = NULL;
@@ -175,16 +174,17 @@ static int take_end(struct store *store, struct error *error)
     if (rc != 0)
         return error_wrap(error, rc, "commit the store at entry %llu",
                           (unsigned long long)store->committing_index);
-    /* The pages' sync has taken the meta page of the commit before along. */
+    /* This commit's sync has also synced the previous commit's meta page. */
     atomic_store(&store->durable_index, atomic_load(&store->committed_index));
-    /* Whoever sees the index finds the terms. */
+    /* The terms must be ready before the committed index is visible. */
     term_feed_commit(&store->term_feed);
     atomic_store(&store->committed_index, store->committing_index);
     idempotency_committed(store);
     return 0;
 }
 
-/* Opens the transaction behind the commit under way, with what was deferred. */
+/* Waits for the commit under way, opens the next transaction, and writes what was
+ * deferred. */
 static int resume(struct transaction *transaction, struct error *error)
 {
     struct store *store = container_of(transaction, struct store, transaction);
@@ -215,7 +215,7 @@ int machine_begin(struct store *store, struct error *error)
 static int failed_before(struct error *error)
 {
     return error_set(error, ERR_UNAVAILABLE,
-                     "the store has failed before and takes no more");
+                     "the store has failed and accepts no more entries");
 }
 
 /* Notes the hash at the marks that lie before the entry. */
@@ -325,14 +325,14 @@ int store_commit(struct store *store, struct error *error)
     return rc == 0 ? store_commit_end(store, error) : rc;
 }
 
-void store_commit_apart(struct store *store, void (*ended)(void *context),
-                        void *context)
+void store_start_committer(struct store *store, void (*ended)(void *context),
+                           void *context)
 {
     assert(store->transaction.txn == NULL && !store->changed);
     committer_start(&store->committer, ended, context);
 }
 
-void store_commit_here(struct store *store)
+void store_stop_committer(struct store *store)
 {
     committer_stop(&store->committer, &store->transaction);
 }
@@ -348,7 +348,7 @@ int store_sync(struct store *store, struct error *error)
     return rc;
 }
 
-/* ---- What is known without asking LMDB ---- */
+/* ---- Values in memory ---- */
 
 uint64_t store_applied_index(const struct store *store)
 {

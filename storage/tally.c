@@ -56,13 +56,13 @@ static void count(struct publisher_tally *tally,
 void tally_publisher(struct store *store, struct publisher_state *publisher)
 {
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     count(&store->tally, publisher,
           (struct publisher_totals){
               .publishers = 1,
-              .backlog = hot_backlog(hot, topic->row.messages),
-              .dead = hot->dead,
-              .ambiguous = hot->ambiguous,
+              .backlog = progress_backlog(progress, topic->row.messages),
+              .dead = progress->dead,
+              .ambiguous = progress->ambiguous,
           });
 }
 

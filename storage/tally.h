@@ -1,7 +1,8 @@
-/* tally.h - the totals of all publishers, and which publishers have a backlog or dead
- * letters. They are kept as the state changes, so that neither a commit nor a list walks
- * all publishers. They are in memory only, and are counted when the store opens.
- * Thread: the store's writer; tally_find() any. */
+/* tally.h - the totals of all publishers, and the set of those with a backlog or
+ * dead letters. Both are updated as the state changes, so that neither a commit nor
+ * a list scans all publishers. They are in memory only, and are counted when the
+ * store opens.
+ * Thread: the store's writer; any for tally_find(). */
 #ifndef POSTOFFICE_STORAGE_TALLY_H
 #define POSTOFFICE_STORAGE_TALLY_H
 
@@ -27,8 +28,8 @@ struct tally_summary {
 
 struct publisher_tally {
     struct tally_summary now;
-    uint32_t *
-        topics; /* They have got messages since their publishers were counted. */
+    /* Topics with new messages since their publishers were counted. */
+    uint32_t *topics;
     size_t topics_count;
     size_t topics_capacity;
     pthread_mutex_t mutex; /* Guards the members below. */

@@ -1,14 +1,14 @@
-/* term_feed.h - what apply has seen of new messages, for the index.
+/* term_feed.h - passes the terms of new messages from apply to the search index.
  *
  *     apply --add--> pending --seal--> sealed --commit--> ready --take--> a step
  *                                                                 of the index
  *
- * A message's terms cost next to nothing while apply has it in its hands;
- * reading all messages again, each body with its checksum and its pages, costs
- * a node as much as storing them. What does not fit, or came before the first
- * take, is left out, and the index reads the store instead. So it does for
- * topics with indexed fields: their terms are not in the feed.
- * Thread: each function says whose it is. */
+ * Computing a message's terms costs almost nothing while apply has the message.
+ * Reading it again later, with its checksum and its pages, costs as much as storing
+ * it. Messages that do not fit, or that came before the first take, are left out,
+ * and the index reads them from the store. It also does so for topics with indexed
+ * fields, whose terms are not in the feed.
+ * Thread: stated at each function. */
 #ifndef POSTOFFICE_STORAGE_TERM_FEED_H
 #define POSTOFFICE_STORAGE_TERM_FEED_H
 
@@ -17,7 +17,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* Messages of one topic whose ids follow each other. */
+/* Messages of one topic with consecutive ids. */
 struct term_span {
     uint64_t first_id;
     uint32_t count;
@@ -36,10 +36,11 @@ struct term_batch {
 void term_batch_close(struct term_batch *batch); /* A zeroed one is fine. */
 
 struct term_feed {
-    struct term_batch pending; /* The writer's, as are the next five. */
-    bool gathers;              /* Since the last seal. */
-    bool cut;                  /* Not all that is pending is there. */
-    struct term_batch sealed;  /* Of the commit under way. */
+    /* Only the writer uses this and the next five. */
+    struct term_batch pending;
+    bool gathers; /* Terms have been collected since the last seal. */
+    bool cut;     /* `pending` lacks some messages. */
+    struct term_batch sealed; /* The terms of the commit under way. */
     bool sealed_gathers;
     bool sealed_cut;
     atomic_bool wanted;
@@ -51,15 +52,15 @@ struct term_feed {
 void term_feed_open(struct term_feed *feed);
 void term_feed_close(struct term_feed *feed);
 
-/* A message that has got its id, above all before. The writer. */
+/* Adds a message whose id is above all earlier ones. Thread: the writer. */
 void term_feed_add(struct term_feed *feed, const struct message *message);
-/* A commit begins, of all that was added. The one before has ended. The
+/* Call it when a commit begins, after the previous one has ended. Thread: the
  * writer. */
 void term_feed_seal(struct term_feed *feed);
-/* New views see what was sealed. The writer. */
+/* Call it when new views see the sealed messages. Thread: the writer. */
 void term_feed_commit(struct term_feed *feed);
-/* What was committed since the last time, which every view begun later sees;
- * the caller closes it. False: not all of it. The index's thread. */
+/* Takes what was committed since the last call; every later view sees it. The caller
+ * closes the batch. Returns false if it is incomplete. Thread: the index's. */
 bool term_feed_take(struct term_feed *feed, struct term_batch *ret_batch);
 
 #endif

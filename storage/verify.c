@@ -1,4 +1,4 @@
-/* Moving the cursor verifies each record; what is left to do is to add up. */
+/* Moving the cursor verifies each record, so this only adds up the hashes. */
 #include "storage/verify.h"
 
 #include "storage/state_hash.h"

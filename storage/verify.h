@@ -1,5 +1,4 @@
-/* verify.h - reading everything, to prove that it is whole.
- * Thread: the view's. */
+/* verify.h - reads the whole store to verify it. Thread: the view's. */
 #ifndef POSTOFFICE_STORAGE_VERIFY_H
 #define POSTOFFICE_STORAGE_VERIFY_H
 
@@ -11,10 +10,10 @@ struct verify_report {
     struct state_hash hash;
 };
 
-/* Reads each record of each database, checks its checksum, adds up the state
- * hash anew and compares it with the kept one. It holds its view for as long
- * as that takes. ERR_CORRUPT names the first bad record, or says that the sums
- * differ: a record was lost, or an old one came back. */
+/* Reads every record, verifies its checksum, and compares the sum of all with the
+ * stored state hash. It holds the view all that time. ERR_CORRUPT names the first
+ * bad record, or says that the sums differ: then a record was lost, or an old one
+ * has come back. */
 int verify_all(struct view *view, struct verify_report *ret_report,
                struct error *error);
 

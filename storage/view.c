@@ -121,20 +121,22 @@ int view_publisher(struct view *view, uint32_t id, struct arena *arena,
     return 0;
 }
 
-int view_hot(struct view *view, uint32_t publisher_id, struct hot *ret_hot,
-             struct error *error)
+int view_progress(struct view *view, uint32_t publisher_id,
+                  struct progress *ret_progress, struct error *error)
 {
     struct key key = key_of_u32(publisher_id);
     struct slice content;
-    int rc = record_get(&view->transaction, DATABASE_HOT, key_slice(&key),
+    int rc = record_get(&view->transaction, DATABASE_PROGRESS, key_slice(&key),
                         &content, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, ERR_CORRUPT, "database hot lacks publisher %u",
                          publisher_id);
     if (rc != 0)
         return rc;
-    rc = hot_decode(content, ret_hot);
-    return rc == 0 ? 0 : record_error(error, rc, DATABASE_HOT, key_slice(&key));
+    rc = progress_decode(content, ret_progress);
+    return rc == 0
+               ? 0
+               : record_error(error, rc, DATABASE_PROGRESS, key_slice(&key));
 }
 
 int view_message(struct view *view, uint64_t id, struct arena *arena,
@@ -150,7 +152,7 @@ int view_message(struct view *view, uint64_t id, struct arena *arena,
     rc = body_get(&view->bodies, id, ret_message, &record, error);
     if (rc != 0 || arena == NULL)
         return rc;
-    /* The payload's size was the client's choice. */
+    /* A client has chosen the payload's size, so the allocation may fail. */
     uint8_t *copy = arena_try(arena, record.length);
     if (copy == NULL)
         return error_set(error, ERR_NO_MEMORY, "message of %zu bytes",
@@ -191,10 +193,10 @@ int view_first_due(struct view *view, uint32_t publisher_id,
     return rc == ERR_END ? 0 : rc;
 }
 
-void view_circuit(const struct hot *hot, struct arena *arena,
+void view_circuit(const struct progress *progress, struct arena *arena,
                   struct circuit *ret_circuit)
 {
-    *ret_circuit = hot->circuit;
+    *ret_circuit = progress->circuit;
     ret_circuit->error.response =
-        arena_copy(arena, hot->circuit.error.response);
+        arena_copy(arena, progress->circuit.error.response);
 }

@@ -20,15 +20,17 @@ struct writer {
     pthread_t thread;
     struct queue todo;
     struct queue done;
-    struct queue arrivals;      /* New waiters. */
-    struct queue_items waiting; /* For a commit. The thread's own. */
-    uint64_t changed_ms;        /* First change since the last commit began;
-                                    * 0: none. */
+    struct queue arrivals; /* New waiters. */
+    /* Waiters for a commit; only the thread uses it. */
+    struct queue_items waiting;
+    /* First change since the last commit began; 0: none. */
+    uint64_t changed_ms;
     bool committing;
     uint64_t commit_began_us;
-    struct writer_statistics committed; /* What the commit under way brings. */
+    /* The figures of the commit under way. */
+    struct writer_statistics committed;
     atomic_bool commit_planned; /* The thread will check the queue itself. */
-    size_t gathered_bytes;      /* The producer's. */
+    size_t gathered_bytes;      /* Only the producer uses it. */
     uint64_t committed_ms;      /* End of the last commit. */
     uint64_t measured_ms;       /* Last measurement of free space. */
     pthread_mutex_t mutex;      /* Guards the members below. */
@@ -121,7 +123,7 @@ static int commit_failed(struct writer *writer, int rc, struct error *error)
     return rc;
 }
 
-/* Entries are applied on while the store commits. */
+/* Begins a commit. Entries are still applied while it runs. */
 static int begin_commit(struct writer *writer)
 {
     struct error error = {0};
@@ -194,7 +196,7 @@ static int commit_all(struct writer *writer)
 
 /* Syncs the last commit of an idle period, which no later commit makes
  * durable. */
-static int sync_after_rest(struct writer *writer)
+static int sync_when_idle(struct writer *writer)
 {
     if (writer->changed_ms != 0 || writer->committing ||
         clock_ms() < writer->committed_ms + SYNC_AFTER_MS)
@@ -277,7 +279,7 @@ static void *writer_main(void *argument)
 {
     struct writer *writer = argument;
     prctl(PR_SET_NAME, "store-writer");
-    store_commit_apart(writer->store, on_commit_ended, writer);
+    store_start_committer(writer->store, on_commit_ended, writer);
     struct error error = {0};
     int rc = 0;
     while (rc == 0 && wait_for_work(writer)) {
@@ -285,13 +287,13 @@ static void *writer_main(void *argument)
         if (rc == 0)
             rc = commit_when_due(writer);
         if (rc == 0)
-            rc = sync_after_rest(writer);
+            rc = sync_when_idle(writer);
         measure_space(writer, clock_ms());
         measure_flows(writer);
     }
     if (rc == 0)
         rc = commit_all(writer);
-    store_commit_here(writer->store);
+    store_stop_committer(writer->store);
     if (rc == 0 && store_sync(writer->store, &error) != 0)
         fail(writer, &error);
     pthread_mutex_lock(&writer->mutex);

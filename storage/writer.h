@@ -6,10 +6,10 @@
  *                        BOUND_COMMIT_MS or BOUND_COMMIT_BYTES, sooner when a
  *                        reader waits
  *
- * Results return as soon as an entry is applied, before the commit: the log
- * makes it durable. Publishing goes on while the store commits; an entry that
- * must read the store waits for the end of the commit (store.h). Readers that must see an entry wait for a commit that
- * covers it (writer_wait()).
+ * Results return as soon as an entry is applied, before the commit, because the log
+ * makes it durable. Publishing goes on while the store commits; an entry that must
+ * read the store waits for the end of the commit (store.h). A reader that must see
+ * an entry waits for a commit that covers it (writer_wait()).
  * Thread: stated at each function. */
 #ifndef POSTOFFICE_STORAGE_WRITER_H
 #define POSTOFFICE_STORAGE_WRITER_H
@@ -37,8 +37,9 @@ struct writer_item {
 struct writer_waiter {
     struct queue_item link;
     uint64_t index;
-    void (*ready)(struct writer_waiter *waiter); /* On any thread, possibly in
-                                                  * writer_wait() itself. */
+    void (*ready)(
+        struct writer_waiter *waiter); /* Called on any thread, possibly inside
+                                                  * writer_wait(). */
 };
 
 /* Starts the thread. Calls `wake` on it when writer_take_done() has new
@@ -75,11 +76,12 @@ struct writer_statistics {
     uint64_t disk_total_bytes;
     uint64_t backlog;             /* Undelivered messages of all publishers. */
     struct state_hash state_hash; /* At the last commit. */
-    struct state_marks marks;     /* The same. */
+    struct state_marks marks;     /* At the last commit. */
 };
-struct writer_statistics writer_statistics(struct writer *writer); /* Any. */
-/* Returns what went through each publisher and topic between the two calls
- * before this one, for the caller to free; NULL: nothing. Any thread. */
+/* Any thread. */
+struct writer_statistics writer_statistics(struct writer *writer);
+/* Returns the traffic of each publisher and topic between the two previous calls, or
+ * NULL. The caller frees it. Thread: any. */
 struct flow *writer_take_flows(struct writer *writer, uint32_t *ret_count);
 uint64_t writer_durable_index(const struct writer *writer); /* Any thread. */
 

@@ -102,7 +102,7 @@ endforeach()
 foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         pipeline_report pipeline_dispatch filter_match bucket_take order_opened
         releases_take command_release_encode command_outcomes_encode
-        command_replay_step_encode replay_row_encode hot_backlog expiry_look
+        command_replay_step_encode replay_row_encode progress_backlog expiry_scan
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
         attempt_history_leaves_doubt pipeline_admit)

@@ -31,9 +31,8 @@ struct attempt_history {
  * texts. */
 void attempt_history_add(struct attempt_history *history,
                          const struct attempt *attempt);
-/* Returns whether the target may have got the message in one of these attempts after
- * the one with this number. 0 stands for all: also for those that are no longer kept,
- * since the attempts after them are marked. */
+/* Returns whether an attempt after the one with this number may have arrived. 0 stands
+ * for all attempts, including those that are no longer kept: later ones are marked. */
 bool attempt_history_leaves_doubt(const struct attempt_history *history,
                                   uint32_t after);
 void attempt_history_serialize(struct serializer *s,

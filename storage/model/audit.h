@@ -94,7 +94,7 @@ struct audit_row {
     uint64_t time_ms; /* The log's clock. */
     enum audit_action action;
     uint64_t subject_id;
-    struct slice subject_name; /* Of a topic or token; else empty. */
+    struct slice subject_name; /* The name of a topic or token; else empty. */
     struct slice who;
     struct slice request_id;
     struct slice before; /* Snapshots. */

@@ -5,7 +5,7 @@
  *
  *     version u8 | type u8 | flags u16 | length u32 | time_ms u64 | 0 u32
  *
- * `length` counts the bytes behind the envelope. Each flag adds a field {length
+ * `length` counts the bytes after the envelope. Each flag adds a field {length
  * u16, bytes} in front of the body. COMMAND_KEYED, for MESSAGES and REPLAY_START: the
  * request's idempotency key (idempotency.h). COMMAND_SIGNED, for changes by
  * users: the author (struct author); apply then writes an audit row (audit.h).
@@ -44,31 +44,32 @@ enum command_type {
     COMMAND_OUTCOMES = 21,
     COMMAND_INTENT = 22,
     COMMAND_WITHDRAW = 23,
-    COMMAND_TAKEOVER = 24, /* A new leader's first: all open positions are in
-                            * doubt from then on. */
-    COMMAND_UNPARK = 25,   /* Grants messages parked behind one key. */
+    /* A new leader's first: all open positions are in doubt from then on. */
+    COMMAND_TAKEOVER = 24,
+    COMMAND_UNPARK = 25, /* Grants messages parked behind one key. */
     COMMAND_RETRY = 26,
     COMMAND_DISCARD = 27,
-    COMMAND_RETRY_STEP = 28, /* The same for all in one state, in bounded
-                              * steps. */
+    /* The same for all in one state, in bounded steps. */
+    COMMAND_RETRY_STEP = 28,
     COMMAND_DISCARD_STEP = 29,
-    COMMAND_PURGE = 30,       /* One bounded step of removing a deleted
-                               * publisher's rows. */
+    /* One bounded step of removing a deleted publisher's rows. */
+    COMMAND_PURGE = 30,
     COMMAND_TOPIC_PURGE = 31, /* The same for a deleted topic. */
     COMMAND_REPLAY_START = 40,
     COMMAND_REPLAY_STEP = 41,
     COMMAND_REPLAY_CANCEL = 42,
     COMMAND_TOKEN_CREATE = 50,
-    COMMAND_TOKEN_REVOKE = 51, /* ERR_CONFLICT for the last admin's, if other
-                                * tokens would be left without an admin. */
-    COMMAND_TRANSFER = 52, /* Audits a requested transfer of leadership; changes
-                            * nothing else. The same for members that somebody
-                            * adds or removes, from FEATURE_LEVEL_MEMBERS on. */
+    /* ERR_CONFLICT for the last admin's, if other tokens would be left without an
+     * admin. */
+    COMMAND_TOKEN_REVOKE = 51,
+    /* Audits a requested transfer of leadership; changes nothing else. The same for
+     * members that somebody adds or removes, from FEATURE_LEVEL_MEMBERS on. */
+    COMMAND_TRANSFER = 52,
     COMMAND_MEMBER_ADD = 53,
     COMMAND_MEMBER_REMOVE = 54,
     COMMAND_LEVEL = 60, /* Raises the feature level: feature_level.h. */
-    COMMAND_RECOVERY_FORGET = 61, /* Removes the keys of recovered messages that
-                                   * their host no longer lists. */
+    /* Removes the keys of recovered messages that their host no longer lists. */
+    COMMAND_RECOVERY_FORGET = 61,
 };
 
 /* Returns whether the command may take the next ids: for messages, or as
@@ -83,8 +84,8 @@ enum command_flag { COMMAND_KEYED = 1 << 0, COMMAND_SIGNED = 1 << 1 };
 
 /* Author of a change through the API. */
 struct author {
-    struct slice who;        /* Name of the token, or "anonymous"; empty if not
-                              * signed. */
+    /* Name of the token, or "anonymous"; empty if not signed. */
+    struct slice who;
     struct slice request_id; /* As in the node's log. */
 };
 
@@ -162,7 +163,7 @@ void command_topic_delete_encode(struct encoder *out, uint64_t time_ms,
 int command_topic_delete_decode(struct slice body,
                                 struct command_topic_delete *ret);
 
-/* The id, and from FEATURE_LEVEL_SETTLED on a byte 1 for `if_settled`. The result is then
+/* `if_settled` needs FEATURE_LEVEL_SETTLED. With it, the result is
  * ERR_CONFLICT if the publisher has a backlog. */
 struct command_publisher_delete {
     uint32_t publisher_id;
@@ -176,8 +177,8 @@ int command_publisher_delete_decode(struct slice body,
 
 struct command_publisher_create {
     uint32_t topic_id;
-    bool from_now; /* Start behind the topic's last message, not at its oldest
-                    * one. */
+    /* Start after the topic's last message, not at its oldest one. */
+    bool from_now;
     bool paused;
     struct publisher_options options;
 };
@@ -220,8 +221,8 @@ int command_pause_decode(struct slice body, struct command_pause *ret);
 struct command_circuit {
     uint32_t publisher_id;
     struct circuit circuit;
-    uint64_t throttled_until_ms; /* By Retry-After, at most an hour ahead; 0:
-                                  * not throttled. */
+    /* By Retry-After, at most an hour ahead; 0: not throttled. */
+    uint64_t throttled_until_ms;
 };
 enum { THROTTLE_MS_MAX = 3600 * 1000 };
 void command_circuit_encode(struct encoder *out, uint64_t time_ms,
@@ -234,7 +235,7 @@ int command_circuit_decode(struct slice body, struct command_circuit *ret);
  * there are BOUND_TOKENS. */
 void command_token_create_encode(struct encoder *out, uint64_t time_ms,
                                  const struct token *token);
-/* The layout of a token in this command, and in its row if `stored`. */
+/* Describes a token in this command, or in its row if `stored`. */
 void token_serialize(struct serializer *s, struct token *token, bool stored);
 /* Borrows from `body`; id and created_ms are 0. */
 int command_token_create_decode(struct slice body, struct token *ret);
@@ -358,8 +359,8 @@ int command_expire_decode(struct slice body, struct command_expire *ret);
  *
  * Under ORDERING_KEY, a key is *held* while an ordered message with it waits
  * for a retry (with POISON_BLOCK: or is ambiguous), or while messages with it
- * are parked. All messages with a held key must be in `parked`, even unwanted
- * ones: the filter is applied when they are unparked. If a message with the key
+ * are parked. All messages with a held key must be in `parked`, even those that the
+ * filter excludes: it is applied when they are unparked. If a message with the key
  * is only open, the next one may be parked or opened.
  *
  * ERR_CONFLICT: the publisher is paused; the window is full; a position holds
@@ -394,8 +395,8 @@ struct outcome {
     struct attempt attempt;
     uint64_t next_attempt_ms; /* Set for RETRYING. */
     bool uncounted;           /* RETRYING without using up an attempt. */
-    bool held;                /* Held by Retry-After: counts as one more in a
-                               * row. */
+    /* Held by Retry-After: counts as one more in a row. */
+    bool held;
 };
 struct command_outcomes {
     uint32_t publisher_id;
@@ -460,7 +461,7 @@ int command_unpark_decode(struct slice body, struct arena *arena,
  * positions. */
 struct command_decision {
     uint64_t message_id;
-    uint32_t publisher_id; /* 0: all that want the message. */
+    uint32_t publisher_id; /* 0: all publishers of the message. */
 };
 void command_decision_encode(struct encoder *out, enum command_type type,
                              uint64_t time_ms,
@@ -505,12 +506,12 @@ void command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
 struct command_replay_start {
     uint32_t publisher_id;
     uint64_t from;
-    uint64_t upto; /* The range is cut to the publisher's start and the topic's
-                    * end. */
+    /* The range is cut to the publisher's start and the topic's end. */
+    uint64_t upto;
     bool any_state;
     enum delivery_state wanted; /* Unless any_state: a settled state. */
     struct slice filter;
-    /* From feature level 3 on: the rest of what was asked for. */
+    /* From feature level 3 on, the whole request is stored. */
     bool detailed;
     struct replay_request request;
     /* Only for the encoder, from FEATURE_LEVEL_KEYS on; NULL: it has no key. */

@@ -19,7 +19,7 @@ struct filter_value {
 
 struct filter_clause {
     bool on_payload;
-    struct slice name; /* Of the attribute, or the pointer as written. */
+    struct slice name; /* The attribute's name, or the pointer as written. */
     struct filter_value *values;
     uint32_t value_count;
 };

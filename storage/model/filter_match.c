@@ -197,9 +197,9 @@ static int shown(struct slice text)
     return text.length < 64 ? (int)text.length : 64;
 }
 
-static void tell_failure(const struct filter_clause *clause,
-                         const struct found *found,
-                         struct filter_verdict *verdict)
+static void describe_failure(const struct filter_clause *clause,
+                             const struct found *found,
+                             struct filter_verdict *verdict)
 {
     struct slice name = clause->name;
     struct slice value = clause->on_payload ? found->value.span : found->text;
@@ -232,5 +232,5 @@ void filter_explain(const struct filter *filter, struct slice attributes,
     if (failed == FILTER_NONE)
         return;
     ret_verdict->matches = false;
-    tell_failure(&filter->clauses[failed], &found[failed], ret_verdict);
+    describe_failure(&filter->clauses[failed], &found[failed], ret_verdict);
 }

@@ -1,8 +1,8 @@
-/* history.h - rows of the history: what has happened to topics, publishers,
- * circuits and the leadership.
+/* history.h - rows of the history: what has happened to topics, publishers, circuits
+ * and the leadership.
  *
- * It answers "what changed just before?" for everybody who may read; the audit
- * log (audit.h) says in addition who changed what, with snapshots.
+ * The history shows recent changes to everybody who may read. The audit log
+ * (audit.h) adds who changed what, with snapshots.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_HISTORY_H
 #define POSTOFFICE_STORAGE_MODEL_HISTORY_H
@@ -49,7 +49,8 @@ struct history_row {
 };
 enum { HISTORY_DETAIL_MAX = 256 };
 void history_row_encode(struct encoder *out, const struct history_row *row);
-/* Borrows. ERR_CORRUPT, or ERR_VERSION for a row of a newer program. */
+/* Borrows from `content`. Errors: ERR_CORRUPT; ERR_VERSION for a row of a newer
+ * program. */
 int history_row_decode(struct slice content, struct history_row *ret_row);
 
 struct history_entry {

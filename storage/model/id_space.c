@@ -19,7 +19,7 @@ uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id)
     return space;
 }
 
-/* The oldest range goes as long as the one behind it has all that is left. */
+/* Drops the oldest ranges, as long as the next one covers all stored messages. */
 static void forget(struct id_spaces *spaces, uint64_t oldest_id)
 {
     while (spaces->count > 1 && spaces->ranges[1].first_id <= oldest_id) {
@@ -34,7 +34,7 @@ bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space,
                    uint64_t oldest_id)
 {
     forget(spaces, oldest_id);
-    /* Nothing was published since the last time. */
+    /* Nothing was published since the last restore. */
     if (spaces->count > 0 &&
         spaces->ranges[spaces->count - 1].first_id == first_id)
         spaces->count--;

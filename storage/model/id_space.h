@@ -1,12 +1,12 @@
 /* id_space.h - the upper halves of public ids (base/public_id.h).
  *
- * A cluster has one, random, for all messages. A cluster that is made of a backup goes
- * on with one of its own, since the original may have given the same ids to other
- * messages after the backup: messages from before keep theirs.
+ * A cluster has one random id space for all its messages. A cluster that is restored
+ * from a backup continues with a new one, because the original may have given the
+ * same ids to other messages since. Earlier messages keep their id space.
  *
  *     row: {first id u64, space u64} ..., ascending, the first from id 1 on
  *
- * The row is there from feature level 3 on, and only behind a restore.
+ * The row exists from feature level 3 on, and only after a restore.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
 #define POSTOFFICE_STORAGE_MODEL_ID_SPACE_H
@@ -23,12 +23,12 @@ struct id_spaces {
     struct id_range ranges[BOUND_ID_SPACES];
 };
 
-/* That of all messages. 0: not known yet. */
+/* Returns one id space for all messages; none if `space` is 0. */
 struct id_spaces id_spaces_one(uint64_t space);
-/* That of a message; 0: not known yet. */
+/* Returns the id space of a message; 0: not known yet. */
 uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id);
-/* Messages from this id on get another one. Ranges below `oldest_id` are forgotten.
- * False: there are BOUND_ID_SPACES. */
+/* Gives another id space to the messages from first_id on, and forgets the ranges
+ * below `oldest_id`. Returns false if there are BOUND_ID_SPACES already. */
 bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space,
                    uint64_t oldest_id);
 

@@ -9,7 +9,7 @@
  *
  *     length u16 | scope u32 | route u8 | request hash 16 | key
  *
- * `length` counts the bytes behind it. The hash is XXH3_128 of the request's
+ * `length` counts the bytes after it. The hash is XXH3_128 of the request's
  * body as received; it detects a different request with the same key. The loop
  * computes it over bodies of up to 16 MiB: XXH3 takes one or two milliseconds,
  * SHA-256 ten to forty. XXH3 does not resist an adversary, but keys are scoped
@@ -35,7 +35,7 @@ struct idempotency idempotency_recovered(const struct recovered_key *key);
 /* Returns the exact size in a command. */
 size_t idempotency_encoded_size(const struct idempotency *request);
 void idempotency_encode(struct encoder *out, const struct idempotency *request);
-/* Decodes struct command's `idempotency`: the bytes behind the length. Borrows
+/* Decodes struct command's `idempotency`: the bytes after the length. Borrows
  * the key. Errors: ERR_CORRUPT. */
 int idempotency_decode(struct slice field, struct idempotency *ret_request);
 

@@ -146,7 +146,7 @@ size_t message_head_size(struct slice begin)
            get_u32(begin.data + 16);
 }
 
-/* `in` stands behind what it has read. The payload's length is that of the header. */
+/* Reads the record up to its payload, of which it sets only the length. */
 static int head_decode(struct decoder *in, struct message *message)
 {
     message->received_ms = decoder_u64(in);

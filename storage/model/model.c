@@ -63,7 +63,7 @@ bool failure_filter_match(struct failure_filter filter,
            (filter.status == 0 || filter.status == failure->status);
 }
 
-/* What a replay can send again, or discard. */
+/* The states that a replay can send again, or discard. */
 static const uint32_t replayed_states[] = {
     [REPLAY_SEND] = 1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD |
                     1u << DELIVERY_DISCARDED | 1u << DELIVERY_DELIVERED |

@@ -34,12 +34,13 @@ struct topic {
     uint32_t id;
     struct topic_options options;
     uint64_t created_ms;
-    uint64_t messages;       /* Messages that ever got a position. */
-    uint64_t gone;           /* Those removed by retention. */
-    uint64_t scheduled;      /* Those without a position yet. */
-    uint64_t bytes;          /* Encoded size of all stored messages, including
-                              * keys, attributes and scheduled ones. */
-    uint64_t first_position; /* Of the oldest stored message; 0: none. */
+    uint64_t messages;  /* Messages that ever got a position. */
+    uint64_t gone;      /* Those removed by retention. */
+    uint64_t scheduled; /* Those without a position yet. */
+    /* Encoded size of all stored messages, including keys, attributes and scheduled
+     * ones. */
+    uint64_t bytes;
+    uint64_t first_position; /* The oldest stored message's; 0: none. */
     uint64_t last_position;  /* 0: none yet. */
     uint32_t publishers;
 };
@@ -116,9 +117,9 @@ struct publisher {
     uint64_t updated_ms; /* Last change of the options; created_ms at first. */
     bool paused;
     struct slice pause_reason; /* Empty: none. */
-    uint64_t paused_ms;        /* Time of the last pause or resume; 0: never
-                                * paused. */
-    struct slice paused_by;    /* Who paused it; empty: the system itself. */
+    /* Time of the last pause or resume; 0: never paused. */
+    uint64_t paused_ms;
+    struct slice paused_by; /* Who paused it; empty: the system itself. */
 };
 
 /* Results of an attempt, as the API names them in `class` of a delivery's
@@ -150,8 +151,8 @@ struct attempt {
     uint64_t started_ms;
     uint32_t duration_ms;
     bool maybe_duplicate;
-    struct slice
-        response; /* Start of the response's body, or the error message. */
+    /* Start of the response's body, or the error message. */
+    struct slice response;
     /* The request's headers with secrets masked, as a text list of names and values.
      * Empty: nothing was sent, or they were not kept. */
     struct slice headers;
@@ -164,7 +165,7 @@ enum { ATTEMPTS_KEPT = 10 }; /* The first and the last nine. */
 static const uint32_t BUDGET_UNTRIED = UINT32_MAX;
 
 /* Returns the `budget_from` that a manual retry sets. */
-static inline uint32_t budget_anew(uint32_t attempts)
+static inline uint32_t budget_reset(uint32_t attempts)
 {
     return attempts > 0 ? attempts : BUDGET_UNTRIED;
 }
@@ -223,10 +224,10 @@ struct delivery {
     struct slice target;
     enum publisher_type type;
     enum delivery_state state;
-    bool open;            /* Granted: in flight or about to be sent. */
-    bool parked;          /* PENDING behind a blocked key. */
-    bool ordered;         /* RETRYING or open: it keeps its place in the
-                           * order. */
+    bool open;   /* Granted: in flight or about to be sent. */
+    bool parked; /* PENDING behind a blocked key. */
+    /* RETRYING or open: it keeps its place in the order. */
+    bool ordered;
     uint32_t attempts;    /* Attempts that count. */
     uint32_t budget_from; /* Those before the last manual retry. */
     uint32_t holds;       /* Latest consecutive Retry-After responses. */
@@ -254,8 +255,9 @@ bool failure_filter_match(struct failure_filter filter,
                           const struct delivery *delivery);
 
 struct message {
-    uint64_t id; /* Also its position in the topic, except for messages that
-                  * were scheduled: those get a position when they are due. */
+    /* Also its position in the topic, except for messages that were scheduled: those
+     * get a position when they are due. */
+    uint64_t id;
     uint32_t topic_id;
     uint64_t received_ms;
     uint64_t schedule_ms;     /* 0: not scheduled. */
@@ -294,7 +296,7 @@ struct encoder;
 void text_list_add(struct encoder *out, struct slice text);
 int text_list_next(struct slice *list, struct slice *ret_text);
 
-/* A replay sends settled messages again, or discards what is not delivered. */
+/* A replay sends settled messages again, or discards undelivered ones. */
 enum replay_state {
     REPLAY_RUNNING = 0,
     REPLAY_DONE = 1,
@@ -306,15 +308,15 @@ enum replay_state {
 enum replay_action { REPLAY_ACTIONS(ENUM_VALUE) };
 const char *replay_action_text(enum replay_action action);
 
-/* A message by its id, or by the time at which it came or was due. */
+/* One end of a replay's range: a message id, or a time of arrival or due time. */
 struct replay_edge {
     uint64_t id; /* 0: not given. */
     bool timed;
     uint64_t ms;
 };
 
-/* Which messages a replay takes, as it was asked for. What is 0 or empty was not
- * given. */
+/* The messages that a replay was asked to select. Members that are 0 or empty were
+ * not given. */
 struct replay_request {
     enum replay_action action;
     struct replay_edge from; /* Both are included. */
@@ -344,7 +346,7 @@ struct replay {
      * `request.states` stands for any_state and `wanted`. */
     bool detailed;
     struct replay_request request;
-    uint64_t delivered; /* Those of `done` by their result. */
+    uint64_t delivered; /* These four split `done` by result. */
     uint64_t dead;
     uint64_t ambiguous;
     uint64_t discarded;
@@ -397,9 +399,9 @@ enum idempotent_route {
 enum { REQUEST_HASH_SIZE = 16 };
 
 struct idempotency {
-    uint32_t scope; /* The caller's token id: callers do not share keys. 0: a
-                     * caller without a token. */
-    uint8_t route;  /* enum idempotent_route */
+    /* The caller's token id: callers do not share keys. 0: a caller without a token. */
+    uint32_t scope;
+    uint8_t route; /* enum idempotent_route */
     struct slice key;
     uint8_t request_hash[REQUEST_HASH_SIZE]; /* idempotency_hash() */
 };

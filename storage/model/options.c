@@ -150,7 +150,7 @@ static bool comes_next(const struct decoder *in, uint16_t tag)
            get_u16(in->input.data + in->offset) == tag;
 }
 
-/* Input behind the known fields is a field of a newer program, or garbage. */
+/* Input after the known fields is a field of a newer program, or garbage. */
 static void refuse_rest(struct serializer *s, uint16_t last_tag)
 {
     uint16_t tag = decoder_u16(s->in);

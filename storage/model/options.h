@@ -42,19 +42,19 @@ enum option_trait {
 
 struct option_info {
     uint16_t tag; /* In the log and the store; it never changes. */
-    const char *
-        name; /* In the API. NULL: users cannot set or change it as an option. */
-    size_t offset; /* Of its member in the struct of options. */
+    /* In the API. NULL: users cannot set or change it as an option. */
+    const char *name;
+    size_t offset; /* The offset of its member in the struct of options. */
     size_t size;
     enum option_type type;
     uint32_t standard; /* The default of a number. */
-    uint32_t
-        lowest; /* The limits of a number or choice, or of a text's length. */
+    /* The limits of a number or choice, or of a text's length. */
+    uint32_t lowest;
     uint32_t highest;
-    const char *const *words; /* Of a choice; ends with NULL. */
+    const char *const *words; /* The words of a choice; ends with NULL. */
     unsigned traits;          /* enum option_trait */
-    uint16_t
-        part_of; /* The tag of an option with which it is stored and removed. */
+    /* The tag of an option with which it is stored and removed. */
+    uint16_t part_of;
     uint32_t level;      /* The feature level that it needs; 0: any. */
     const char *too_new; /* The error below that level. */
 };

@@ -27,10 +27,10 @@ struct publisher_counts {
     uint64_t discarded;
     uint64_t delivered;
     uint64_t filtered;
-    uint64_t scheduled;     /* Of the topic. */
-    uint64_t parked;        /* Behind blocked keys; included in backlog. */
-    uint64_t ordered_waits; /* Those of `retrying` that keep their place in the
-                             * order. */
+    uint64_t scheduled; /* The topic's scheduled messages. */
+    uint64_t parked;    /* Behind blocked keys; included in backlog. */
+    /* Those of `retrying` that keep their place in the order. */
+    uint64_t ordered_waits;
     uint64_t oldest_undelivered_ms; /* Its message_since_ms(). */
     uint64_t last_delivered_ms;
     /* Last failure; 0: none. */
@@ -41,13 +41,13 @@ struct publisher_view {
     struct publisher publisher;
     struct publisher_counts counts;
     struct circuit circuit;
-    uint64_t throttled_until_ms; /* By Retry-After, possibly in the past; 0: not
-                                  * throttled. */
-    uint64_t first_due_ms;       /* First retry; 0: none. */
+    /* By Retry-After, possibly in the past; 0: not throttled. */
+    uint64_t throttled_until_ms;
+    uint64_t first_due_ms; /* First retry; 0: none. */
 };
 
-/* What a publisher does now, as the API names it in `state`. If several things
- * hold it up, it is the one that must end first. */
+/* The `state` of a publisher in the API. If several things hold it up, it is the one
+ * that must end first. */
 #define PUBLISHER_CONDITIONS(X)                                                \
     X(PUBLISHER_ACTIVE, 0, "active")                                           \
     X(PUBLISHER_PAUSED, 1, "paused")                                           \
@@ -55,7 +55,7 @@ struct publisher_view {
     X(PUBLISHER_THROTTLED, 3, "throttled")
 enum publisher_condition { PUBLISHER_CONDITIONS(ENUM_VALUE) };
 const char *publisher_condition_text(enum publisher_condition condition);
-/* `limited`: its own rate limit holds it up, which only the leader knows. */
+/* `limited` says that its own rate limit holds it up, which only the leader knows. */
 enum publisher_condition publisher_condition(const struct publisher_view *view,
                                              bool limited, uint64_t now_ms);
 
@@ -68,19 +68,20 @@ enum publisher_order {
 
 /* Position in a list of publishers. */
 struct publisher_cursor {
-    uint64_t rank; /* Ascending; 0 by id. By age the time of the oldest message,
-                    * else UINT64_MAX less the count; UINT64_MAX: nothing. */
-    uint32_t id;   /* 0: at the beginning, or end. */
+    /* The sort key, ascending. By id it is 0, by age the time of the oldest message,
+     * else UINT64_MAX minus the count. UINT64_MAX: the publisher is idle. */
+    uint64_t rank;
+    uint32_t id; /* 0: at the beginning, or end. */
 };
 /* Selects publishers for a list; 0 and empty members select all. */
 struct publisher_query {
     struct slice reach; /* List of topics that the caller may see. */
     struct slice topic; /* By name. */
-    struct slice text; /* Part of topic, target or description; the case of A to
-                         * Z does not matter. */
-    uint32_t conditions;     /* Set of 1 << enum publisher_condition. */
-    const uint32_t *limited; /* Ids of those that their own rate limit holds up,
-                              * ascending. */
+    /* Part of topic, target or description; the case of A to Z does not matter. */
+    struct slice text;
+    uint32_t conditions; /* Set of 1 << enum publisher_condition. */
+    /* The ids of the publishers that their own rate limit holds up, ascending. */
+    const uint32_t *limited;
     uint32_t limited_count;
     uint64_t now_ms;
     enum publisher_order order;
@@ -91,7 +92,7 @@ struct publisher_page {
     struct publisher_view *publishers;
     uint32_t count;
     struct publisher_cursor next; /* `after` of the next page; id 0: none. */
-    struct publisher_totals {     /* Of all pages. */
+    struct publisher_totals {     /* The totals of all pages. */
         uint64_t publishers;
         uint64_t backlog;
         uint64_t dead;
@@ -104,10 +105,11 @@ struct failure {
     enum attempt_class class;
     uint16_t status; /* 0: no answer. */
     uint64_t attempts;
-    uint64_t dead; /* Of them: the last attempt of a dead delivery. */
+    uint64_t dead; /* The attempts after which a delivery was dead. */
     uint64_t first_ms;
     uint64_t last_ms;
-    struct slice text; /* The last answer or error message that had any. */
+    /* The last response or error message that was not empty. */
+    struct slice text;
 };
 
 /* A message and its delivery at each publisher that wants it. */
@@ -136,10 +138,10 @@ struct replay_page {
         struct slice topic; /* Name; empty: the publisher was deleted. */
     } * replays;            /* Newest first. */
     uint32_t count;
-    uint32_t next; /* `before` of the next page; 0: none. A page may be short,
-                    * because a query examines at most BOUND_READ_RECORDS
-                    * rows. */
-    /* Those of the replays that run, in their order. */
+    /* `before` of the next page; 0: none. A page may be short, because a query
+     * examines at most BOUND_READ_RECORDS rows. */
+    uint32_t next;
+    /* The publishers of the running replays, in their order. */
     struct publisher_view *publishers;
     uint32_t publisher_count;
 };
@@ -180,10 +182,10 @@ struct explain {
     /* WAITING_FOR_ORDER, WAITING_FOR_KEY: the message that blocks it. */
     uint64_t blocking_position;
     uint64_t blocking_id;
-    uint64_t ahead;           /* QUEUED: number of messages before it, at most
-                     * BOUND_READ_RECORDS. */
-    struct delivery delivery; /* Only its state for BEFORE_FROM_NOW and
-                               * SCHEDULED. */
+    /* QUEUED: number of messages before it, at most BOUND_READ_RECORDS. */
+    uint64_t ahead;
+    /* Only its state for BEFORE_FROM_NOW and SCHEDULED. */
+    struct delivery delivery;
     struct message message;
     struct slice topic;
     struct publisher_view publisher;
@@ -197,7 +199,7 @@ struct audit_snapshot {
     bool there;
     struct topic topic;
     struct publisher publisher;
-    uint64_t backlog; /* Of the publisher. */
+    uint64_t backlog; /* The publisher's backlog. */
     struct replay replay;
     struct token token;
     struct slice deliveries; /* {publisher u32, state u8} each. */
@@ -218,15 +220,16 @@ struct audit_query {
     struct slice action;  /* audit_action_text() */
     struct slice subject; /* audit_subject() */
     bool without_tokens;  /* Leaves out entries of tokens. */
-    struct slice reach;   /* Only entries of these topics and of what belongs to
-                           * them; text_list_next(). Empty: all. */
+    /* Only entries of these topics and of what belongs to them; text_list_next().
+     * Empty: all. */
+    struct slice reach;
 };
 struct audit_page {
     struct audit_entry *entries; /* Newest first. */
     uint32_t count;
-    uint64_t next; /* `before` of the next page; 0: none. A page may be short,
-                    * because a query examines at most BOUND_READ_RECORDS
-                    * rows. */
+    /* `before` of the next page; 0: none. A page may be short, because a query
+     * examines at most BOUND_READ_RECORDS rows. */
+    uint64_t next;
 };
 
 /* ---- Search ---- */
@@ -250,8 +253,9 @@ struct search_term {
 /* Position between two pages of a search. */
 struct search_cursor {
     uint64_t ms; /* Set in a search by processed time. */
-    uint64_t id; /* The next page has lower ids (at `ms`), or higher ones if the
-                  * oldest come first; 0: at the beginning or end. */
+    /* The next page has lower ids (at `ms`), or higher ones if the oldest come first;
+     * 0: at the beginning or end. */
+    uint64_t id;
 };
 
 #endif

@@ -25,8 +25,8 @@ uint8_t target_next_byte(struct slice *text, bool *ret_escaped)
     return (uint8_t)(hex_digit(at[1]) * 16 + hex_digit(at[2]));
 }
 
-/* An escape counts for itself only where the character would mean something
- * else (RFC 3986, 6.2.2.2). */
+/* An escape is kept only if the plain character would mean something else (RFC 3986,
+ * 6.2.2.2). */
 static bool needs_no_escape(uint8_t byte)
 {
     bool letter = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
@@ -34,7 +34,7 @@ static bool needs_no_escape(uint8_t byte)
     return letter || digit || (byte != 0 && strchr("-._~", byte) != NULL);
 }
 
-/* The last five digits: a target was checked when it was read. */
+/* Returns the last five digits of a port, which was validated before. */
 static uint32_t number_of(struct slice port)
 {
     uint32_t number = 0;
@@ -55,7 +55,7 @@ static void add_path(struct encoder *out, struct slice path)
             encoder_print(out, "%%%02X", byte);
         else
             encoder_u8(out, byte);
-        /* One that begins no escape must not begin one here. */
+        /* A percent sign that begins no escape must not begin one in the result. */
         if (!escaped && byte == '%')
             encoder_u8(out, '%');
     }
@@ -64,7 +64,8 @@ static void add_path(struct encoder *out, struct slice path)
 struct slice target_place(struct slice url, struct arena *arena)
 {
     struct encoder out = {0};
-    uint32_t scheme = endpoint_take_scheme(&url); /* Its port. */
+    uint32_t scheme =
+        endpoint_take_scheme(&url); /* The scheme's default port. */
     size_t length = endpoint_authority_length(url);
     struct slice host = slice_of(url.data, length);
     struct slice port = endpoint_split(&host);

@@ -115,7 +115,7 @@ def test_damaged_backups(node, tmp_path):
         (content[: len(content) // 2], "cut off"),
         (content.replace(b"find-this", b"find-thus"), "checksum"),
         (b"", "cut off"),
-        (b"PK\3\4" + bytes(100), "does not begin"),
+        (b"PK\3\4" + bytes(100), "is not a copy"),
         (content + b"\n", "follow its end"),
     ):
         other.write_bytes(made)

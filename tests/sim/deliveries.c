@@ -11,9 +11,9 @@
 #include "src/delivery/scheduler.h"
 #include "storage/deferred.h"
 #include "storage/expiry.h"
-#include "storage/hot.h"
 #include "storage/model/attempt.h"
 #include "storage/model/filter.h"
+#include "storage/progress.h"
 #include "storage/schema.h"
 
 enum { WRONG_MS = 5000, OUTCOMES_AT_ONCE = 512 };
@@ -140,11 +140,11 @@ bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
 }
 
 bool __real_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                 uint32_t after);
+                                         uint32_t after);
 bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                 uint32_t after);
+                                         uint32_t after);
 bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                 uint32_t after)
+                                         uint32_t after)
 {
     return mutant_now != MUTANT_DOUBT_UNREAD &&
            __real_attempt_history_leaves_doubt(history, after);
@@ -233,17 +233,17 @@ void __wrap_replay_row_encode(struct encoder *out, const struct replay *row)
 
 /* ---- Expiry and deletion ---- */
 
-int __real_expiry_look(struct transaction *transaction, struct expiry *expiry,
+int __real_expiry_scan(struct transaction *transaction, struct expiry *expiry,
                        struct error *error);
-int __wrap_expiry_look(struct transaction *transaction, struct expiry *expiry,
+int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry,
                        struct error *error);
-int __wrap_expiry_look(struct transaction *transaction, struct expiry *expiry,
+int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry,
                        struct error *error)
 {
     uint32_t count = expiry->publisher_count;
     if (mutant_now == MUTANT_RETENTION_UNASKED)
         expiry->publisher_count = 0;
-    int rc = __real_expiry_look(transaction, expiry, error);
+    int rc = __real_expiry_scan(transaction, expiry, error);
     expiry->publisher_count = count;
     return rc;
 }
@@ -294,11 +294,14 @@ bool __wrap_deferred_next(const struct deferred *deferred, size_t *at,
 
 /* ---- Counters ---- */
 
-uint64_t __real_hot_backlog(const struct hot *hot, uint64_t topic_messages);
-uint64_t __wrap_hot_backlog(const struct hot *hot, uint64_t topic_messages);
-uint64_t __wrap_hot_backlog(const struct hot *hot, uint64_t topic_messages)
+uint64_t __real_progress_backlog(const struct progress *progress,
+                                 uint64_t topic_messages);
+uint64_t __wrap_progress_backlog(const struct progress *progress,
+                                 uint64_t topic_messages);
+uint64_t __wrap_progress_backlog(const struct progress *progress,
+                                 uint64_t topic_messages)
 {
-    uint64_t backlog = __real_hot_backlog(hot, topic_messages);
-    return mutant_now == MUTANT_COUNTERS_DRIFT ? backlog + hot->discarded
+    uint64_t backlog = __real_progress_backlog(progress, topic_messages);
+    return mutant_now == MUTANT_COUNTERS_DRIFT ? backlog + progress->discarded
                                                : backlog;
 }

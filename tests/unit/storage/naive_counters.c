@@ -133,20 +133,20 @@ static bool publisher_state_equal(const struct comparison *c,
                                   const struct publisher_state *publisher,
                                   const struct topic_state *topic)
 {
-    const struct hot *hot = &publisher->hot;
+    const struct progress *progress = &publisher->progress;
     const struct publisher_counts got = {
-        .backlog = hot_backlog(hot, topic->row.messages),
-        .open = hot->open_count,
-        .retrying = hot->retrying,
-        .dead = hot->dead,
-        .ambiguous = hot->ambiguous,
-        .discarded = hot->discarded,
-        .delivered = hot->delivered,
-        .filtered = hot->filtered,
-        .parked = hot->parked,
-        .ordered_waits = hot->ordered_waits,
-        .last_delivered_ms = hot->last_delivered_ms,
-        .last_error_ms = hot->last_error_ms,
+        .backlog = progress_backlog(progress, topic->row.messages),
+        .open = progress->open_count,
+        .retrying = progress->retrying,
+        .dead = progress->dead,
+        .ambiguous = progress->ambiguous,
+        .discarded = progress->discarded,
+        .delivered = progress->delivered,
+        .filtered = progress->filtered,
+        .parked = progress->parked,
+        .ordered_waits = progress->ordered_waits,
+        .last_delivered_ms = progress->last_delivered_ms,
+        .last_error_ms = progress->last_error_ms,
     };
     return naive_publisher_counts_equal(c, publisher->id, &got);
 }

@@ -301,7 +301,7 @@ static void test_other_files_are_refused(void **state)
 {
     (void)state;
     expect_refused(slice_text("{\"this\": \"is something else\"}"), ERR_CORRUPT,
-                   "does not begin as");
+                   "is not a copy");
     expect_refused(slice_text(""), ERR_CORRUPT, "cut off after 0 bytes");
 }
 

@@ -1,4 +1,5 @@
-/* What the leader's chores ask for: schedules, retention. */
+/* Queries for the leader's maintenance: scheduled messages, retention, purges and
+ * recovery. */
 #include "storage/body.h"
 #include "storage/expiry.h"
 #include "storage/log_walk.h"
@@ -10,7 +11,7 @@
 
 /* ---- Schedules ---- */
 
-/* When the topic's first scheduled message is due; 0: none is. */
+/* Finds when the topic's first scheduled message is due; 0: there is none. */
 static int first_schedule(struct view *view, uint32_t topic_id,
                           uint64_t *ret_due_ms, struct error *error)
 {
@@ -27,8 +28,7 @@ static int first_schedule(struct view *view, uint32_t topic_id,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* From topic to topic: the first row of each, and then a seek behind all of
- * its rows. */
+/* Reads the first row of each topic, then seeks past the topic's other rows. */
 int query_schedules(struct view *view, uint32_t after_id, uint32_t limit,
                     struct arena *arena, struct schedule **ret_schedules,
                     uint32_t *ret_count, struct error *error)
@@ -81,14 +81,15 @@ static int publishers_load(struct view *view, const struct topic *topic,
     if (rc != 0)
         return rc;
     struct expiry_publisher *list = arena_take(arena, count * sizeof *list);
-    struct hot *hots = arena_take(arena, count * sizeof *hots);
-    memset(hots, 0, count * sizeof *hots);
+    struct progress *progresses = arena_take(arena, count * sizeof *progresses);
+    memset(progresses, 0, count * sizeof *progresses);
     *ret_publishers = list;
     *ret_count = count;
     for (uint32_t i = 0; i < count; i++)
-        list[i] = (struct expiry_publisher){.id = ids[i], .hot = &hots[i]};
+        list[i] =
+            (struct expiry_publisher){.id = ids[i], .progress = &progresses[i]};
     for (uint32_t i = 0; rc == 0 && i < count; i++)
-        rc = view_hot(view, ids[i], &hots[i], error);
+        rc = view_progress(view, ids[i], &progresses[i], error);
     return rc;
 }
 
@@ -122,12 +123,12 @@ int query_expirable(struct view *view, struct expirable *expirable,
     expiry.publishers = publishers;
     expiry.publisher_count = count;
     if (rc == 0)
-        rc = expiry_look(&view->transaction, &expiry, error);
+        rc = expiry_scan(&view->transaction, &expiry, error);
     for (uint32_t i = 0; i < count; i++)
-        hot_close(publishers[i].hot);
+        progress_close(publishers[i].progress);
     if (rc != 0)
         return rc;
-    expirable->upto = expiry.looked_upto;
+    expirable->upto = expiry.examined_upto;
     expirable->count = expiry.count;
     expirable->bytes = expiry.bytes;
     expirable->next = expiry.next;
@@ -157,8 +158,8 @@ static int add_message(struct purge_size *size, uint64_t id,
                : 0;
 }
 
-/* In the order in which apply removes them: those with a place, then those that
- * are scheduled. */
+/* Adds the messages in the order in which apply removes them: those with a position,
+ * then the scheduled ones. */
 static int add_all(struct view *view, uint32_t topic_id,
                    struct purge_size *size, struct error *error)
 {
@@ -199,7 +200,7 @@ int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max,
     if (rc == 0)
         rc = add_all(view, topic_id, &size, error);
     body_reader_close(&size.reader);
-    /* Behind the last message, rows are small. */
+    /* The rows that remain after the last message are small. */
     *ret_rows = size.bytes < bytes_max ? rows_max : size.rows;
     return rc == ERR_END ? 0 : rc;
 }

@@ -1,21 +1,21 @@
-/* Which of the terms that are asked for leads to the fewest messages, and where
- * to. How many a term leads to is guessed from its newest runs: a term that is
- * rare has few runs or wide ones.
+/* Chooses the query's most selective term, and adds its streams. The number of a
+ * term's messages is estimated from its newest runs: a rare term has few runs, or
+ * wide ones.
  *
- * A field leads only where its topic is indexed by it. The messages of other
- * topics are all candidates, and count as such. */
+ * A field helps only in topics that index it. In other topics all messages are
+ * candidates, and the estimate counts them. */
 #include "search_internal.h"
 
-/* The runs that a guess looks at. */
-enum { GUESS_RUNS = 3 };
+/* An estimate reads at most so many runs. */
+enum { ESTIMATE_RUNS = 3 };
 
 static const struct slice none = {0};
 
-/* ---- Guessing ---- */
+/* ---- Estimating ---- */
 
-/* About how many of a topic's messages have the term. */
-static int guess_term(struct search *search, uint32_t topic_id, uint64_t hash,
-                      double *guess, struct error *error)
+/* Adds an estimate of the topic's messages with the term to *estimate. */
+static int estimate_term(struct search *search, uint32_t topic_id,
+                         uint64_t hash, double *estimate, struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = term_key(topic_id, hash);
@@ -30,7 +30,7 @@ static int guess_term(struct search *search, uint32_t topic_id, uint64_t hash,
     if (rc == 0)
         rc = cursor_seek_back(&cursor, key_slice(&end), error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
-           runs < GUESS_RUNS) {
+           runs < ESTIMATE_RUNS) {
         struct term_run run;
         first = get_key_u64(cursor.key.data + prefix.length);
         rc = term_run_decode(first, cursor.content, &run);
@@ -43,77 +43,80 @@ static int guess_term(struct search *search, uint32_t topic_id, uint64_t hash,
         rc = cursor_previous(&cursor, error);
     }
     cursor_close(&cursor);
-    *guess += runs < GUESS_RUNS
-                  ? (double)count
-                  : (double)count * (double)upto / (double)(upto - first + 1);
+    *estimate += runs < ESTIMATE_RUNS ? (double)count
+                                      : (double)count * (double)upto /
+                                            (double)(upto - first + 1);
     return rc == ERR_END ? 0 : rc;
 }
 
-static int leads_in(struct search *search, uint32_t topic_id,
-                    const struct search_lead *lead, bool *ret_leads,
-                    struct error *error)
+static int is_indexed_in(struct search *search, uint32_t topic_id,
+                         const struct search_choice *choice, bool *ret_indexed,
+                         struct error *error)
 {
-    *ret_leads = true;
-    return lead->pointer.length == 0
+    *ret_indexed = true;
+    return choice->pointer.length == 0
                ? 0
-               : index_has_field(search->index, topic_id, lead->pointer,
-                                 ret_leads, error);
+               : index_has_field(search->index, topic_id, choice->pointer,
+                                 ret_indexed, error);
 }
 
-static int guess_topic(struct search *search, uint32_t topic_id,
-                       struct search_lead *lead, struct error *error)
+static int estimate_topic(struct search *search, uint32_t topic_id,
+                          struct search_choice *choice, struct error *error)
 {
     struct arena scratch = {0};
     struct topic topic;
     bool leads;
-    int rc = leads_in(search, topic_id, lead, &leads, error);
+    int rc = is_indexed_in(search, topic_id, choice, &leads, error);
     if (rc == 0 && leads)
-        return guess_term(search, topic_id, lead->hash, &lead->guess, error);
+        return estimate_term(search, topic_id, choice->hash, &choice->estimate,
+                             error);
     if (rc == 0)
         rc = view_topic(search->view, topic_id, &scratch, &topic, error);
     if (rc == 0)
-        lead->guess += (double)(topic.messages - topic.gone + topic.scheduled);
+        choice->estimate +=
+            (double)(topic.messages - topic.gone + topic.scheduled);
     arena_close(&scratch);
     return rc;
 }
 
 static int consider(struct search *search, const struct search_scope *scope,
-                    struct search_lead candidate, struct search_lead *best,
+                    struct search_choice candidate, struct search_choice *best,
                     struct error *error)
 {
     int rc = 0;
     candidate.found = true;
-    candidate.guess = 0;
+    candidate.estimate = 0;
     for (uint32_t i = 0;
-         rc == 0 && i < scope->count && candidate.guess < best->guess; i++)
-        rc = guess_topic(search, scope->topics[i], &candidate, error);
-    if (rc == 0 && candidate.guess < best->guess)
+         rc == 0 && i < scope->count && candidate.estimate < best->estimate;
+         i++)
+        rc = estimate_topic(search, scope->topics[i], &candidate, error);
+    if (rc == 0 && candidate.estimate < best->estimate)
         *best = candidate;
     return rc;
 }
 
-int search_lead_find(struct search *search, const struct search_scope *scope,
-                     struct search_lead *lead, struct error *error)
+int search_choose_term(struct search *search, const struct search_scope *scope,
+                       struct search_choice *choice, struct error *error)
 {
     const struct message_query *query = search->query;
     int rc = 0;
     if (query->key.length > 0)
         rc = consider(search, scope,
-                      (struct search_lead){
+                      (struct search_choice){
                           .hash = term_hash(SEARCH_KEY, none, query->key)},
-                      lead, error);
+                      choice, error);
     for (uint32_t i = 0; rc == 0 && i < query->term_count; i++) {
         const struct search_term *term = &query->terms[i];
-        struct search_lead candidate = {
+        struct search_choice candidate = {
             .hash = term_hash(term->kind, term->name, term->value)};
         if (term->kind == SEARCH_FIELD)
             candidate.pointer = term->name;
-        rc = consider(search, scope, candidate, lead, error);
+        rc = consider(search, scope, candidate, choice, error);
     }
     return rc;
 }
 
-/* ---- Following ---- */
+/* ---- Adding streams ---- */
 
 int search_add_term(struct search *search, uint32_t topic_id, uint64_t hash,
                     struct error *error)
@@ -122,7 +125,7 @@ int search_add_term(struct search *search, uint32_t topic_id, uint64_t hash,
                       0, search->index->upto, error);
 }
 
-/* All messages of a topic, as far as messages are indexed. */
+/* Adds all messages of a topic up to the last indexed id. */
 static int add_all(struct search *search, uint32_t topic_id,
                    struct error *error)
 {
@@ -133,15 +136,15 @@ static int add_all(struct search *search, uint32_t topic_id,
                    : rc;
 }
 
-int search_lead_add(struct search *search, const struct search_scope *scope,
-                    const struct search_lead *lead, struct error *error)
+int search_add_choice(struct search *search, const struct search_scope *scope,
+                      const struct search_choice *choice, struct error *error)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < scope->count; i++) {
         bool leads;
-        rc = leads_in(search, scope->topics[i], lead, &leads, error);
+        rc = is_indexed_in(search, scope->topics[i], choice, &leads, error);
         if (rc == 0)
-            rc = leads ? search_add_term(search, scope->topics[i], lead->hash,
+            rc = leads ? search_add_term(search, scope->topics[i], choice->hash,
                                          error)
                        : add_all(search, scope->topics[i], error);
     }
