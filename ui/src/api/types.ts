@@ -1402,10 +1402,9 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
-            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            } | null;
+            };
             /** @description Any JSON value, byte for byte as it was published. */
             payload: unknown;
             /** @description Where recovery found it; null: it was published here. */
@@ -1432,10 +1431,9 @@ export interface components {
             topic: components["schemas"]["TopicName"];
             /** @description The ordering key. */
             key: string | null;
-            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            } | null;
+            };
             /** @description The payload's first 256 bytes as text. */
             preview: string;
             /** @description Bytes of the payload. */
@@ -1807,18 +1805,16 @@ export interface components {
             key: string | null;
             /** Format: date-time */
             received_at: string;
-            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            } | null;
+            };
             payload: unknown;
         };
         /** @description body_format: payload_with_attributes, for payloads that are objects; others are unchanged. */
         PayloadWithAttributes: {
-            /** @description Default: none. */
             attributes: {
                 [key: string]: string;
-            } | null;
+            };
         } & {
             [key: string]: unknown;
         };
