@@ -1,4 +1,4 @@
-/* Answers: their headers, their way to the request's source, and their line in the log. */
+/* Adds the headers to an answer, passes it to the request's source, and logs it. */
 #include "http/server_inside.h"
 
 #include "base/clock.h"
@@ -33,7 +33,7 @@ void request_header_number(struct request *request, const char *name,
 
 static void log_access(const struct request *request, int status)
 {
-    /* A probe that is answered "not now" once a second is no news. */
+    /* A probe that gets 503 once a second would flood the log. */
     bool probe =
         status == 503 && request->route != NULL && !request->route->leader;
     enum logger_level level =

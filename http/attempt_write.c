@@ -66,7 +66,7 @@ void attempt_write(struct json_writer *json, const struct attempt *attempt,
     json_write_end(json, '}');
 }
 
-/* The newest failure of those kept. */
+/* Writes the newest failure among the kept attempts. */
 void delivery_write_last_error(struct json_writer *json,
                                const struct delivery *delivery)
 {

@@ -1,10 +1,10 @@
-/* Who changed what. */
+/* Serves GET /api/audit, which lists who changed what. */
 #include "http/publisher_options.h"
 #include "http/resources.h"
 
 #include "base/bounds.h"
 
-/* ---- Pictures ---- */
+/* ---- Snapshots ---- */
 
 static void write_publisher(struct json_writer *json,
                             const struct audit_snapshot *snapshot)

@@ -1,6 +1,5 @@
-/* authorization.h - the token in a request's header Authorization: behind
- * Bearer (RFC 6750), or as the password of Basic (RFC 7617), whatever the user
- * is called there.
+/* authorization.h - finds the token in the header Authorization: after Bearer (RFC 6750), or as
+ * the password of Basic (RFC 7617) with any user name.
  * Thread: any. */
 #ifndef POSTOFFICE_HTTP_AUTHORIZATION_H
 #define POSTOFFICE_HTTP_AUTHORIZATION_H
@@ -10,8 +9,8 @@
 
 #include <stdbool.h>
 
-/* False: it is neither, or longer than BOUND_TOKEN_HEADER; then *ret_token is
- * untouched. The token borrows from the value, or lives in the arena. */
+/* Returns false, and leaves *ret_token alone, for another scheme or a value longer than
+ * BOUND_TOKEN_HEADER. The token borrows from the value, or lives in the arena. */
 bool authorization_token(struct slice value, struct arena *arena,
                          struct slice *ret_token);
 

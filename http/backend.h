@@ -1,15 +1,12 @@
-/* backend.h - the port: what the API needs from the rest of the node.
+/* backend.h - the interface through which the API calls the rest of the node.
  *
- * Declared here, filled by the service on the floor above. The API turns JSON
- * into these plain structs and results into JSON; it knows nothing of the
- * log, the store's transactions or delivery.
+ * src/api implements it. The API turns JSON into these plain structs and results into JSON. It
+ * knows nothing of the log, of transactions or of delivery.
  *
- * Each asynchronous operation takes a ticket and answers later, exactly once,
- * through `done` as given to http_server_open(), never before the call has
- * returned. The ticket is a number that is never used again: the request that
- * it stands for may have gone (its client vanished), then the result is
- * dropped. Slices given to an operation are borrowed until it returns; what a
- * result points to is valid during done().
+ * An operation with a ticket is asynchronous. It reports its result exactly once, through
+ * http_server_done(), and never before the call has returned. If the request has gone by then,
+ * the result is dropped. An operation borrows its slices until it returns, and a result's
+ * pointers are valid during http_server_done(). The other operations return at once.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_BACKEND_H
 #define POSTOFFICE_HTTP_BACKEND_H
@@ -24,8 +21,8 @@
 #include "storage/model/id_space.h"
 #include "storage/model/results.h"
 
-/* Who asks: nobody in particular, as long as no token was made; or the holder
- * of one, which stands in a node's file or in the store. */
+/* A caller is anonymous as long as no token exists. Otherwise its token is in a node's file or
+ * in the store. */
 enum backend_caller_kind {
     CALLER_ANONYMOUS,
     CALLER_OF_FILE,
@@ -33,36 +30,35 @@ enum backend_caller_kind {
 };
 struct backend_caller {
     enum backend_caller_kind kind;
-    uint32_t token_id;   /* Of the store. */
-    enum role role;      /* ANONYMOUS: admin. */
-    struct slice name;   /* The token's; "anonymous". */
-    struct slice topics; /* It is limited to: text_list_next(); empty: all. */
+    uint32_t token_id;   /* Only a token of the store has one. */
+    enum role role;      /* An anonymous caller is an admin. */
+    struct slice name;   /* This is the token's name, or "anonymous". */
+    struct slice topics; /* The caller is limited to this text list; empty: it is not limited. */
 };
 
-/* Messages for one topic, all or nothing. Attributes are encoded
- * (attribute_encode() of storage/model/command.h); topic and times are filled in
- * behind the port. */
+/* These messages go to one topic, all or none. attribute_encode() has encoded their attributes.
+ * The backend fills in topic and times. */
 struct backend_publish {
     struct slice topic;
     const struct message *messages;
     uint32_t count;
     const struct idempotency *idempotency; /* NULL: the request has no key. */
-    struct slice traceparent; /* Goes with each of them; empty: none. */
+    struct slice traceparent; /* Each message gets it; empty: there is none. */
 };
 
-/* How a topic's messages are recovered from its origin host. */
+/* This describes the recovery of a topic's messages from its origin host. */
 struct backend_recovery {
-    bool known; /* False: they are not. */
+    bool known; /* False: the topic has no recovery. */
     bool backing_off;
     struct slice last_error; /* Empty: none. */
     uint64_t next_poll_ms;   /* 0: none is planned. */
-    uint64_t waiting;        /* Entries that stayed at the host. */
-    uint64_t recovered;      /* Messages, since this node leads. */
+    uint64_t waiting;        /* So many entries have stayed at the host. */
+    uint64_t recovered;      /* So many messages were recovered since this node began to lead. */
 };
 
-/* What came of one of several requests to publish. */
+/* This is the result of one request in a batch. */
 struct backend_outcome {
-    int code; /* As of publish(). */
+    int code; /* The codes are those of publish(). */
     const char *field;
     const char *detail;
     uint64_t id;
@@ -72,11 +68,11 @@ struct backend_outcome {
 struct backend_publisher_create {
     struct slice topic;
     struct publisher_options options;
-    bool active; /* False: created paused, holding its messages. */
+    bool active; /* False: the publisher begins paused. */
     bool from_now;
 };
 
-/* Which of its options a topic's change gives. */
+/* These bits say which options a change of a topic sets. */
 enum backend_topic_given {
     TOPIC_GIVES_ORIGIN_HOST = 1 << 0,
     TOPIC_GIVES_RECOVERY = 1 << 1,
@@ -86,50 +82,50 @@ enum backend_topic_given {
 };
 struct backend_topic_change {
     struct slice name;
-    struct slice if_match;        /* entity_tag.h; empty: whatever it is now. */
+    struct slice if_match;        /* See entity_tag.h; empty: the change is unconditional. */
     uint32_t given;               /* enum backend_topic_given */
-    struct topic_options options; /* The name is not among them. */
+    struct topic_options options; /* The name cannot be changed. */
 };
 
-/* What is not given stays as it is. */
+/* Options that are not given keep their values. */
 struct backend_publisher_change {
     uint32_t id;
-    struct slice if_match; /* As above. */
+    struct slice if_match; /* See entity_tag.h; empty: the change is unconditional. */
     uint32_t given;        /* For publisher_options_merge(). */
     struct publisher_options options;
     bool gives_active;
     bool active;
 };
 
-/* What is wrong with a publisher's options. */
+/* This describes an invalid option of a publisher. */
 struct backend_fault {
     const char *field;
-    struct slice element; /* Within the field; empty: all of it. */
-    const char *text;     /* Static. */
+    struct slice element; /* It names a part of the field; empty: the whole field is meant. */
+    const char *text;     /* The text is static. */
     bool forbidden;       /* `text` says which kind of address it is. */
 };
 enum { BACKEND_FAULTS_MAX = 8 };
 
-/* A search. Not given: 0, empty. */
+/* Members that are 0 or empty do not restrict the search. */
 struct backend_search {
-    struct slice reach; /* A list of topics: who asks is to learn of nothing
-                         * else. Empty: he may see all. */
+    /* The caller may see only the topics in this text list; empty: it may see all. */
+    struct slice reach;
     struct slice topic;
     uint32_t publisher_id;
-    uint32_t states; /* Set of 1 << enum delivery_state. */
+    uint32_t states; /* It has the bit 1 << state for each enum delivery_state. */
     struct failure_filter failure;
     struct slice key;
     struct search_term terms[BOUND_SEARCH_TERMS];
     uint32_t term_count;
     struct slice text;
-    uint64_t received_from_ms; /* Inclusive, these four. */
+    uint64_t received_from_ms; /* These four limits are inclusive. */
     uint64_t received_to_ms;
     uint64_t processed_from_ms;
     uint64_t processed_to_ms;
-    bool oldest_first; /* Not by processed time. */
+    bool oldest_first; /* It cannot be combined with a processed time. */
     struct search_cursor cursor;
     uint32_t limit;
-    uint32_t deliveries_max; /* Of each message. */
+    uint32_t deliveries_max; /* Each message comes with at most so many deliveries. */
 };
 
 struct backend_replay {
@@ -140,11 +136,11 @@ struct backend_replay {
     const struct idempotency *idempotency; /* NULL: the request has no key. */
 };
 
-/* Why a message is where it is: what the store knows, ... */
+/* This is what the store knows about why a message waits. */
 struct backend_explanation {
     struct explain facts;
-    struct filter_verdict verdict; /* Of what was FILTERED: by the filter as it
-                                    * is now. */
+    /* For a filtered message, the current filter has given this verdict. */
+    struct filter_verdict verdict;
     uint64_t now_ms;
 };
 
@@ -152,7 +148,7 @@ struct backend_page {
     uint32_t after_id;
     uint32_t limit;
     struct slice
-        reach; /* Of topics: only those with these names; empty: all. */
+        reach; /* Only topics with these names are listed; empty: all are. */
 };
 
 /* ---- Results ---- */
@@ -251,25 +247,25 @@ struct backend_result {
     };
 };
 
-/* What only the leader's delivery knows; not kept in the store. */
+/* Only the leader's delivery knows these values. The store does not keep them. */
 struct publisher_activity {
     bool known; /* False: this node does not deliver; rates are null. */
     uint32_t in_flight;
     double rate_per_second;
     double published_per_second;
-    double latency_ms; /* Mean; negative: no requests lately. */
+    double latency_ms; /* This is the mean; negative: there were no requests lately. */
     uint64_t next_attempt_ms;
-    uint64_t limited_until_ms; /* By its rate; 0: not. */
+    uint64_t limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
     struct backend_outcomes {
         uint64_t by_class[ATTEMPT_EXPIRED + 1]; /* enum attempt_class */
         uint64_t dead;
         uint64_t ambiguous;
         uint64_t doubtful;
         uint64_t circuits;
-    } outcomes; /* Since this node began to deliver. */
+    } outcomes; /* They are counted since this node began to deliver. */
     struct backend_histogram {
-        const uint32_t *bounds_ms; /* `bucket_count` of them. */
-        const uint64_t *buckets;   /* Each for itself. */
+        const uint32_t *bounds_ms; /* There are `bucket_count` bounds. */
+        const uint64_t *buckets;   /* They are not cumulative. */
         uint32_t bucket_count;
         uint64_t count;
         uint64_t sum_ms;
@@ -279,44 +275,42 @@ struct publisher_activity {
 typedef void (*backend_done)(void *context,
                              const struct backend_result *result);
 
-/* One member of the cluster as this node knows it. Texts as above. */
+/* This is a member as this node knows it. Its texts are static or live as long as the node. */
 struct backend_member {
     uint32_t id;
     bool voter;
     const char *state;        /* "leader", "follower", "unreachable" ... */
     const char *state_reason; /* NULL: nothing is wrong. */
-    /* "fetching": it gets a copy of the state. */
+    /* These describe the copy of the state that a "fetching" member gets. */
     uint64_t copy_bytes;
-    uint64_t copy_about; /* Of so many, roughly; 0: it gets none. */
+    uint64_t copy_about; /* The copy has about so many bytes; 0: there is no copy. */
     uint64_t copy_bytes_per_second;
     const char *raft_address;
-    const char *url; /* NULL: it has never told. So the rest. */
+    const char *url; /* This and the version are NULL if the member has never reported. */
     const char *version;
     uint64_t applied_index;
     uint64_t lag;
     struct state_hash state_hash;
-    uint32_t level; /* Feature level that it knows; 0: it has not said. */
-    uint64_t unreachable_since_ms; /* 0: it is reachable, or was never. */
-    /* 0: not known. */
+    uint32_t level; /* The member knows this feature level; 0: it has not reported it. */
+    uint64_t unreachable_since_ms; /* 0: it is reachable, or has never been reached. */
+    /* The following are 0 if they are not known. */
     uint64_t started_ms;
     uint64_t disk_free_bytes;
     uint64_t disk_total_bytes;
     uint64_t disk_reserve_bytes;
     uint64_t store_bytes;
-    uint32_t sync_us; /* Mean duration of a sync of the log, lately. */
+    uint32_t sync_us; /* Recent syncs of the log took this long on average. */
     uint64_t api_certificate_expires_s;
     uint64_t cluster_certificate_expires_s;
 };
 
 enum {
     BACKEND_MEMBERS_MAX = 16,
-    BACKEND_CLUSTER_ID_SIZE = 37, /* A UUID as text. */
-    BACKEND_SESSION_SIZE = 130,   /* A session as text, with its NUL. */
+    BACKEND_CLUSTER_ID_SIZE = 37, /* It holds a UUID as text. */
+    BACKEND_SESSION_SIZE = 130,   /* It holds a session as text, with its NUL. */
 };
 
-/* Health, for the probes and /api/cluster. Texts are static or live as long
- * as the node. */
-/* What has become of the file of `serve --definitions`, while this node leads. */
+/* This is the state of the file of `serve --definitions` while this node leads. */
 struct backend_definitions {
     const char
         *state; /* "applying", "applied" or "failed"; NULL: there is none. */
@@ -329,10 +323,10 @@ struct backend_status {
     bool ready;
     bool writable;
     bool removed;            /* This node is no member any more. */
-    const char *live_reason; /* Why not; NULL when it is. */
+    const char *live_reason; /* Each reason says why its check fails; NULL: the check passes. */
     const char *ready_reason;
     const char *writable_reason;
-    /* Why this node cannot go on without a person, as a label of a metric; NULL: it can. */
+    /* This label of a metric says why the node needs a person; NULL: it needs none. */
     const char *halted;
     char cluster_id[BACKEND_CLUSTER_ID_SIZE]; /* Empty: not known yet. */
     uint32_t node_id;
@@ -343,34 +337,34 @@ struct backend_status {
     uint32_t level; /* storage/model/feature_level.h */
     bool level_held;
     uint64_t applied_index;
-    struct state_hash state_hash; /* At the last commit of the store. */
+    struct state_hash state_hash; /* The store had this hash at its last commit. */
     bool leader;
     struct backend_member members[BACKEND_MEMBERS_MAX];
     uint32_t member_count;
 };
 
-/* A publisher that Postoffice has paused, and that only a person resumes. */
+/* Postoffice has paused this publisher, and only a person resumes it. */
 struct backend_halted {
     uint32_t publisher_id;
     struct slice topic;
-    const char *reason; /* A label of a metric. */
+    const char *reason; /* It is the label of a metric. */
 };
 
-/* Counters and gauges for /metrics, by name; see http/metrics.c. */
+/* http/metrics.c describes each of these counters and gauges. */
 struct backend_metrics {
     uint64_t messages_published;
     uint64_t payload_bytes_published;
-    uint64_t publish_refused; /* 429, 503, 507. */
+    uint64_t publish_refused; /* These requests got 429, 503 or 507. */
     uint64_t backlog_messages;
     uint64_t deliveries_in_flight;
     uint64_t attempts_succeeded;
     uint64_t attempts_failed;
     uint64_t deliveries_delivered;
     uint64_t deliveries_dead;
-    uint64_t duplicates_possible; /* Deliveries marked as such. */
+    uint64_t duplicates_possible; /* These deliveries were marked as possible duplicates. */
     uint64_t topics;
     uint64_t publishers;
-    uint64_t publishers_untold; /* Beyond those told one by one. */
+    uint64_t publishers_untold; /* These publishers have no series of their own. */
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
@@ -396,16 +390,16 @@ struct backend_metrics {
     uint64_t scrub_errors;
     uint64_t disk_free_bytes;
     uint64_t disk_reserve_bytes;
-    uint64_t certificate_expires_s; /* For other nodes; 0: there is none. */
+    uint64_t certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
     uint64_t idempotency_keys;
     uint64_t idempotency_keys_limit;
     uint64_t proposals_waiting_bytes;
     uint64_t definitions_unapplied; /* 0 or 1 */
-    uint64_t recovered;             /* Messages from origin hosts. */
+    uint64_t recovered;             /* These messages came from origin hosts. */
     uint64_t recovery_hosts;
     uint64_t recovery_hosts_failing;
     uint64_t recovery_waiting;
-    uint64_t log_warnings; /* Lines of the node's own log. */
+    uint64_t log_warnings; /* These three count lines of the node's own log. */
     uint64_t log_errors;
     uint64_t log_silenced;
     const struct backend_halted *halted; /* At most BOUND_METRICS_PUBLISHERS. */
@@ -413,273 +407,260 @@ struct backend_metrics {
     struct process_figures process;
 };
 
-/* What went through within one step of time, and what waited at its end. */
+/* A point counts what happened in one step of time, and what waited at its end. */
 struct backend_point {
-    uint64_t at_ms; /* Its end. */
+    uint64_t at_ms; /* The step ends then. */
     uint64_t published;
     uint64_t delivered;
-    uint64_t failed; /* Attempts. */
-    uint64_t dead;   /* Deliveries given up, or in doubt. */
+    uint64_t failed; /* So many attempts failed. */
+    uint64_t dead;   /* So many deliveries became dead or ambiguous. */
     uint64_t backlog;
 };
-/* Which points: those of everything, or of one publisher or topic. */
+/* This selects the points of the whole node, of one publisher or of one topic. */
 struct backend_stats_query {
     uint32_t step_seconds; /* 1 or 60. */
     uint32_t publisher_id; /* 0: not given. */
     struct slice topic;    /* By name; empty: not given. */
 };
-/* Points, oldest first: those of one part, then those of the other. Borrowed
- * until the next turn of the loop. */
+/* The points are ordered oldest first across both parts. They are borrowed until the next turn
+ * of the loop. */
 struct backend_stats {
     uint32_t node_id;
-    uint64_t since_ms; /* Before it this node was not running, or keeps no
-                        * points. */
+    uint64_t since_ms; /* This node has no points from before that time. */
     struct {
         const struct backend_point *points;
         uint32_t count;
     } parts[2];
 };
 
-/* Something that happened, as http_server_event() tells it. */
+/* http_server_event() passes this to the streams of events. */
 struct backend_event {
     enum event_type type;
     uint64_t at_ms;     /* 0: now. */
-    uint32_t id;        /* Of the topic, the publisher, the leading node (0:
-                         * none is known). */
-    struct slice topic; /* Its name; empty: it is about no topic. */
-    const char *action; /* TOPIC, PUBLISHER, CIRCUIT: what was done. Static. */
-    uint64_t dead;      /* DEAD: so many since the last such event. */
+    uint32_t id;        /* It names the topic, the publisher or the leader; 0: no leader is known. */
+    struct slice topic; /* This is the topic's name; empty: the event is about no topic. */
+    const char *action; /* TOPIC, PUBLISHER, CIRCUIT: this static text says what was done. */
+    uint64_t dead;      /* DEAD: so many died since the last such event. */
     uint64_t ambiguous;
-    uint64_t count; /* MESSAGES: so many came since the last such event, with
-                     * ids in this range; so may others' be. */
+    /* MESSAGES: so many came since the last such event. Other topics may have ids in the same
+     * range. */
+    uint64_t count;
     uint64_t first_id;
     uint64_t last_id;
     uint64_t term;              /* LEADER */
     struct backend_point point; /* STATS */
 };
 
-/* How new what is read must be. */
+/* This says how recent a read must be. */
 enum backend_consistency {
-    /* Nothing newer was acknowledged anywhere when the read began: only a
-     * leader can say so. */
+    /* The read sees everything that was acknowledged before it began. Only the leader can serve
+     * it. */
     BACKEND_LINEARIZABLE,
-    /* What this node has, at once: without a leader, without waiting. What
-     * only the leader's delivery knows is not told then, so that the answer is
-     * the same wherever it comes from. */
+    /* The read sees what this node has, and waits for no leader. It leaves out what only the
+     * leader's delivery knows, so that all nodes give the same answer. */
     BACKEND_LOCAL,
 };
 
 struct backup;
 
-/* What is of one topic. */
+/* Each of these belongs to one topic. */
 enum backend_thing { THING_PUBLISHER, THING_MESSAGE, THING_REPLAY };
 
 struct backend {
     void *context;
 
-    /* id (of the first), count. Errors: ERR_NOT_FOUND on `topic`,
-     * ERR_BUSY (429), ERR_UNAVAILABLE (503), ERR_NO_SPACE (507),
-     * ERR_UNKNOWN_OUTCOME (504); ERR_CONFLICT when the key was given with
-     * another body (422). */
+    /* Sets `published`. Errors: ERR_NOT_FOUND on `topic`, ERR_BUSY (429), ERR_UNAVAILABLE (503),
+     * ERR_NO_SPACE (507), ERR_UNKNOWN_OUTCOME (504), and ERR_CONFLICT (422) if the key came with
+     * another body before. */
     void (*publish)(void *context, uint64_t ticket,
                     const struct backend_publish *publish);
-    /* Each for itself: outcomes[count], in their order. The errors above that
-     * concern all alike and leave nothing stored are told as those of the
-     * whole. */
+    /* Publishes each request on its own, and sets `batch` in their order. An error that concerns
+     * all of them and stores nothing is the error of the whole result. */
     void (*publish_each)(void *context, uint64_t ticket,
                          const struct backend_publish *publishes,
                          uint32_t count);
 
-    /* id, topics[0]. ERR_EXISTS on `name`. */
+    /* Sets `topics`, as all operations on topics do except the deletion. Errors: ERR_EXISTS on
+     * `name`. */
     void (*topic_create)(void *context, uint64_t ticket,
                          const struct topic_options *options);
-    /* topics[0]. ERR_NOT_FOUND. */
+    /* Errors: ERR_NOT_FOUND. */
     void (*topic_get)(void *context, uint64_t ticket,
                       enum backend_consistency consistency, struct slice name);
-    /* topics[0], as it is afterwards. ERR_NOT_FOUND; ERR_STALE: it is not what
-     * `if_match` names. */
+    /* Returns the changed topic. Errors: ERR_NOT_FOUND; ERR_STALE if `if_match` does not match. */
     void (*topic_change)(void *context, uint64_t ticket,
                          const struct backend_topic_change *change);
-    /* ERR_NOT_FOUND; ERR_CONFLICT: it has publishers, or messages that wait,
-     * and is not forced; ERR_STALE as above. */
+    /* Errors: ERR_NOT_FOUND; ERR_STALE; ERR_CONFLICT without `force` if the topic has publishers
+     * or scheduled messages. */
     void (*topic_delete)(void *context, uint64_t ticket, struct slice name,
                          bool force, struct slice if_match);
-    /* topics[count], ascending by id. */
+    /* Lists topics by ascending id. */
     void (*topic_list)(void *context, uint64_t ticket,
                        enum backend_consistency consistency,
                        const struct backend_page *page);
 
-    /* What delivery would refuse to do, of those options that are not empty:
-     * how many faults. At once. */
+    /* Checks the options that are not empty as delivery would, and returns the number of faults. */
     uint32_t (*publisher_faults)(
         void *context, const struct publisher_options *options,
         struct backend_fault ret_faults[BACKEND_FAULTS_MAX]);
-    /* id, publishers[0]. ERR_NOT_FOUND on `topic`, ERR_EXISTS on `target`. */
+    /* Sets `publishers`. Errors: ERR_NOT_FOUND on `topic`, ERR_EXISTS on `target`. */
     void (*publisher_create)(void *context, uint64_t ticket,
                              const struct backend_publisher_create *create);
-    /* publishers[count]; publisher_page. `limited` and `now_ms` of the query
-     * are filled in behind the port. ERR_NOT_FOUND on `topic`. */
+    /* Sets `publishers` with its `page`. The backend fills in `limited` and `now_ms` of the
+     * query. Errors: ERR_NOT_FOUND on `topic`. */
     void (*publisher_list)(void *context, uint64_t ticket,
                            enum backend_consistency consistency,
                            const struct publisher_query *query);
-    /* publishers[0]. ERR_NOT_FOUND. */
+    /* Sets `publishers`. Errors: ERR_NOT_FOUND. */
     void (*publisher_get)(void *context, uint64_t ticket,
                           enum backend_consistency consistency, uint32_t id);
     /* This and the next three return ERR_STALE if `if_match` does not match. */
-    /* With `if_settled`, ERR_CONFLICT: it has a backlog. */
+    /* With `if_settled` it returns ERR_CONFLICT if the publisher has a backlog. */
     void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id,
                              bool if_settled, struct slice if_match);
-    /* These four: publishers[0], as it is afterwards. ERR_NOT_FOUND. */
-    /* ERR_EXISTS on `target`; ERR_INVALID on a field, with words; ERR_STALE as
-     * above. */
+    /* The next four set `publishers` to the publisher as it is afterwards, or return
+     * ERR_NOT_FOUND. */
+    /* Errors: ERR_EXISTS on `target`; ERR_INVALID on a field, with a detail. */
     void (*publisher_change)(void *context, uint64_t ticket,
                              const struct backend_publisher_change *change);
     void (*publisher_pause)(void *context, uint64_t ticket, uint32_t id,
                             bool paused, struct slice reason,
                             struct slice if_match);
-    /* A new secret; the old one signs beside it for a while. */
+    /* Makes a new secret. The old one also signs for a while. */
     void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id,
                              struct slice if_match);
-    /* Sends the message now, as a test; attempt. ERR_BUSY. */
+    /* Sends the message now, as a test, and sets `publishers.test`. Errors: ERR_BUSY. */
     void (*publisher_test)(void *context, uint64_t ticket, uint32_t id,
                            const struct message *message);
-    /* failures[count], most attempts first; since_ms. ERR_NOT_FOUND. */
+    /* Sets `failures`, with the most frequent one first. Errors: ERR_NOT_FOUND. */
     void (*publisher_errors)(void *context, uint64_t ticket,
                              enum backend_consistency consistency, uint32_t id);
 
-    /* messages[0], replicas; explanations of its first
-     * BOUND_EXPLAINED deliveries, in their order. ERR_NOT_FOUND. */
+    /* Sets `messages`, with the replicas and with explanations of the first BOUND_EXPLAINED
+     * deliveries. Errors: ERR_NOT_FOUND. */
     void (*message_get)(void *context, uint64_t ticket,
                         enum backend_consistency consistency, uint64_t id);
-    /* messages[count] in their order; next, cut, searched_ms.
-     * ERR_NOT_FOUND on `topic` or `publisher`. */
+    /* Sets `messages`. Errors: ERR_NOT_FOUND on `topic` or `publisher`. */
     void (*message_list)(void *context, uint64_t ticket,
                          enum backend_consistency consistency,
                          const struct backend_search *search);
-    /* explanations[0]. ERR_NOT_FOUND. */
+    /* Sets one of `messages.explanations`. Errors: ERR_NOT_FOUND. */
     void (*message_explain)(void *context, uint64_t ticket,
                             enum backend_consistency consistency, uint64_t id,
                             uint32_t publisher_id);
-    /* outgoing: what the target would get now. ERR_NOT_FOUND. */
+    /* Sets `outgoing` to the request that the target would get now. Errors: ERR_NOT_FOUND. */
     void (*message_request)(void *context, uint64_t ticket,
                             enum backend_consistency consistency, uint64_t id,
                             uint32_t publisher_id);
-    /* Sends it again, or never (at this publisher; 0: at all): what
-     * message_get gives, as it is afterwards. ERR_NOT_FOUND; ERR_CONFLICT with
-     * words. */
+    /* These two retry or discard the message at one publisher, or with 0 at all of them. The
+     * result is that of message_get() afterwards. Errors: ERR_NOT_FOUND; ERR_CONFLICT with a
+     * detail. */
     void (*message_retry)(void *context, uint64_t ticket, uint64_t id,
                           uint32_t publisher_id);
     void (*message_discard)(void *context, uint64_t ticket, uint64_t id,
                             uint32_t publisher_id);
 
-    /* replays[1]; with dry_run messages[count] as a sample, `id` in all, and
-     * incomplete. ERR_NOT_FOUND; ERR_CONFLICT with words. */
+    /* Sets `publishers.replays`; a dry run sets `messages` instead. Errors: ERR_NOT_FOUND;
+     * ERR_CONFLICT with a detail. */
     void (*replay_start)(void *context, uint64_t ticket,
                          const struct backend_replay *replay);
-    /* replays. */
+    /* Sets `publishers.replays`, as the next two do. */
     void (*replay_list)(void *context, uint64_t ticket,
                         enum backend_consistency consistency,
                         const struct replay_query *query);
-    /* replays[1]. ERR_NOT_FOUND. */
+    /* Errors: ERR_NOT_FOUND. */
     void (*replay_get)(void *context, uint64_t ticket,
                        enum backend_consistency consistency, uint32_t id);
-    /* The same, as it is afterwards. ERR_NOT_FOUND. */
+    /* Returns the cancelled replay. Errors: ERR_NOT_FOUND. */
     void (*replay_cancel)(void *context, uint64_t ticket, uint32_t id);
 
-    /* tokens[0]; `secret` is the token, which is never told again. The id and
-     * the digest are made here. ERR_EXISTS on `name`; ERR_CONFLICT with words.
-     * When it is answered every member that can be reached knows the token;
-     * and none knows it any more, when it is revoked. */
+    /* Makes the id, the secret and the digest, and sets `tokens`. The secret is never shown
+     * again. This and token_revoke() answer once every reachable member has applied the change.
+     * Errors: ERR_EXISTS on `name`; ERR_CONFLICT with a detail. */
     void (*token_create)(void *context, uint64_t ticket,
                          const struct token *token);
-    /* ERR_NOT_FOUND; ERR_CONFLICT with words. */
+    /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*token_revoke)(void *context, uint64_t ticket, struct slice name);
-    /* tokens[count]: those of the cluster, ascending by id. */
+    /* Sets `tokens` to those of the cluster, by ascending id. */
     void (*token_list)(void *context, uint64_t ticket,
                        enum backend_consistency consistency,
                        const struct backend_page *page);
-    /* audit. */
+    /* Sets `audit`. */
     void (*audit_list)(void *context, uint64_t ticket,
                        enum backend_consistency consistency,
                        const struct audit_query *query);
 
-    /* history. */
+    /* Sets `history`. */
     void (*history_list)(void *context, uint64_t ticket,
                          enum backend_consistency consistency,
                          const struct history_query *query);
 
-    /* Gives leadership to this node (0: any other), after what is being
-     * delivered has ended. Errors: ERR_NOT_FOUND on `to`, ERR_BUSY. */
+    /* Waits for the deliveries in flight, and transfers leadership to node `to`, or with 0 to
+     * any other. Errors: ERR_NOT_FOUND on `to`, ERR_BUSY. */
     void (*transfer)(void *context, uint64_t ticket, uint32_t to);
 
-    /* Invites a node that is in no cluster (id 0: whichever it is), and answers once
-     * it is a learner. Errors: ERR_EXISTS and ERR_INVALID on `raft`, ERR_EXISTS on
-     * `id`; ERR_CONFLICT and ERR_UNKNOWN_OUTCOME with words. */
+    /* Invites a node that is in no cluster, and answers once it is a learner. With id 0 the node
+     * may have any id. Errors: ERR_EXISTS and ERR_INVALID on `raft`, ERR_EXISTS on `id`;
+     * ERR_CONFLICT and ERR_UNKNOWN_OUTCOME with a detail. */
     void (*member_add)(void *context, uint64_t ticket, uint32_t node_id,
                        struct slice raft_address);
-    /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with words. */
+    /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*member_remove)(void *context, uint64_t ticket, uint32_t node_id);
 
-    /* Whether another node leads, so that what only the leader can do must be
-     * sent on. At once. */
+    /* Returns whether another node leads, so that requests for the leader must be forwarded. */
     bool (*must_forward)(void *context);
-    /* Sends an encoded request on (http/forward.h). `forwarded`. Errors:
-     * ERR_UNAVAILABLE (certainly not done), ERR_UNKNOWN_OUTCOME. */
+    /* Forwards an encoded request (http/forward.h), and sets `forwarded`. Errors:
+     * ERR_UNAVAILABLE if it was certainly not carried out, ERR_UNKNOWN_OUTCOME. */
     void (*forward)(void *context, uint64_t ticket, struct slice request);
 
-    /* Who asks for the next operation under a ticket, and in which request;
-     * borrowed until that operation's call returns. */
+    /* Sets the author of the next operation with a ticket. Its texts are borrowed until that
+     * operation returns. */
     void (*asked_by)(void *context, const struct author *author);
-    /* Who presents this token (data NULL: a request without one). At once;
-     * borrowed until the operation's caller returns to the loop. False: nobody
-     * whom we know; with `data` NULL, that a token is needed. NULL: all are
-     * anonymous. */
+    /* Finds the caller with this token; a request without one has NULL data. Returns false if
+     * the token is unknown, or is missing and needed. The caller's texts are borrowed until the
+     * next turn of the loop. If this function is NULL, all callers are anonymous. */
     bool (*authenticate)(void *context, struct slice token,
                          struct backend_caller *ret_caller);
-    /* Whether a caller of whom another member says that it is this one may
-     * still be. A member is believed, save for tokens of the store, of which
-     * this node, which leads, knows better. The same of an anonymous one. */
+    /* Returns whether a caller that another member has authenticated is still valid. The leader
+     * checks tokens of the store and anonymous callers again, because its state is newer. */
     bool (*recognize)(void *context, const struct backend_caller *caller);
-    /* Makes a session for the holder of a token: a text that stands for it until
-     * the session is over or the token revoked, on every node that knows both
-     * the token and the cluster secret. False: the token is none of ours. At
-     * once; NULL: there are no sessions. */
+    /* Makes a session for a token. The session stands for the token on every node that has the
+     * token and the cluster secret, until it expires or the token is revoked. Returns false if
+     * the token is unknown. If this function is NULL, there are no sessions. */
     bool (*session_make)(void *context, struct slice token,
                          char ret_text[BACKEND_SESSION_SIZE]);
-    /* Whose session it is, as authenticate() tells it. False: nobody's, or it is
-     * over. */
+    /* Finds the caller of a session. Returns false if the session is invalid or has expired. */
     bool (*session_caller)(void *context, struct slice session,
                            struct backend_caller *ret_caller);
-    /* The cluster's id as text, at once; empty: not known yet. */
+    /* Writes the cluster's id; empty: it is not known yet. */
     void (*cluster_id)(void *context, char ret_text[BACKEND_CLUSTER_ID_SIZE]);
-    /* topics[0]: that of a publisher, a message or a replay. ERR_NOT_FOUND. */
+    /* Sets `topics` to the topic of a publisher, a message or a replay. Errors: ERR_NOT_FOUND. */
     void (*topic_of)(void *context, uint64_t ticket,
                      enum backend_consistency consistency,
                      enum backend_thing thing, uint64_t id);
 
-    /* The whole state of this node as one stream (storage/copy.h). `ready` is called
-     * when there is something again after backup_take() had nothing. ERR_BUSY. */
+    /* Opens this node's whole state as one stream (storage/copy.h). After backup_take() has
+     * found nothing, ready() is called when there is more. Errors: ERR_BUSY. */
     int (*backup_open)(void *context, void (*ready)(void *reader), void *reader,
                        struct backup **ret_backup);
-    /* Exchanges the buffer for the next part; length 0: it is not there yet.
-     * ERR_END; another error, with words: the backup has failed. */
+    /* Exchanges the buffer for the next part, which is empty if it is not ready yet. Returns
+     * ERR_END after the last part, and another error if the backup has failed. */
     int (*backup_take)(struct backup *backup, struct encoder *part,
                        struct error *error);
     void (*backup_close)(struct backup *backup);
 
-    /* At once. */
     const struct id_spaces *(*id_spaces)(void *context);
     void (*status)(void *context, struct backend_status *ret_status);
-    /* 0 or ERR_NOT_FOUND. */
+    /* Errors: ERR_NOT_FOUND. */
     int (*stats)(void *context, const struct backend_stats_query *query,
                  struct backend_stats *ret_stats);
-    /* The name of the publisher's topic; empty: there is none. Borrowed until
-     * the loop turns. */
+    /* Returns the name of the publisher's topic, borrowed until the next turn of the loop;
+     * empty: there is no such publisher. */
     struct slice (*publisher_topic)(void *context, uint32_t publisher_id);
-    /* Where a publisher sends; empty: there is none. */
+    /* Returns the publisher's target in the same way. */
     struct slice (*publisher_target)(void *context, uint32_t publisher_id);
-    /* metrics, and the first publishers[count] with activities as this node
-     * knows them; none when the store cannot be read now. */
+    /* Sets `publishers` with its `metrics`. It lists the first publishers, or none if the store
+     * cannot be read now. */
     void (*metrics)(void *context, uint64_t ticket);
 };
 

@@ -1,6 +1,6 @@
-/* GET /api/backup: the state of this node as one stream, as fast as its client takes
- * it. A client that takes a part too slowly (patience.h) is cut, and a backup that
- * breaks off is cut too, so that nobody takes it for a whole one. */
+/* Serves GET /api/backup: this node's state as one stream, as fast as the client reads it. The
+ * connection is cut if the client is too slow (timeouts.h) or the backup fails, so that nobody
+ * takes a part for the whole. */
 #include "http/client.h"
 #include "http/resources.h"
 #include "http/server_inside.h"
@@ -16,7 +16,7 @@ struct backup_stream {
     struct backup *backup;
     uint64_t bytes;
     uint64_t began_ms;
-    bool over; /* Its end was logged. */
+    bool over; /* The end of the backup was logged. */
 };
 
 static void send_part(struct backup_stream *stream, bool last)
@@ -85,8 +85,8 @@ static void forget(struct request *request)
 
 /* ---- The beginning ---- */
 
-/* "postoffice-NAME-20261223T160000Z.backup", with what may stand in the name of any
- * system's file. */
+/* Names the file "postoffice-NAME-20261223T160000Z.backup", with characters that every file
+ * system accepts. */
 static void name_file(struct request *request)
 {
     const char *cluster = request->server->options.cluster_name;

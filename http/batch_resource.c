@@ -1,11 +1,9 @@
-/* POST /api/messages/batch: a message a line, and for each line an outcome of
- * its own, in the order of the lines.
+/* Serves POST /api/messages/batch: each line is a message, and gets a line in the answer.
  *
- * A line that cannot be read is answered with its problem; the others go to
- * the backend together. Blank lines are skipped and not counted, so that
- * outcome n belongs to message n. With a key the lines count as KEY:1, KEY:2
- * and so on: a batch that is sent again stores what is missing of it. With ?group=topic the
- * lines of one topic are published together, under the key of the first of them. */
+ * An invalid line is answered with its problem, and the others go to the backend together. Blank
+ * lines are not counted. With an idempotency key the lines get the keys KEY:1, KEY:2 and so on,
+ * so a repeated batch stores only what is missing. With ?group=topic the lines of one topic are
+ * published together, under the key of the first of them. */
 #include "http/idempotency_key.h"
 #include "http/identity.h"
 #include "http/resources.h"
@@ -19,19 +17,18 @@
 
 static const char ndjson_type[] = "application/x-ndjson";
 
-/* Where a line that could be read is published. */
+/* This says which request publishes a valid line. */
 struct place {
     uint32_t publish;
-    uint32_t offset; /* Among its messages. */
+    uint32_t offset; /* It is the line's index among that request's messages. */
 };
 
 struct batch {
-    struct slice *refusals; /* A line each: its answer when it cannot be read,
-                             * else empty. */
+    struct slice *refusals; /* Each line has one: its answer if it is invalid, or else empty. */
     uint32_t count;
-    struct backend_publish *publishes; /* The others. */
+    struct backend_publish *publishes; /* They publish the valid lines. */
     uint32_t publish_count;
-    struct place *places; /* Of the others, in the order of the lines. */
+    struct place *places; /* Each valid line has one. */
     struct slice traceparent;
 };
 
@@ -67,7 +64,7 @@ static void write_outcome(struct request *request,
     encoder_u8(&request->answer, '\n');
 }
 
-/* Whether something was stored, and all of that by an earlier request. */
+/* Returns whether earlier requests had already stored everything that is stored. */
 static bool all_replayed(const struct backend_result *result)
 {
     uint32_t stored = 0, replayed = 0;
@@ -99,8 +96,8 @@ static void on_published(struct request *request,
 
 /* ---- Reading ---- */
 
-/* Adds one line to those to publish, or its refusal. The attributes are moved
- * to the arena, for the scratch buffer is used for the next line again. */
+/* Adds a line to those that are published, or adds its refusal. It copies the attributes to the
+ * arena, because the next line reuses the scratch buffer. */
 static void add_line(struct request *request, struct batch *batch,
                      struct slice key, struct slice line)
 {
@@ -130,7 +127,7 @@ static void add_line(struct request *request, struct batch *batch,
     *refusal = arena_copy(arena, encoder_slice(scratch));
 }
 
-/* How many lines there are; more than are allowed is a problem. */
+/* Returns the number of lines. Too many lines are a problem. */
 static uint32_t count_lines(struct slice body, struct problem *problem)
 {
     struct slice line;
@@ -256,7 +253,7 @@ void message_publish_batch(struct request *request)
     if (grouped)
         group_by_topic(&request->arena, batch);
     if (batch->publish_count == 0)
-        /* Nothing to store, so nothing to wait for. */
+        /* Nothing is stored, so the answer need not wait. */
         on_published(request, &(struct backend_result){0});
     else
         backend->publish_each(backend->context,

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* Which name a member has; -1: an unknown one. */
+/* Returns the index of the member's name, or -1 if the name is unknown. */
 static int name_index(const struct body_fields *fields,
                       const struct json_value *name)
 {
@@ -43,14 +43,14 @@ static bool malformed(struct body_fields *fields, const struct json_scan *scan,
     return false;
 }
 
-/* The name of an unknown member, in the arena; of a long one its beginning. */
+/* Copies the name of an unknown member to the arena, and cuts it if it is long. */
 static struct slice name_text(struct body_fields *fields,
                               const struct json_value *name)
 {
     struct slice text = name->span;
     if (text.length <= PROBLEM_NAME_MAX)
         json_value_text(name, fields->arena, &text);
-    else /* As it is written, behind its quote. */
+    else /* It is taken as written, after the quote. */
         text = slice_of(text.data + 1, PROBLEM_NAME_MAX);
     return arena_copy(fields->arena, text);
 }
@@ -162,7 +162,7 @@ void body_fields_expect(struct body_fields *fields, const char *name,
     problem_field(fields->problem, name, (const char *)kept.data);
 }
 
-/* The value, or NULL with the error told when it is needed. */
+/* Returns the value, or NULL if it is blank. That is an error if the field is required. */
 static const struct json_value *filled_or_told(struct body_fields *fields,
                                                const char *name,
                                                enum body_need need)
@@ -237,7 +237,7 @@ static bool read_u64(const struct body_fields *fields, struct json_value value,
                      uint64_t *ret_number)
 {
     if (value.kind == KIND_STRING && fields->digits) {
-        value.kind = KIND_NUMBER; /* Of which digits alone are taken. */
+        value.kind = KIND_NUMBER; /* Only digits are accepted below. */
         value.span = slice_of(value.span.data + 1, value.span.length - 2);
     }
     return json_value_u64(&value, ret_number);
@@ -272,7 +272,7 @@ bool body_fields_integer(struct body_fields *fields, const char *name,
     return true;
 }
 
-/* "a, b or c" */
+/* Adds an error that expects "a, b or c". */
 static void expect_word(struct body_fields *fields, const char *name,
                         const char *const *words)
 {
@@ -304,7 +304,7 @@ bool body_fields_choice(struct body_fields *fields, const char *name,
     return false;
 }
 
-/* Adds the word's bit; false: it is none of them. */
+/* Adds the word's bit to the set. Returns false if it is none of the words. */
 static bool choices_add(const struct json_value *value,
                         const char *const *words, uint32_t *set)
 {

@@ -13,7 +13,7 @@ static_assert(EXCHANGE_HEADERS_MAX >= REQUEST_HEADERS_MAX + 6,
 struct client_request {
     struct request request;
     struct exchange *exchange;
-    struct long_answer *parts; /* NULL: its answer is sent as a whole. */
+    struct long_answer *parts; /* NULL: the answer is sent as a whole. */
     char id[16];
     struct head_field fields[];
 };
@@ -31,8 +31,8 @@ static bool is_gone(const struct request *request)
 
 /* ---- Answers ---- */
 
-/* The request stays until the end of the turn, so that whoever has answered it may still
- * look at it. */
+/* The request lives until the end of the turn, because the code that has answered it may still
+ * read it. */
 static void give_back(struct request *request, enum exchange_step step)
 {
     exchange_send(client_of(request)->exchange, step, &request->answer);
@@ -67,8 +67,8 @@ static void write_header(struct request *request, int status, const char *type)
     if (!status_is_bodiless(status))
         exchange_header(exchange, "content-type", slice_text(type));
     exchange_header(exchange, "x-request-id", request->id);
-    /* Caches know that Authorization makes an answer private, but not that our
-     * cookie does. A long answer says it itself. */
+    /* Caches know that Authorization makes an answer private, but not that the cookie does. A
+     * streamed answer sets its own header. */
     if (request->by_cookie && client->parts == NULL)
         exchange_header(exchange, "cache-control", slice_text("no-store"));
     cors_add_headers(request, exchange);
@@ -146,8 +146,8 @@ void client_sweep(struct http_server *server, bool all)
 
 /* ---- Requests ---- */
 
-/* Unique within the process's life and unlikely to meet another's
- * (splitmix64 over a random seed). */
+/* Returns an id that is unique in this process, and unlikely to occur in another (splitmix64 of
+ * a random seed). */
 static struct slice new_id(struct http_server *server, char text[16])
 {
     uint64_t value = server->id_seed + ++server->id_count * 0x9e3779b97f4a7c15u;
@@ -173,9 +173,9 @@ static bool id_is_sane(struct slice id)
     return true;
 }
 
-/* One that is given more than once counts as a list (RFC 9110, section 5.3): "a, b", or
- * "a; b" for cookies. A repetition of the first value is left out. The list is made at once:
- * made longer one by one, it would take many times the memory of the header. */
+/* Joins a repeated header to a list (RFC 9110, section 5.3): "a, b", or "a; b" for cookies. It
+ * leaves out repetitions of the first value. It makes the list in one step, because growing it
+ * value by value would take many times the header's memory. */
 static void add_field(struct client_request *client, uint32_t at)
 {
     const struct exchange *exchange = client->exchange;

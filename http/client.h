@@ -1,5 +1,5 @@
-/* client.h - requests of clients, on the loop: an exchange (exchange.h) becomes a request,
- * and its answer goes back, as a whole or in parts.
+/* client.h - turns an exchange (exchange.h) into a request on the loop, and sends its answer
+ * back, whole or in parts.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_CLIENT_H
 #define POSTOFFICE_HTTP_CLIENT_H
@@ -7,23 +7,23 @@
 #include "http/exchange.h"
 #include "http/request.h"
 
-/* The events of the HTTP threads (threads.h). */
+/* The HTTP threads call these (threads.h). */
 void client_arrived(void *server, struct exchange *exchange);
 void client_leaving(void *server);
 
-/* Ends the requests whose clients have gone while a long answer had nothing to send. While
- * the server closes it gives up those that nobody waits for, or `all`. */
+/* Ends streamed answers whose clients have gone while there was nothing to send. While the
+ * server closes, it also gives up requests whose clients have gone, or `all` requests. */
 void client_sweep(struct http_server *server, bool all);
 
-/* An answer that goes on after its beginning. */
+/* This is an answer that is streamed in parts. */
 struct long_answer {
     bool sending; /* A part is on its way to the client. */
-    void (*proceed)(struct request *request); /* The client has taken it. */
-    void (*forget)(struct request *request);  /* The request is over. */
+    void (*proceed)(struct request *request); /* It is called when the client has taken the part. */
+    void (*forget)(struct request *request);  /* It is called when the request is over. */
 };
 
-/* Begins such an answer; the header goes with the first part. The body of the request is
- * not valid any more. */
+/* Begins a streamed answer. The header goes with the first part. The request's body is invalid
+ * from now on. */
 void client_begin_parts(struct request *request, struct long_answer *parts,
                         int status, const char *type);
 /* Sends request->answer as the next part. proceed() follows, unless it is the last. */

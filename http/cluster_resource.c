@@ -146,7 +146,7 @@ void cluster_check_level(struct request *request, const char *parameter,
             "members run version 0.3.0 or later");
 }
 
-/* Answered with the cluster as it is then. */
+/* Answers with the cluster as it is after the change. */
 static void on_changed(struct request *request,
                        const struct backend_result *result)
 {

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 enum {
-    LEAST_BYTES = 1024, /* Less fits one packet with its header, or nearly. */
-    /* A tenth of a millisecond. */
+    LEAST_BYTES = 1024, /* A smaller answer fits into about one packet with its header. */
+    /* Compressing so much takes a tenth of a millisecond. */
     ON_LOOP_BYTES = 32 * 1024,
 };
 
@@ -24,7 +24,7 @@ static bool has_header(const struct request *request, const char *name)
     return false;
 }
 
-/* static_file.c sends files compressed that can be, and says how they vary. */
+/* static_file.c compresses files itself, and sets their Vary. */
 static bool can_be_compressed(const struct request *request, const char *type)
 {
     return request->answer.length >= LEAST_BYTES && type != NULL &&
@@ -43,7 +43,7 @@ static bool is_accepted(const struct request *request)
 /* ---- On a thread ---- */
 
 struct compression {
-    uv_work_t work; /* First, for casts in its callbacks. */
+    uv_work_t work; /* It comes first, because its callbacks cast it. */
     struct http_server *server;
     uint64_t ticket;
     compression_done send;

@@ -1,9 +1,8 @@
-/* compression.h - which answers are compressed, and where.
+/* compression.h - compresses answers with gzip.
  *
- * Those to GET and HEAD are, from 1 KiB on, for clients that accept gzip.
- * Answers that were compressed before, streams of events and those of the routes
- * that publish are not. Small ones are compressed on the loop, large ones on
- * libuv's threads, so that no heartbeat waits for them.
+ * It compresses answers to GET and HEAD of 1 KiB or more for clients that accept gzip, except
+ * streams and files that are already compressed. Small answers are compressed on the loop. Large
+ * ones go to libuv's threads, so that no heartbeat waits for them.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_COMPRESSION_H
 #define POSTOFFICE_HTTP_COMPRESSION_H
@@ -13,8 +12,8 @@
 typedef void (*compression_done)(struct request *request, int status,
                                  const char *type);
 
-/* Compresses request->answer, if that is to be. True: send() is called later;
- * `type` must live as long as the request. */
+/* Compresses request->answer if that applies. Returns true if send() is called later; `type`
+ * must then live as long as the request. */
 bool compression_begin(struct request *request, int status, const char *type,
                        compression_done send);
 

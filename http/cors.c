@@ -23,7 +23,7 @@ static bool same_origin(struct slice a, struct slice b)
            endpoint_take_scheme(&a) == endpoint_take_scheme(&b);
 }
 
-/* Finds the header Origin; false: it names none of the settings. */
+/* Finds the header Origin. Returns false unless the settings allow that origin. */
 static bool find_origin(const struct request *request, struct slice *ret_origin)
 {
     const struct http_options *options = &request->server->options;

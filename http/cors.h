@@ -1,9 +1,8 @@
-/* cors.h - lets web pages of other origins read and publish: the CORS protocol of
- * the Fetch standard.
+/* cors.h - lets web pages of other origins read and publish (the CORS protocol of the Fetch
+ * standard).
  *
- * Off unless origins are named. Only routes that read or publish are open to
- * them, and never by the cookie of the web admin: such a page shows a token, or
- * the node needs none.
+ * It is off unless the settings name origins. Such a page can use only routes that read or
+ * publish, and never the cookie of the web admin.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_CORS_H
 #define POSTOFFICE_HTTP_CORS_H
@@ -18,11 +17,10 @@ bool cors_is_origin(const char *text);
  * request. */
 bool cors_admits(const struct request *request);
 
-/* Answers the question that a browser asks before the request itself. False: it is
- * none, or the answer is no. */
+/* Answers a preflight request. Returns false if this is none, or if it is not allowed. */
 bool cors_preflight(struct request *request);
 
-/* Adds what lets the page read the answer. */
+/* Adds the headers that let the page read the answer. */
 void cors_add_headers(const struct request *request, struct exchange *exchange);
 
 #endif

@@ -1,5 +1,5 @@
-/* From a request to the handler of a resource: what must hold of every request is checked
- * here, in the order path, method, caller, origin, type of body, query. */
+/* Passes a request to the handler of its route. It first checks path, method, caller, origin,
+ * content type and query, in this order. */
 #include "http/server_inside.h"
 
 #include "http/cors.h"
@@ -16,8 +16,7 @@ static void fail(struct request *request, int status, const char *code,
     request_fail(request, &problem);
 }
 
-/* Without a content-type the body speaks for itself, and what is empty is of
- * no type. */
+/* A body without a content type counts as JSON, and the type of an empty body does not matter. */
 static bool type_is_json(const struct request *request)
 {
     static const char suffix[] = "+json";
@@ -68,7 +67,7 @@ static void hand_over(struct request *request)
         identity_confine(request);
 }
 
-/* What was found out by now stays, however often it is handed over. */
+/* Keeps what the checks have allocated, because the handler may run several times. */
 static void hand_over_first(struct request *request)
 {
     request->kept = request->arena;
@@ -76,7 +75,7 @@ static void hand_over_first(struct request *request)
     hand_over(request);
 }
 
-/* We would take the compressed bytes for the body. */
+/* Compressed bytes would be taken for the body itself. */
 static bool is_encoded(const struct request *request)
 {
     struct slice coding;
@@ -85,7 +84,7 @@ static bool is_encoded(const struct request *request)
            !slice_equal_ignoring_case(coding, slice_text("identity"));
 }
 
-/* RFC 9110, section 12.5.3: by this header a client learns what to send instead. */
+/* The header tells the client what to send instead (RFC 9110, section 12.5.3). */
 static void refuse_encoding(struct request *request)
 {
     request_header(request, "accept-encoding", slice_text("identity"));
@@ -117,8 +116,7 @@ void dispatch_again(struct request *request)
     hand_over(request);
 }
 
-/* What tells others how this node is: answered when all connections are taken,
- * too. */
+/* Probes and metrics are answered even when all connections are taken. */
 static bool is_probe(const struct route *route)
 {
     return route->handle == health_live || route->handle == health_ready ||
@@ -144,7 +142,7 @@ static enum router_verdict find_route(const struct request *request,
     return verdict;
 }
 
-/* False: the request has been refused, for want of room. */
+/* Returns false if the request was refused because the node is full. */
 static bool check_room(struct request *request, const struct route *route)
 {
     if (!request->spare || is_probe(route))
@@ -162,7 +160,7 @@ void dispatch(struct request *request)
     struct router_match match;
     switch (find_route(request, &match)) {
     case ROUTER_FOUND:
-        /* Some clients escape what need not be: "~" above all. */
+        /* Some clients escape characters that need no escape, above all "~". */
         if (!percent_decode(match.parameter, &request->arena,
                             &request->parameter))
             request->parameter = match.parameter;

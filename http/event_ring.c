@@ -9,7 +9,7 @@ struct kept_event {
     enum event_type type;
     size_t topic_length;
     size_t text_length;
-    uint8_t bytes[]; /* The topic, then the text. */
+    uint8_t bytes[]; /* They hold the topic, and then the text. */
 };
 
 static struct kept_event **place(const struct event_ring *ring, uint64_t number)

@@ -50,7 +50,7 @@ void event_text_write(struct encoder *out, const struct backend_event *event)
     struct json_writer json = json_writer_of(out);
     json_write_begin(&json, '{');
     write_data(&json, event);
-    if (event->type != EVENT_STATS) /* A point has its own. */
+    if (event->type != EVENT_STATS) /* A point has its own time. */
         json_member_time(&json, "at", event->at_ms);
     json_write_end(&json, '}');
     encoder_bytes(out, slice_text("\n\n"));

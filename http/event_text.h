@@ -16,11 +16,11 @@
 
 void event_text_write(struct encoder *out, const struct backend_event *event);
 
-/* The members of a point of the statistics. */
+/* Writes the members of a point of the statistics. */
 void point_write(struct json_writer *json, const struct backend_point *point);
 
-/* Names with commas between them, as a bit for each; false: one of them is
- * not known, or the list is empty. */
+/* Reads comma-separated names into a bit for each. Returns false for an unknown name or an empty
+ * list. */
 bool event_types_read(struct slice list, uint32_t *ret_types);
 
 #endif

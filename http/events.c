@@ -14,10 +14,10 @@
 #include <stdlib.h>
 
 enum {
-    PART_BYTES = 16 * 1024, /* Sent at once, or one event more. */
-    /* How soon a client whose connection broke comes again. */
+    PART_BYTES = 16 * 1024, /* A part ends with the event that exceeds this size. */
+    /* A client whose connection has broken reconnects after this time. */
     RETRY_MS = 1000,
-    /* How soon a stream ends whose token was revoked. */
+    /* A stream's token is checked this often. */
     VET_MS = 1000,
 };
 
@@ -25,9 +25,9 @@ struct event_stream {
     struct long_answer answer;
     struct request *request;
     LIST_ENTRY(event_stream) link;
-    uint64_t read;      /* Up to this event. */
-    uint32_t types;     /* A bit for each that is wanted. */
-    struct slice topic; /* Only what is about it; empty: all. */
+    uint64_t read;      /* The stream has sent the events up to this one. */
+    uint32_t types;     /* It has a bit for each selected type. */
+    struct slice topic; /* Only events about this topic are sent; empty: all are. */
     bool ending;
     bool cut;
     uint64_t spoken_ms;
@@ -200,7 +200,7 @@ void events_end(struct http_server *server)
 
 /* ---- The beginning ---- */
 
-/* Whether the client has read up to an event from which we can go on. */
+/* Returns whether the ring still has the events after the client's last one. */
 static bool can_resume(struct request *request, struct slice id,
                        uint64_t *ret_read)
 {
@@ -277,7 +277,7 @@ static void begin(struct request *request, uint32_t types, struct slice topic)
     events->stream_count++;
     request->held = stream;
     request_header(request, "cache-control", slice_text("no-store"));
-    /* nginx would gather the answer. */
+    /* nginx would buffer the answer otherwise. */
     request_header(request, "x-accel-buffering", slice_text("no"));
     client_begin_parts(request, &stream->answer, 200, EVENT_STREAM_TYPE);
     write_beginning(stream);

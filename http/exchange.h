@@ -23,7 +23,7 @@
 
 enum {
     EXCHANGE_HEADERS_MAX = 20,
-    EXCHANGE_ROOM = 320, /* Holds the usual answer to publishing. */
+    EXCHANGE_ROOM = 320, /* The usual answer to publishing fits into it. */
 };
 
 enum exchange_step {
@@ -33,10 +33,10 @@ enum exchange_step {
     EXCHANGE_CUT, /* The client must see that the answer broke off. */
 };
 
-/* The exchanges that the loop gives back to one thread in this turn. */
+/* The loop gives these exchanges back to one thread in this turn. */
 struct outbox {
     struct queue_items items;
-    void (*filled)(void *context); /* It was empty. */
+    void (*filled)(void *context); /* It is called when the first one is added. */
     void *context;
 };
 
@@ -46,28 +46,28 @@ struct exchange {
     atomic_bool gone;      /* The thread says that the client has gone. */
     atomic_bool abandoned; /* The loop wants it back, to cut it. */
 
-    /* The request. */
+    /* ---- The request ---- */
     struct slice method;
     struct slice target;
     const struct head_field *fields;
     uint32_t field_count;
     struct slice body;
-    bool old;          /* HTTP/1.0 */
-    bool spare;        /* Its connection is beyond the bound of clients. */
-    int refusal;       /* The status that it must get; 0: it is sound. */
-    const char *fault; /* The reason for the refusal. */
+    bool old;          /* The client speaks HTTP/1.0. */
+    bool spare;        /* Its connection exceeds the limit of clients. */
+    int refusal;       /* The request must get this status; 0: it is valid. */
+    const char *fault; /* This is the reason for the refusal. */
 
-    /* The answer. */
-    void *holder; /* The loop may use it; NULL at first. */
+    /* ---- The answer ---- */
+    void *holder; /* The loop may use it. It is NULL at first. */
     enum exchange_step step;
     int status;
-    bool closes; /* The connection ends behind it, with input unread. */
+    bool closes; /* The connection ends after the answer, with input unread. */
     uint32_t header_count;
     struct slice content;
-    struct encoder owned; /* Holds a content that is too large for the room. */
-    struct arena arena;   /* The same for headers. */
+    struct encoder owned; /* It holds content that is too large for the room. */
+    struct arena arena;   /* It holds such headers. */
     size_t room_used;
-    /* From here on nothing is cleared. */
+    /* The members from here on are not zeroed. */
     struct head_field headers[EXCHANGE_HEADERS_MAX];
     uint8_t room[EXCHANGE_ROOM];
 };

@@ -1,4 +1,5 @@
-/* Why a message is where it is at one publisher, and what that would get. */
+/* Explains why a message waits at one publisher, and shows the request that its target would
+ * get. */
 #include "http/resources.h"
 
 static void on_explained(struct request *request,
@@ -17,7 +18,7 @@ static void on_request(struct request *request,
     request_data_send(request, &json, 200);
 }
 
-/* The message and the publisher that a request names, which must be given. */
+/* Reads the message and the publisher that the request names. Both are required. */
 static bool read_delivery(struct request *request, uint64_t *ret_id,
                           uint32_t *ret_publisher)
 {

@@ -1,11 +1,10 @@
-/* The shape of an explanation, why a message is where it is at one publisher:
- * the facts of the store, what the leader's delivery knows beside them, and one
- * sentence. */
+/* Writes why a message waits at one publisher: the facts from the store, what the leader's
+ * delivery adds, and one sentence. */
 #include "http/resources.h"
 
 #include <inttypes.h>
 
-/* What the store told, and what delivery adds. */
+/* This combines the facts from the store with those from delivery. */
 struct account {
     const struct backend_explanation *explanation;
     const struct explain *facts;
@@ -13,7 +12,7 @@ struct account {
     uint64_t next_ms;
 };
 
-/* A place in the queue of a publisher that is held by its rate. */
+/* A queued message of a publisher that is at its rate limit waits for that limit. */
 static struct account account_of(const struct backend_result *result,
                                  uint32_t index)
 {
@@ -48,7 +47,7 @@ static void say_attempt(struct encoder *out, const struct attempt *attempt)
     attempt_say(out, attempt);
 }
 
-/* The last attempt that failed, of those kept. */
+/* Returns the last failure among the kept attempts. */
 static const struct attempt *last_failure(const struct delivery *delivery)
 {
     static const struct attempt none;

@@ -1,4 +1,4 @@
-/* GET /api/publishers/{id}/errors: why its attempts failed lately. */
+/* Serves GET /api/publishers/{id}/errors, which says why recent attempts have failed. */
 #include "http/resources.h"
 
 static void write_failure(struct json_writer *json,

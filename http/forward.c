@@ -44,7 +44,7 @@ static void encode_request(const struct request *request, struct encoder *out)
     encoder_string(out, request->body);
 }
 
-/* The leader's answer, passed on. Its x-request-id is ours already. */
+/* Passes the leader's answer on. It already has this node's x-request-id. */
 static void on_answer(struct request *request,
                       const struct backend_result *result)
 {
@@ -68,7 +68,7 @@ static void on_answer(struct request *request,
         request_fail(request, &problem);
         return;
     }
-    /* The one it was sent to leads no more, or not yet. */
+    /* The node that got the request does not lead any more, or not yet. */
     if (status == 503 && park_request(request))
         return;
     request->answer.length = 0;

@@ -1,18 +1,15 @@
-/* forward.h - requests between nodes: what only the leader can do is sent on
- * to it, and its answer is passed on as it is.
+/* forward.h - forwards requests to the leader, and passes its answers on unchanged.
  *
- *     request  version u8 | caller | method | target | request id | headers |
- *              body
+ *     request  version u8 | caller | method | target | request id | headers | body
  *     answer   version u8 | status u16 | type | headers | body
  *
- * The caller is whom this node has found the client to be (identity.h): its
- * token does not go along, and the leader need not know it. Members believe
- * one another, since they have proved the cluster's secret.
+ * The caller is the one that this node has authenticated (identity.h). The token is not sent, so
+ * the leader need not know it. Members trust each other, because they have proved the cluster
+ * secret.
  *
- * Texts are {u32 length, bytes}; headers are a count u8 and so many names and
- * values. Never more than one hop: a node that is sent a request and does not
- * lead answers 503. Of the request's headers only those go along that a
- * handler may look at.
+ * A text is a u32 length and its bytes. Headers are a u8 count, followed by names and values;
+ * only those that handlers read are sent. A request makes one hop at most: a node that gets one
+ * and does not lead answers 503.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_FORWARD_H
 #define POSTOFFICE_HTTP_FORWARD_H
@@ -21,13 +18,13 @@
 
 enum { FORWARD_VERSION = 2, FORWARD_HEADERS = 4 };
 
-/* The headers that go along. */
+/* These headers are forwarded. */
 extern const char *const forward_headers[FORWARD_HEADERS];
 
-/* This node does not lead, another does, and the request came from a client. */
+/* Returns whether another node leads and the request came from a client. */
 bool forward_is_needed(const struct request *request);
 
-/* Sends it on and answers it with what comes back. */
+/* Forwards the request, and answers it with the leader's answer. */
 void forward_send(struct request *request);
 
 #endif

@@ -1,4 +1,4 @@
-/* Requests that another node has sent on (forward.h). */
+/* Serves requests that another node has forwarded (forward.h). */
 #include "http/forward.h"
 
 #include "http/identity.h"
@@ -12,7 +12,7 @@ struct forwarded {
     void *context;
     uint64_t id;
     struct head_field fields[FORWARD_HEADERS];
-    uint8_t bytes[]; /* The encoded request. */
+    uint8_t bytes[]; /* They hold the encoded request. */
 };
 
 static void decode_headers(struct decoder *in, struct forwarded *forwarded)
@@ -77,7 +77,7 @@ static void send_answer(struct request *request, int status, const char *type)
 
 static const struct request_source other_node = {.send = send_answer};
 
-/* There is not even memory to read it. */
+/* Refuses a request without reading it. */
 static void refuse(http_served done, void *context, uint64_t id)
 {
     static const char words[] =

@@ -4,8 +4,8 @@
 #include <zlib.h>
 
 enum {
-    /* The fastest. Of a list in JSON level 6 leaves a fifth less, and takes
-     * three times as long. */
+    /* This is the fastest level. Level 6 makes a JSON list a fifth smaller, and takes three
+     * times as long. */
     LEVEL = 1,
     WINDOW_BITS = 15,
     WITH_GZIP_HEADER = 16,

@@ -1,5 +1,5 @@
-/* Probes. Each asks more than the one before: live, ready, writable; none
- * looks at targets. With ?verbose a line says how each check stands. */
+/* Serves the probes. Each checks more than the one before it: live, ready, writable. None
+ * depends on targets. With ?verbose each check gets a line. */
 #include "http/resources.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";
@@ -7,7 +7,7 @@ static const char text_type[] = "text/plain; charset=utf-8";
 struct check {
     const char *name;
     bool passed;
-    const char *reason; /* Why not; may be NULL. */
+    const char *reason; /* It says why the check fails, and may be NULL. */
 };
 
 static void write_line(struct encoder *out, const struct check *check)
@@ -22,7 +22,7 @@ static void write_line(struct encoder *out, const struct check *check)
     encoder_u8(out, '\n');
 }
 
-/* The last of the checks decides, those before it explain. */
+/* The last check decides, and those before it explain a failure. */
 static void probe(struct request *request, unsigned count)
 {
     const struct backend *backend = request_backend(request);
@@ -61,7 +61,7 @@ void health_write(struct request *request)
     probe(request, 3);
 }
 
-/* /livez in the original's form. */
+/* Serves /livez in the original's format. */
 void health_get(struct request *request)
 {
     const struct backend *backend = request_backend(request);

@@ -1,9 +1,9 @@
-/* GET /api/history: what has happened to topics, publishers, circuits and the
+/* Serves GET /api/history, which lists what has happened to topics, publishers, circuits and
  * leadership. */
 #include "http/identity.h"
 #include "http/resources.h"
 
-/* A circuit opens because of the last failure, which is told as elsewhere. */
+/* For an opened circuit, it describes the last failure in the same way as other answers do. */
 static void write_detail(struct json_writer *json,
                          const struct history_row *row)
 {

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* One string of a structured field (RFC 9651, section 3.3.3), which may hold
- * spaces. It is a key with its quotes, as it always was. */
+/* Returns whether the key is a string of a structured field (RFC 9651, section 3.3.3), which may
+ * hold spaces. The quotes are part of the key. */
 static bool is_quoted(struct slice key)
 {
     size_t last = key.length - 1;
@@ -23,7 +23,7 @@ static bool is_quoted(struct slice key)
     return true;
 }
 
-/* A list of two keys is no key, for the space between them. */
+/* A list of two keys is invalid, because it contains a space. */
 static bool is_valid(struct slice key)
 {
     if (key.length < 1 || key.length > BOUND_IDEMPOTENCY_KEY)
@@ -35,7 +35,7 @@ static bool is_valid(struct slice key)
     return true;
 }
 
-/* False when there is no key, or a problem. */
+/* Returns false if there is no key, or if there is a problem. */
 static bool find_key(struct request *request, struct problem *problem,
                      struct slice *ret_key)
 {

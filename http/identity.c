@@ -45,7 +45,7 @@ static const char *needed_roles(enum route_right right)
 
 /* ---- What a request shows ---- */
 
-/* NULL, or what is wrong; *ret_token without data when there is no header. */
+/* Returns an error text, or NULL. Without the header, *ret_token has no data. */
 static const char *read_header(const struct request *request,
                                struct arena *arena, struct slice *ret_token)
 {
@@ -163,7 +163,7 @@ static bool identify(struct request *request)
     return true;
 }
 
-/* The member that sent it on has identified the caller. */
+/* The member that forwarded the request has authenticated the caller. */
 static bool recognize(struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -281,9 +281,8 @@ void identity_confine(struct request *request)
 
 /* ---- For others ---- */
 
-/* By name, so that a token that was exchanged under its name keeps its keys.
- * Two names that meet in 32 bits would share theirs: one in four thousand
- * million, for keys that would have to be equal too. */
+/* The scope is a hash of the name, so a new token with the same name keeps the keys. Two names
+ * collide once in four billion, and even then their keys would have to be equal. */
 uint32_t identity_scope(const struct request *request)
 {
     struct slice name = request->caller.name;

@@ -1,10 +1,9 @@
-/* identity.h - who asks, and whether they may.
+/* identity.h - authenticates and authorizes callers.
  *
- * A request shows a token: `Authorization: Bearer TOKEN` (RFC 6750), or Basic
- * (RFC 7617) with the token as the password, so that an old client needs but a
- * URL with credentials. The web admin shows the cookie that it got for one
- * (session_cookie.h). Its role has rights, and the route table says which
- * right each route asks for:
+ * A request has a token in `Authorization: Bearer TOKEN` (RFC 6750), or as the password of Basic
+ * (RFC 7617), so that an old client needs only a URL with credentials. The web admin sends a
+ * cookie instead (session_cookie.h). The token's role has rights, and the route table says which
+ * right each route needs:
  *
  *              PUBLISH  READ  OPERATE  ADMIN
  *     publish     x
@@ -12,47 +11,45 @@
  *     operate     x       x      x
  *     admin       x       x      x       x
  *
- * A token that is limited to topics is confined to them by the table's other
- * column. What it names outside of them is refused (403), whether it exists or
- * not; what it asks for by number is not found (404), as if there were none;
- * lists leave it out.
+ * A token may be limited to topics. Naming another topic then gets 403, whether it exists or
+ * not. An id that belongs to another topic gets 404, and lists leave other topics out.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_IDENTITY_H
 #define POSTOFFICE_HTTP_IDENTITY_H
 
 #include "http/request.h"
 
-/* Finds out who asks, into request->caller, unless another member has told
- * (forward.h). False: the request has been refused, 401 or 403. */
+/* Sets request->caller, unless another member has done so (forward.h). Returns false if the
+ * request was refused with 401 or 403. */
 bool identity_admit(struct request *request);
 
-/* Finds out the same without refusing anybody. The caller's texts are borrowed
- * until the loop turns. */
+/* Finds the caller without refusing the request. The caller's texts are borrowed until the next
+ * turn of the loop. */
 bool identity_find(struct request *request, struct backend_caller *ret_caller);
 bool identity_of_token(const struct request *request, struct slice token,
                        struct backend_caller *ret_caller);
-/* Answers 401 for a token that is none of ours. */
+/* Answers 401 for an unknown token. */
 void identity_refuse_token(struct request *request);
 
-/* Whether a client's token still has the right that it was admitted by: what
- * is answered for hours asks now and then. */
+/* Returns whether the client's token still has the route's right. Long streams check this from
+ * time to time. */
 bool identity_stands(struct request *request);
 
-/* Calls the route's handler, at once or later, if what the path names is within the
- * caller's topics; else the request is refused. */
+/* Calls the route's handler, at once or later, if the path names something within the caller's
+ * topics. Otherwise it refuses the request. */
 void identity_confine(struct request *request);
 
-/* Whether the topic is among the caller's. */
+/* Returns whether the topic is among the caller's. */
 bool identity_reaches(const struct request *request, struct slice topic);
-/* The same; when it is not, that is the problem, unless there is one already
- * that the client must mend first. */
+/* Sets the problem if the topic is not among the caller's, unless there is a problem already. */
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem);
 
-/* Whose idempotency keys they are: 0 without a token. */
+/* Returns the scope of the caller's idempotency keys, which is 0 without a token. */
 uint32_t identity_scope(const struct request *request);
 
-/* As it travels to another member. Decoding borrows; false: malformed. */
+/* These encode and decode a caller for another member. Decoding borrows, and returns false for
+ * malformed input. */
 void identity_encode(struct encoder *out, const struct backend_caller *caller);
 bool identity_decode(struct decoder *in, struct backend_caller *ret_caller);
 

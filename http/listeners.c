@@ -10,19 +10,19 @@
 
 enum {
     LISTEN_BACKLOG = 1024,
-    ADDRESSES_MAX = 8,    /* Of one name to listen on. */
+    ADDRESSES_MAX = 8,    /* One name may have so many addresses. */
     ACCEPTS_A_TURN = 128, /* The loop has other work, too. */
 };
 
 struct listener {
-    uv_poll_t poll; /* First: callbacks give it back. */
+    uv_poll_t poll; /* It comes first, because its callbacks cast it. */
     int fd;
     struct listeners *listeners;
     LIST_ENTRY(listener) link;
 };
 
-/* Resolves once, at the start. A name may have several addresses: localhost
- * mostly has one of IPv4 and one of IPv6. The caller frees *ret_found. */
+/* Resolves the address once, at the start. A name may have several addresses: localhost usually
+ * has one for IPv4 and one for IPv6. The caller frees *ret_found. */
 static int resolve(const char *address, struct addrinfo **ret_found,
                    struct error *error)
 {
@@ -95,7 +95,7 @@ static int open_socket(const struct sockaddr *address, socklen_t length)
     if (fd < 0)
         return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (address->sa_family == AF_INET6) /* [::] takes clients of IPv4, too. */
+    if (address->sa_family == AF_INET6) /* [::] accepts IPv4 clients, too. */
         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     if (bind(fd, address, length) == 0 && listen(fd, LISTEN_BACKLOG) == 0)
         return fd;

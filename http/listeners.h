@@ -10,20 +10,19 @@
 
 struct listeners {
     uv_loop_t *loop;
-    /* Gets a descriptor that does not block, and owns it. -1: there was none to be had, and
-     * that listener rests until listeners_resume(). */
+    /* Takes over a non-blocking descriptor. It gets -1 if no descriptor was left; that listener
+     * then pauses until listeners_resume(). */
     void (*accepted)(void *context, int fd);
     void *context;
     LIST_HEAD(, listener) all;
 };
 
-/* Listens on HOST:PORT, on each address of a name, all with one port. Those that this
- * machine does not have (::1 where IPv6 is off) are left out while there is another.
- * Errors name the address. */
+/* Listens on HOST:PORT, for a name on all its addresses with one port. It skips addresses that
+ * this machine lacks, such as ::1 without IPv6, as long as one is left. Errors name the address. */
 int listeners_add(struct listeners *listeners, const char *address,
                   uint16_t *ret_port, struct error *error);
 void listeners_resume(struct listeners *listeners);
-/* The ports are free at once; the memory goes when the loop has turned. */
+/* Frees the ports at once, and the memory in the next turn of the loop. */
 void listeners_close(struct listeners *listeners);
 
 #endif

@@ -1,4 +1,4 @@
-/* One message that is there, and a person's decisions about it. */
+/* Shows, retries and discards a single message. */
 #include "http/resources.h"
 
 #include "base/public_id.h"

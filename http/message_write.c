@@ -1,5 +1,4 @@
-/* The shapes of messages and deliveries. A payload's bytes come out
- * as they went in. */
+/* Writes messages and deliveries as JSON. A payload's bytes stay as they were published. */
 #include "http/publisher_options.h"
 #include "http/resources.h"
 
@@ -18,7 +17,7 @@ static void write_history(struct json_writer *json,
     json_write_end(json, ']');
 }
 
-/* What makes the delivery of a whole message more than that of a list. */
+/* Writes the history and the explanation of a delivery, which lists leave out. */
 static void write_account(struct json_writer *json,
                           const struct backend_result *result, uint32_t index,
                           enum role reader)
@@ -61,7 +60,7 @@ static void write_attributes(struct json_writer *json, struct slice encoded)
     json_write_end(json, '}');
 }
 
-/* A message is as far as its least advanced delivery. */
+/* A message has the state of its least advanced delivery. */
 static const char *state_of(const struct message_view *view)
 {
     if (view->delivery_count == 0)
@@ -73,7 +72,7 @@ static const char *state_of(const struct message_view *view)
     return delivery_state_text(least);
 }
 
-/* The first bytes as text, to the end of a character. */
+/* Writes the first bytes as text, and cuts no character in two. */
 static void write_preview(struct json_writer *json, struct slice payload)
 {
     size_t length =

@@ -1,5 +1,5 @@
-/* Prometheus text format 0.0.4: HELP, TYPE and value of each series. Names
- * follow its conventions: base units, `_total` for what only grows. */
+/* Serves /metrics in Prometheus's text format 0.0.4. Names follow its conventions: they have
+ * base units, and counters end with `_total`. */
 #include "http/metrics_members.h"
 #include "http/metrics_publishers.h"
 #include "http/resources.h"
@@ -12,7 +12,7 @@
 enum shape {
     COUNTER,
     GAUGE,
-    COUNTER_US, /* Kept in microseconds, told in seconds. */
+    COUNTER_US, /* It is kept in microseconds and written in seconds. */
     GAUGE_US,
 };
 
@@ -20,7 +20,7 @@ struct series {
     const char *name;
     const char *help;
     enum shape shape;
-    size_t offset; /* In struct backend_metrics. */
+    size_t offset; /* It is an offset in struct backend_metrics. */
 };
 
 #define SERIES(name, shape, field, help)                                       \
@@ -28,7 +28,7 @@ struct series {
         "postoffice_" name, help, shape,                                       \
             offsetof(struct backend_metrics, field)                            \
     }
-/* What every program tells under the same names. */
+/* All programs export these under the same names. */
 #define PROCESS(name, shape, field, help)                                      \
     {                                                                          \
         "process_" name, help, shape,                                          \
@@ -36,7 +36,7 @@ struct series {
     }
 
 static const struct series all[] = {
-    /* Since this node started, as all counters. */
+    /* Counters start at 0 with the process. */
     SERIES("messages_published_total", COUNTER, messages_published,
            "Messages acknowledged to publishing clients."),
     SERIES("payload_published_bytes_total", COUNTER, payload_bytes_published,

@@ -1,5 +1,5 @@
-/* Every node tells of every member, so that what one of them says when another
- * is down is there too. At most BACKEND_MEMBERS_MAX series a family. */
+/* Every node reports every member, so that the series remain when a node is down. A family has
+ * at most BACKEND_MEMBERS_MAX series. */
 #include "http/metrics_members.h"
 
 #include <inttypes.h>
@@ -29,7 +29,7 @@ static void tell_build(struct encoder *out, const struct backend_status *status)
         status->node_id, status->cluster_id);
 }
 
-/* A place in the cluster that is not filled well. */
+/* Returns whether the member does not take part in the cluster. */
 static bool is_missing(const struct backend_member *member)
 {
     return strcmp(member->state, "leader") != 0 &&

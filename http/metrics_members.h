@@ -1,5 +1,6 @@
-/* metrics_members.h - the cluster's part of /metrics: which program this is,
- * and each member as this node sees it. Thread: the loop. */
+/* metrics_members.h - writes the cluster's part of /metrics: the program's version, and each
+ * member as this node sees it.
+ * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_METRICS_MEMBERS_H
 #define POSTOFFICE_HTTP_METRICS_MEMBERS_H
 

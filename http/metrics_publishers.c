@@ -1,7 +1,6 @@
-/* What /metrics tells of publishers one by one: the first
- * BOUND_METRICS_PUBLISHERS by id, with the labels `publisher` and `topic`, so
- * that the number of series is bounded. What the store knows is told by every
- * node, what delivery knows by the one that delivers. */
+/* Writes the series of single publishers, with the labels `publisher` and `topic`. Only the
+ * first BOUND_METRICS_PUBLISHERS by id have any, which bounds their number. Every node reports
+ * what the store knows, and the leader adds what delivery knows. */
 #include "http/metrics_publishers.h"
 
 #include "base/client_certificate.h"
@@ -25,7 +24,7 @@ static void say_family(const struct telling *telling, const char *name,
                   type);
 }
 
-/* Up to the labels that all have; more may follow behind a comma. */
+/* Writes the name and the common labels. More labels may follow after a comma. */
 static void say_labels(const struct telling *telling, const char *name,
                        uint32_t index)
 {
@@ -48,7 +47,7 @@ static void say_seconds(const struct telling *telling, uint64_t ms)
 struct gauge {
     const char *name;
     const char *help;
-    size_t offset; /* In struct publisher_counts. */
+    size_t offset; /* It is an offset in struct publisher_counts. */
 };
 static const struct gauge gauges[] = {
     {"backlog_messages", "Messages not yet settled.",
@@ -161,7 +160,7 @@ static void tell_in_flight(const struct telling *telling)
     }
 }
 
-/* A class that never came is left out. */
+/* A class without attempts is left out. */
 static void tell_classes(const struct telling *telling)
 {
     say_family(telling, "attempts_total", "counter",
@@ -184,7 +183,7 @@ static void tell_classes(const struct telling *telling)
 struct counter {
     const char *name;
     const char *help;
-    size_t offset; /* In struct backend_outcomes. */
+    size_t offset; /* It is an offset in struct backend_outcomes. */
 };
 static const struct counter counters[] = {
     {"dead_total", "Deliveries that ended dead-lettered.",
@@ -242,7 +241,7 @@ static void tell_histogram(const struct telling *telling, const char *name,
     encoder_print(telling->out, "} %" PRIu64 "\n", histogram->count);
 }
 
-/* What has not happened yet has no histogram. */
+/* A histogram without observations is left out. */
 static void tell_histograms(const struct telling *telling)
 {
     static const char delivery[] = "delivery_seconds";

@@ -5,7 +5,7 @@
 #include "base/codec.h"
 #include "http/backend.h"
 
-/* Appends the families for result->publishers and their activities. */
+/* Appends the families for result->publishers. */
 void metrics_write_publishers(struct encoder *out,
                               const struct backend_result *result,
                               uint64_t now_ms);

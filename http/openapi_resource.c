@@ -1,6 +1,6 @@
-/* The API's description for programs, as OpenAPI 3.1. It is written by hand;
- * tests/unit/http/test_openapi.c keeps it equal to the route table, and
- * tests/blackbox/test_openapi.py to what a node answers. */
+/* Serves the API's description in OpenAPI 3.1, which is written by hand.
+ * tests/unit/http/test_openapi.c compares it with the route table, and
+ * tests/blackbox/test_openapi.py with a node's answers. */
 #include "http/resources.h"
 #include "http/static_file.h"
 

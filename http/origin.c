@@ -22,7 +22,7 @@ static bool is_own(struct slice url, struct slice host)
 }
 
 enum source {
-    SOURCE_UNKNOWN, /* A program, or an old browser. */
+    SOURCE_UNKNOWN, /* The client is a program or an old browser. */
     SOURCE_OWN_PAGE,
     SOURCE_OTHER_PAGE,
 };

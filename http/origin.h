@@ -1,17 +1,14 @@
-/* origin.h - whether a web page of somebody else is behind a request.
+/* origin.h - refuses requests that a foreign web page has caused.
  *
- * A browser lets any page send a request to any address, also to a node on the
- * loopback of the one who looks at that page, and a node that needs no token
- * would carry it out. Two headers that a page cannot choose give it away:
+ * Any page can make a browser send a request to any address, including a node on the visitor's
+ * loopback, which may need no token. A page cannot choose these two headers:
  *
- * - Origin (RFC 6454, section 7), which a browser adds to what changes
- *   something: another site than Host is refused, with or without a token,
- *   unless cors.h admits it.
- *   Programs do not send it. Newer browsers add Sec-Fetch-Site. What changes
- *   something by the cookie of the web admin needs one of the two.
- * - Host, where a node on loopback needs no token: a name of the page's own
- *   site that was made to lead to loopback (DNS rebinding) is refused. Reading
- *   is, too: for the browser the page and the node are one site then.
+ * - A browser adds Origin (RFC 6454, section 7) to requests that change something, and newer
+ * ones add Sec-Fetch-Site. Another site than Host is refused unless cors.h admits it. Programs
+ * send neither header. A change with the web admin's cookie needs one of them.
+ * - Host shows DNS rebinding, where the page's own name leads to loopback. A node on loopback
+ * without tokens refuses such names, also for reads, because the browser would let the page read
+ * the answer.
  *
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_ORIGIN_H
@@ -19,8 +16,8 @@
 
 #include "http/request.h"
 
-/* Of a request whose caller is known. False: it has been refused, 403, or 400
- * for want of a Host. */
+/* Checks a request whose caller is known. Returns false if it was refused with 403, or with 400
+ * because it has no Host. */
 bool origin_admit(struct request *request);
 
 #endif

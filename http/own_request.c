@@ -1,4 +1,4 @@
-/* What another member would send (forward.h), sent by ourselves. */
+/* Encodes a request as another member would (forward.h), and serves it here. */
 #include "http/own_request.h"
 
 #include "http/forward.h"
@@ -19,7 +19,7 @@ static void on_served(void *context, uint64_t id, struct slice answer)
     struct decoder in = decoder_of(answer);
     (void)id;
     free(context);
-    decoder_u8(&in); /* The version is ours. */
+    decoder_u8(&in); /* The version is this program's. */
     uint16_t status = decoder_u16(&in);
     decoder_string(&in);
     for (uint8_t left = decoder_u8(&in); left > 0 && !in.failed; left--) {
@@ -43,7 +43,7 @@ void own_request_send(struct http_server *server,
     identity_encode(&out, &caller);
     encoder_string(&out, slice_text(request->method));
     encoder_string(&out, slice_text(request->target));
-    encoder_string(&out, slice_text(request->caller)); /* The request's id. */
+    encoder_string(&out, slice_text(request->caller)); /* This is the request's id. */
     encoder_u8(&out, 1);
     encoder_string(&out, slice_text("content-type"));
     encoder_string(&out, slice_text("application/json"));

@@ -1,5 +1,5 @@
-/* own_request.h - requests that this node sends to its own API, without a connection, as
- * an admin. They are carried out here alone: while another node leads, writes get 503.
+/* own_request.h - sends requests to this node's own API, without a connection, as an admin. They
+ * are not forwarded, so writes get 503 while another node leads.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_OWN_REQUEST_H
 #define POSTOFFICE_HTTP_OWN_REQUEST_H
@@ -7,10 +7,10 @@
 #include "http/server.h"
 
 struct own_request {
-    const char *caller; /* Its name in the audit log. */
+    const char *caller; /* The audit log shows this name. */
     const char *method;
-    const char *target; /* Path and query. */
-    struct slice body;  /* JSON; may be empty. */
+    const char *target; /* It has the path and the query. */
+    struct slice body;  /* It is JSON, or empty. */
 };
 
 /* Called exactly once, maybe before own_request_send() returns. The body is borrowed. */

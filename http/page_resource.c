@@ -1,9 +1,8 @@
-/* The web admin: its pages and their files, which the build takes from ui/dist.
+/* Serves the web admin's pages and files, which the build takes from ui/dist.
  *
- * All pages are index.html, which finds out from its address what to show. The
- * server fills in four places of it: under which path it is reached, the
- * versions of script and style, and a line of health, which is there before the
- * script is, and without it. */
+ * Every page is index.html, whose script chooses the content by the address. The server fills in
+ * four places: the base path, the versions of script and style, and a line about the node's
+ * health that is visible without the script. */
 #include "http/base_path.h"
 #include "http/resources.h"
 #include "http/server_inside.h"
@@ -15,7 +14,7 @@ STATIC_FILE(style, "app.css", "text/css; charset=utf-8");
 STATIC_FILE(icon, "icon.svg", "image/svg+xml");
 STATIC_FILE(licences, "licences.txt", "text/plain; charset=utf-8");
 
-/* Is compressed as it is. */
+/* The font's format is compressed already. */
 STATIC_BYTES(font_woff2, "embedded/source-sans-3.woff2");
 static struct static_file font = {
     .start = font_woff2_start, .end = font_woff2_end, .type = "font/woff2"};
@@ -68,7 +67,7 @@ static const char *judge(const struct backend_status *status,
     return "Postoffice is healthy";
 }
 
-/* A reason may be a sentence that ends itself. */
+/* A reason may end with a full stop of its own. */
 static void write_health(struct encoder *out, struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -85,7 +84,7 @@ static void write_health(struct encoder *out, struct request *request)
     encoder_u8(out, '.');
 }
 
-/* What is written behind a mark in place of the text up to `end`. */
+/* write() replaces the text between the mark and `end`. */
 static const struct place {
     const char *mark;
     const char *end;
@@ -98,7 +97,7 @@ static const struct place {
 };
 enum { PLACES = sizeof places / sizeof places[0] };
 
-/* Returns the place that comes first behind `from`; NULL: there is none. */
+/* Returns the first place after `from`, or NULL. */
 static const struct place *find_place(const char *from, const char **ret_behind)
 {
     const struct place *first = NULL;
@@ -133,8 +132,8 @@ static void write_page(struct request *request)
 
 /* ---- Answers ---- */
 
-/* What a browser may do with the page. With the last two rules it refuses every
- * text that would become HTML, even our own script's. */
+/* This is the page's content security policy. With its last two rules the browser refuses to
+ * turn any text into HTML, even for the page's own script. */
 static const char policy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; "
     "font-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; "
@@ -151,9 +150,9 @@ void page_get(struct request *request)
     request_send(request, 200, "text/html; charset=utf-8");
 }
 
-/* A page names the version of script and style that its own node has. During an
- * upgrade behind a balancer another node may be asked for them: it gives its
- * own, which must not be kept under that name. */
+/* A page names the version of script and style that its node has. During an upgrade a load
+ * balancer may ask another node for them. That node sends its own version, which must not be
+ * cached under the other name. */
 static void send_version(struct request *request, struct static_file *file)
 {
     struct slice version = request->query_text;
@@ -174,8 +173,7 @@ void page_style(struct request *request)
     send_version(request, &style);
 }
 
-/* Text jumps when the font comes late, so browsers need not ask for it anew each
- * time. */
+/* Browsers may cache the font, because text jumps when it comes late. */
 void page_font(struct request *request)
 {
     static_file_send(request, &font, "public, max-age=86400");

@@ -9,8 +9,8 @@
 
 enum {
     TRY_AGAIN_MS = 10,
-    /* Reading a large body takes up to a tenth of a second, and many may be there
-     * at once. Others take no time to speak of. */
+    /* Parsing a large body takes up to a tenth of a second, and many may arrive at once. Smaller
+     * ones take no noticeable time. */
     LARGE_BODY = 64 * 1024,
     NEXT_TURN_MS = 1,
 };
@@ -54,8 +54,8 @@ static bool may_wait(const struct park *park, const struct request *request)
     return (clock_us() - request->started_us) / 1000 < park->wait_ms;
 }
 
-/* Before that it would be in vain, and reading large bodies over and over keeps
- * the loop from the election that all wait for. */
+/* Requests are retried only once a leader is known. Parsing large bodies again and again would
+ * delay the election that they wait for. */
 static bool leader_is_known(const struct http_server *server)
 {
     struct backend_status status = {0};
@@ -63,8 +63,8 @@ static bool leader_is_known(const struct http_server *server)
     return status.leader_id != 0;
 }
 
-/* One at least, and as many as there is time for: the others come back to the
- * list, as do those that must go on waiting. */
+/* Handles at least one request, and more while there is time. The others return to the list, as
+ * do those that must wait longer. */
 static void on_timer(uv_timer_t *timer)
 {
     struct park *park = timer->data;

@@ -1,13 +1,12 @@
-/* patience.h - how long a connection may take, by what it is doing.
+/* timeouts.h - decides when a connection has taken too long.
  *
  *     IDLE --bytes--> RECEIVING --whole--> WAITING --answer--> SENDING
  *      ^                                                          |
  *      +----------------------------------------------------------+
  *
- * A request must arrive, and its answer must be taken, at a least rate after a
- * first grace: a large body over a slow line may take minutes, a client that
- * sends a byte a second is cut. WAITING is ours, not the client's, and has no
- * limit here.
+ * After a grace period, a request must arrive and its answer must be read at a minimum rate. So
+ * a large body on a slow line may take minutes, but a client that sends a byte a second is
+ * disconnected. WAITING is the node's time, and has no limit here.
  * No I/O, no clock. Thread: any. */
 #ifndef POSTOFFICE_HTTP_PATIENCE_H
 #define POSTOFFICE_HTTP_PATIENCE_H
@@ -17,21 +16,21 @@
 #include <stdint.h>
 
 struct patience {
-    uint32_t idle_ms;          /* Between requests. */
-    uint32_t grace_ms;         /* Before the rate counts. */
-    uint32_t bytes_per_second; /* The least rate. */
+    uint32_t idle_ms;          /* A connection may rest so long between requests. */
+    uint32_t grace_ms;         /* The rate applies only after this time. */
+    uint32_t bytes_per_second; /* This is the minimum rate. */
 };
 
-/* The patience of the node: keep-alive pools of clients mostly let go within
- * a minute; the rate is that of a bad mobile line. */
+/* Most connection pools close idle connections within a minute. The rate is that of a bad mobile
+ * line. */
 #define PATIENCE_DEFAULT                                                       \
     ((struct patience){                                                        \
         .idle_ms = 75000, .grace_ms = 15000, .bytes_per_second = 16384})
 
 enum activity { IDLE, RECEIVING, WAITING, SENDING };
 
-/* `since_ms` is when the activity began; `bytes` have arrived so far, or are
- * to be taken. True: it has taken too long. */
+/* Returns whether the activity that began at `since_ms` has taken too long. `bytes` have arrived
+ * so far, or are to be sent. */
 bool patience_ends(const struct patience *patience, enum activity activity,
                    uint64_t since_ms, uint64_t now_ms, size_t bytes);
 

@@ -138,7 +138,7 @@ struct mapping {
     int status;
     const char *name;
     unsigned retry_after;
-    const char *field_text; /* Said of the field that the error is about. */
+    const char *field_text; /* It is the error's text if a field is named. */
 };
 
 static const struct mapping mappings[] = {
@@ -164,21 +164,20 @@ void problem_from_code(struct problem *problem, int code, const char *field,
     while (mapping->code != 0 && mapping->code != code)
         mapping++;
     int status = mapping->status;
-    /* What a request names and is not there is the request's fault; what its
-     * address names is simply not found. */
+    /* Something missing is a 400 if the request's body names it, and a 404 if its path does. */
     bool named = field != NULL && code == ERR_NOT_FOUND;
     if (named)
         status = 400;
     const char *words = detail != NULL ? detail : error_text(code);
     const char *whole = field == NULL ? words : detail;
-    /* Words about a field need its name before them: problem_write(). */
+    /* problem_write() puts the field's name before an error about a field. */
     problem_set(problem, status, named ? "invalid" : mapping->name,
                 field != NULL && code == ERR_INVALID ? NULL : whole);
     problem->retry_after = mapping->retry_after;
     if (field != NULL) {
         const char *text = mapping->field_text;
-        /* The original's texts stand for themselves; other words tell more
-         * than ours. */
+        /* The original's texts stay as they are. Otherwise the backend's detail says more than
+         * the standard text. */
         if (text == NULL || (detail != NULL && code == ERR_INVALID))
             text = words;
         add(problem, (struct problem_error){.field = field, .text = text});
@@ -238,7 +237,7 @@ static bool told_before(const struct problem *problem, unsigned index)
     return false;
 }
 
-/* "is invalid: a number is expected" was just "is invalid" there. */
+/* The original wrote only "is invalid" for "is invalid: a number is expected". */
 static struct slice original_text(const char *text)
 {
     static const char start[] = PROBLEM_INVALID ":";
@@ -247,7 +246,7 @@ static struct slice original_text(const char *text)
     return slice_text(text);
 }
 
-/* The original's form: the texts of each field, together. */
+/* Writes the original's format, which groups the errors by field. */
 static void write_original(struct json_writer *json,
                            const struct problem *problem, const char *detail)
 {

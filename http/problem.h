@@ -1,4 +1,5 @@
-/* problem.h - what went wrong, as RFC 9457 says it and as the original did.
+/* problem.h - describes errors in the format of RFC 9457, and in that of the original
+ * Postoffice.
  *
  * A problem gathers every error of a request before it is answered:
  *
@@ -6,14 +7,13 @@
  *      "errors":[{"pointer":"/name","detail":"can't be blank"}],
  *      "data":{"errors":{"name":["can't be blank"]}}}
  *
- * `pointer` (RFC 6901) is into the request's body; an error about the query
- * has a null pointer and a `parameter`, one about a header a null pointer and
- * a `header`. Without errors of fields,
- * `data.errors` has the detail under "detail".
+ * `pointer` (RFC 6901) leads into the request's body. An error about the query or a header has a
+ * null pointer, and `parameter` or `header` instead. Without errors of fields, `data.errors` has
+ * the detail under "detail".
  *
- * Members of the body that nobody knows are no errors on the original's routes.
- * They are listed as `warnings`, also in the answer to what was done.
- * Thread: any. Texts are borrowed until the problem was written. */
+ * On the original's routes, unknown members of the body are listed as `warnings`, also after a
+ * success.
+ * Thread: any. Texts are borrowed until the problem is written. */
 #ifndef POSTOFFICE_HTTP_PROBLEM_H
 #define POSTOFFICE_HTTP_PROBLEM_H
 
@@ -21,42 +21,43 @@
 #include "base/json_write.h"
 #include "base/slice.h"
 
-/* The original's texts. */
+/* These are the original's texts. */
 #define PROBLEM_BLANK "can't be blank"
 #define PROBLEM_INVALID "is invalid"
 #define PROBLEM_TAKEN "has already been taken"
 
 enum {
-    PROBLEM_ERRORS_MAX = 32, /* Further ones are not told. */
-    PROBLEM_NAME_MAX = 256,  /* Of a longer name only so much. */
+    PROBLEM_ERRORS_MAX = 32, /* Further errors are left out. */
+    PROBLEM_NAME_MAX = 256,  /* A longer name is cut. */
     PROBLEM_WARNINGS_MAX = 8,
 };
 
 enum problem_place { PROBLEM_IN_BODY, PROBLEM_IN_QUERY, PROBLEM_IN_HEADER };
 
 struct problem_error {
-    const char *field;    /* A field, a parameter or a header. */
-    struct slice element; /* Within an object field; empty: the field. */
-    struct slice pointer; /* JSON pointer to go on with; empty: none. */
+    const char *field;    /* It names a field, a parameter or a header. */
+    struct slice element; /* It names a member of the field; empty: the whole field is meant. */
+    struct slice pointer; /* This JSON pointer leads further into it, and may be empty. */
     const char *text;
     enum problem_place place;
 };
 
 struct problem_warnings {
     struct slice fields[PROBLEM_WARNINGS_MAX];
-    const char *similar[PROBLEM_WARNINGS_MAX]; /* Maybe meant; NULL: nothing. */
+    /* The client may have meant these; NULL: no name is similar. */
+    const char *similar[PROBLEM_WARNINGS_MAX];
     unsigned count;
 };
 
 struct problem {
     int status;           /* 0: no problem so far. */
-    const char *code;     /* For programs. */
-    const char *detail;   /* For people; NULL: the first error. */
-    unsigned retry_after; /* Seconds; 0: no such header. */
+    const char *code;     /* Programs read the code. */
+    const char *detail;   /* People read the detail; NULL: the first error is used. */
+    unsigned retry_after; /* It is in seconds; 0: the header is left out. */
     bool close;           /* The connection cannot go on. */
     struct problem_error errors[PROBLEM_ERRORS_MAX];
     unsigned error_count;
-    struct problem_warnings warnings; /* They alone are no problem. */
+    struct problem_warnings warnings; /* Warnings alone are no problem. */
 };
 
 /* Sets status and code, and the detail. The first call wins. */
@@ -68,7 +69,7 @@ void problem_field(struct problem *problem, const char *field,
                    const char *text);
 void problem_element(struct problem *problem, const char *field,
                      struct slice element, const char *text);
-/* The same with a JSON pointer into the field. */
+/* Does the same with a JSON pointer into the field. */
 void problem_pointer(struct problem *problem, const char *field,
                      struct slice pointer, const char *text);
 void problem_parameter(struct problem *problem, const char *name,
@@ -83,7 +84,7 @@ void problem_not_built(struct problem *problem, const char *field);
 void problem_warn(struct problem *problem, struct slice field,
                   const char *similar);
 
-/* The one table from our codes to HTTP. `field` and `detail` may be NULL. */
+/* Maps an ERR_* code to its HTTP status and text. `field` and `detail` may be NULL. */
 void problem_from_code(struct problem *problem, int code, const char *field,
                        const char *detail);
 
@@ -95,7 +96,7 @@ void problem_write(const struct problem *problem, struct slice instance,
 void problem_write_warnings(const struct problem_warnings *warnings,
                             struct json_writer *json);
 
-/* The phrase of a status, "Unknown" for what we never send. */
+/* Returns the reason phrase of a status, or "Unknown" for one that is never sent. */
 const char *status_phrase(int status);
 
 #endif

@@ -1,4 +1,4 @@
-/* Publishing. A payload's bytes go in as they are. */
+/* Serves the routes that publish. A payload's bytes are stored as they were sent. */
 #include "http/idempotency_key.h"
 #include "http/identity.h"
 #include "http/resources.h"
@@ -60,7 +60,7 @@ static void on_scheduled(struct request *request,
     request_data_send(request, &json, 201);
 }
 
-/* What the request's traceparent says, be it junk, is no reason to refuse. */
+/* An invalid traceparent is ignored, not refused. */
 struct slice publish_trace(struct request *request)
 {
     struct slice value;

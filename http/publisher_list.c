@@ -1,7 +1,7 @@
-/* GET /api/publishers: filter, order and totals.
+/* Serves GET /api/publishers, with filters, order and totals.
  *
- * A cursor names the place at which a page ended, so that it stays right while
- * publishers come and go: an id, and in another order than theirs the rank. */
+ * A cursor names the place where a page ended, so it stays valid while publishers are created
+ * and deleted. It holds an id and, for any other order, the sort key. */
 #include "http/identity.h"
 #include "http/resources.h"
 

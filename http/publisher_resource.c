@@ -5,7 +5,7 @@
 #include "http/resources.h"
 #include "storage/model/feature_level.h"
 
-/* A secret shows once: in the answer to what has set it. */
+/* A secret is shown once, in the answer to the request that has set it. */
 static void send_one(struct request *request,
                      const struct backend_result *result, int status,
                      bool clear)
@@ -51,7 +51,7 @@ static const char *fault_text(struct request *request,
     return (const char *)kept.data;
 }
 
-/* What delivery would refuse joins what is wrong with the body's form. */
+/* Adds the faults that delivery finds to the errors of the body. */
 static void tell_faults(struct request *request,
                         const struct publisher_options *options,
                         struct problem *problem)
@@ -91,7 +91,7 @@ void publisher_get(struct request *request)
                                request->consistency, id);
 }
 
-/* A secret that the change gives shows in its answer. */
+/* The answer shows a secret that the change sets. */
 void publisher_change(struct request *request)
 {
     const struct backend *backend = request_backend(request);

@@ -1,4 +1,4 @@
-/* The shape of a publisher. */
+/* Writes a publisher as JSON. */
 #include "http/publisher_options.h"
 #include "http/resources.h"
 
@@ -7,12 +7,12 @@
 #include <math.h>
 #include <stdio.h>
 
-/* Why it is in its state, since when, and when it is tried again. */
+/* This says why a publisher is in its state, since when, and when it is tried again. */
 struct standing {
     struct slice reason;
     uint64_t since_ms;
     uint64_t next_ms;
-    const struct attempt *cause; /* Told behind the reason; NULL: none. */
+    const struct attempt *cause; /* It is written after the reason, and may be NULL. */
 };
 
 static uint64_t later(uint64_t a, uint64_t b)

@@ -14,7 +14,7 @@ static int hex_value(uint8_t byte)
     return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
 }
 
-/* `plus`: what a plus stands for. */
+/* A plus sign is decoded as `plus`. */
 static bool decode(struct slice text, uint8_t plus, struct arena *arena,
                    struct slice *ret)
 {
@@ -105,7 +105,7 @@ static void parse_pair(struct slice pair, const char *known,
     const char *text = (const char *)name.data;
     struct slice given;
     bool repeats = false;
-    /* With a NUL in it, it would be taken for what stands before that. */
+    /* A name with a NUL would be taken for the part before the NUL. */
     if (strlen(text) != name.length || !name_is_known(name, known, &repeats))
         problem_parameter(problem, text, "is an unknown query parameter");
     else if (!decode(slice_of(pair.data + skipped, pair.length - skipped), ' ',

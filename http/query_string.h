@@ -1,37 +1,35 @@
-/* query_string.h - the parameters behind the question mark.
+/* query_string.h - parses the parameters of a query.
  *
- * Every parameter must be known to its route and given once, unless the route
- * lets it repeat; values are percent-decoded (a plus is a space). What does not
- * fit is named in the problem. Thread: any. */
+ * The route must know each parameter, which is given once unless the route lets it repeat.
+ * Values are percent-decoded, and a plus is a space. Errors go to the problem. Thread: any. */
 #ifndef POSTOFFICE_HTTP_QUERY_STRING_H
 #define POSTOFFICE_HTTP_QUERY_STRING_H
 
 #include "base/memory.h"
 #include "http/problem.h"
 
-/* Beyond it a request is refused: more than any search needs. */
+/* No search needs more parameters. A request with more is refused. */
 enum { QUERY_PARAMETERS_MAX = 32 };
 
 struct query_string {
     struct {
-        const char *name; /* NUL-terminated, in the arena. */
+        const char *name; /* It ends with a NUL and lives in the arena. */
         struct slice value;
     } parameters[QUERY_PARAMETERS_MAX];
     unsigned count;
 };
 
-/* A segment of a path (RFC 3986, section 2.1); NUL-terminated, in the arena.
- * False: a percent sign without two digits. */
+/* Decodes a segment of a path (RFC 3986, section 2.1) into the arena, with a NUL. Returns false
+ * for a percent sign without two digits. */
 bool percent_decode(struct slice text, struct arena *arena, struct slice *ret);
 
-/* `known`: names, comma separated; one that ends with an asterisk stands for
- * all that begin so, one that ends with a plus may be given several times.
- * Errors go to `problem`. */
+/* `known` lists names, separated by commas. A name that ends with an asterisk is a prefix, and
+ * one that ends with a plus may be repeated. Errors go to `problem`. */
 void query_string_parse(struct slice text, const char *known,
                         struct arena *arena, struct query_string *ret_query,
                         struct problem *problem);
 
-/* False when it is not given. */
+/* Returns false if the parameter is not given. */
 bool query_string_get(const struct query_string *query, const char *name,
                       struct slice *ret_value);
 
@@ -40,8 +38,8 @@ bool query_string_get(const struct query_string *query, const char *name,
 bool query_string_next(const struct query_string *query, const char *name,
                        unsigned *at, struct slice *ret_value);
 
-/* A time; 0 when it is not given. The epoch itself stands for nothing in a
- * search, the moment behind it says the same. */
+/* Reads a time, or 0 if it is not given. The epoch becomes the millisecond after it, because 0
+ * means no limit in a search. */
 void query_string_time(const struct query_string *query, const char *name,
                        uint64_t *ret_ms, struct problem *problem);
 
@@ -50,8 +48,8 @@ void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
 /* Reads a number from 1 to BOUND_LIST_LIMIT, if the parameter is there. */
 void query_string_count(const struct query_string *query, const char *name,
                         uint32_t *count, struct problem *problem);
-/* Lists: `limit` (1 to BOUND_LIST_LIMIT) and `cursor`, an opaque text made by
- * cursor_format(), which knows the kind of list that it is for. */
+/* Lists take `limit`, from 1 to BOUND_LIST_LIMIT, and `cursor`. cursor_format() makes that
+ * opaque text for one kind of list. */
 enum { CURSOR_SIZE = 20, CURSOR_DIGITS = 16 };
 void cursor_format(char text[CURSOR_SIZE], char kind, uint64_t number);
 /* Takes one number, as hexadecimal digits, off the front. */

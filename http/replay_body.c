@@ -1,4 +1,4 @@
-/* The bodies that decide what becomes of messages: retry, discard, replay. */
+/* Parses the request bodies of retry, discard and replay. */
 #include "base/bounds.h"
 #include "http/request_body.h"
 
@@ -20,7 +20,7 @@ void request_body_decision(struct slice body, struct arena *arena,
         body_fields_integer(&fields, "publisher", 1, UINT32_MAX, ret_publisher);
 }
 
-/* A message's id, or a time. */
+/* Reads a message's id or a time. */
 static void read_edge(struct body_fields *fields, const char *name,
                       struct replay_edge *edge)
 {
@@ -32,7 +32,7 @@ static void read_edge(struct body_fields *fields, const char *name,
         edge->timed = body_fields_time(fields, name, BODY_OPTIONAL, &edge->ms);
 }
 
-/* What is waiting is sent anyhow, and what is settled cannot be discarded. */
+/* Waiting messages are sent anyway, and settled ones cannot be discarded. */
 static void read_states(struct body_fields *fields,
                         struct replay_request *request)
 {

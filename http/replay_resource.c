@@ -1,4 +1,4 @@
-/* Replays: what has gone through is sent once more, or the rest discarded. */
+/* Serves replays, which send settled messages again or discard undelivered ones. */
 #include "http/idempotency_key.h"
 #include "http/resources.h"
 
@@ -34,7 +34,8 @@ static void write_states(struct json_writer *json, uint32_t states)
     json_write_end(json, ']');
 }
 
-/* What it was asked for; null: not given, or started by an older version. */
+/* Writes the replay's request. A member is null if it was not given, or an older version started
+ * the replay. */
 static void write_request(struct json_writer *json, const struct replay *replay)
 {
     const struct replay_request *request = &replay->request;
@@ -61,7 +62,7 @@ static void write_request(struct json_writer *json, const struct replay *replay)
     json_write_end(json, '}');
 }
 
-/* How its messages ended; null: it was started by an older version. */
+/* Writes how many messages ended in one way; null if an older version started the replay. */
 static void write_result(struct json_writer *json, const struct replay *replay,
                          const char *name, uint64_t count)
 {
@@ -71,8 +72,7 @@ static void write_result(struct json_writer *json, const struct replay *replay,
         json_member_null(json, name);
 }
 
-/* How many match is known once all were looked at; what was cancelled has
- * looked at all that it ever will. */
+/* The number of matches is known once all messages were examined, or the replay was cancelled. */
 static bool has_matched(const struct replay *replay)
 {
     return replay->state != REPLAY_RUNNING || replay->cursor > replay->upto;
@@ -100,8 +100,8 @@ void replay_write(struct json_writer *json, const struct replay *replay)
     json_member_text_or_null(json, "asked_by", replay->asked_by);
 }
 
-/* A replay goes on as long as its publisher may: what holds that up holds it
- * up. Of the page's publishers it is the one at `*running`. */
+/* Whatever holds up the publisher holds up its replay. `*running` is the index of that publisher
+ * in the result. */
 static void write_publisher_state(struct json_writer *json,
                                   const struct backend_result *result,
                                   const struct replay *replay,

@@ -1,4 +1,4 @@
-/* A request's life: it is answered at once or after a wait. */
+/* Answers a request, at once or after it has waited for the backend. */
 #include "http/server_inside.h"
 
 #include "base/certificate.h"
@@ -62,7 +62,6 @@ bool request_find_header(const struct request *request, const char *name,
     return at >= 0;
 }
 
-/* A media type without its parameters. */
 struct slice request_bare_type(const struct request *request)
 {
     struct slice type = request->content_type;
@@ -114,7 +113,7 @@ struct encoder *request_scratch(struct request *request)
 
 /* ---- Answers ---- */
 
-/* Keeps for the log why a request is refused: nothing of what the fields hold. */
+/* Keeps the error's code and the names of its fields for the log, but none of their values. */
 static void keep_refusal(struct request *request, const struct problem *problem)
 {
     enum { NAMED_MAX = 4 };
@@ -130,7 +129,8 @@ static void keep_refusal(struct request *request, const struct problem *problem)
     encoder_close(&fields);
 }
 
-/* "publisher" of "/api/publishers/{id}/pause"; empty: the pattern names nothing. */
+/* Returns "publisher" for "/api/publishers/{id}/pause", or an empty text if the pattern has no
+ * parameter. */
 static struct slice thing_of(const struct route *route)
 {
     const char *end = strstr(route->pattern, "s/{");
@@ -142,8 +142,8 @@ static struct slice thing_of(const struct route *route)
     return slice_of(start, (size_t)(end - start));
 }
 
-/* Names what the path asks for, as it was asked for: so nobody can tell what is not there
- * from what a token may not see. Leaves words about something else. */
+/* Returns the detail of a 404, which repeats the path's name or id. So a caller cannot tell a
+ * missing object from one that its token may not see. A detail about something else stays. */
 static const char *missing_words(struct request *request,
                                  const struct problem *problem)
 {
@@ -235,7 +235,7 @@ void request_problem(const struct request *request,
                     "This Idempotency-Key came with another body less than 24 "
                     "hours ago.");
     problem_from_code(problem, result->code, result->field, result->detail);
-    /* What asks has no body that could be wrong. */
+    /* A GET has no body, so the error is in its query. */
     if (only_reads(request) && problem->error_count > 0)
         problem->errors[0].place = PROBLEM_IN_QUERY;
 }
@@ -266,12 +266,12 @@ uint64_t request_wait(struct request *request, request_finish finish)
     request->finish = finish;
     request->fail = NULL;
     request->ticket = ticket_issue(&request->server->tickets, request);
-    /* There are as many tickets as requests may be under way. */
+    /* There is a ticket for every request that may be in progress. */
     assert(request->ticket != 0);
     return request->ticket;
 }
 
-/* A local answer says how old it is, be it that there is no such thing. */
+/* Local answers, also 404, carry the applied index. */
 static void tell_applied_index(struct request *request,
                                const struct backend_result *result)
 {
@@ -281,8 +281,7 @@ static void tell_applied_index(struct request *request,
                               result->applied_index);
 }
 
-/* What only reads has no outcome that could be unknown: it can be asked
- * again. */
+/* A read has no unknown outcome, because it can be repeated. */
 static int code_of(const struct request *request,
                    const struct backend_result *result)
 {
@@ -305,7 +304,7 @@ bool request_finish_with(struct request *request, struct backend_result *result)
 void request_give_up(struct request *request)
 {
     struct problem problem = {0};
-    /* Who is parked waits for nobody's answer: it was not done. */
+    /* A request that waits for a leader was certainly not carried out. */
     bool undone = only_reads(request) || request->finish == NULL;
     request_end_wait(request);
     problem_from_code(&problem, undone ? ERR_UNAVAILABLE : ERR_UNKNOWN_OUTCOME,

@@ -1,8 +1,7 @@
-/* request_body.h - the bodies of requests, as plain structs.
+/* request_body.h - parses the bodies of requests into plain structs.
  *
- * Each function adds what is wrong to `problem`; the result is meant to be
- * used only when problem->status stayed 0. Texts borrow from the body or live
- * in the arena. No I/O. Thread: any. */
+ * Each function adds errors to `problem`. Its result is valid only if problem->status stays 0.
+ * Texts borrow from the body or live in the arena. No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_REQUEST_BODY_H
 #define POSTOFFICE_HTTP_REQUEST_BODY_H
 
@@ -10,7 +9,7 @@
 #include "http/body_fields.h"
 
 struct body_limits {
-    size_t message_bytes_max; /* Payload, attributes and key of one. */
+    size_t message_bytes_max; /* It limits the payload, attributes and key of one message. */
     uint32_t bulk_messages_max;
 };
 
@@ -29,17 +28,17 @@ void request_body_publisher(struct slice body, struct arena *arena,
 void request_body_publisher_change(struct slice body, struct arena *arena,
                                    struct problem *problem,
                                    struct backend_publisher_change *ret_change);
-/* `reason`; empty when it is not given. */
+/* Reads `reason`, which is empty if it is not given. */
 void request_body_pause(struct slice body, struct arena *arena,
                         struct problem *problem, struct slice *ret_reason);
-/* A route that needs to know nothing more. */
+/* Checks the body of a route that has no fields. */
 void request_body_none(struct slice body, struct arena *arena,
                        struct problem *problem);
 
-/* `publisher`; 0 when it is not given. */
+/* Reads `publisher`, which is 0 if it is not given. */
 void request_body_decision(struct slice body, struct arena *arena,
                            struct problem *problem, uint32_t *ret_publisher);
-/* What the class of a failure can be. */
+/* A failure has one of these classes. */
 #define REQUEST_CLASSES                                                        \
     "timeout, connect, dns, tls, policy, http_1xx, http_3xx, http_4xx, "       \
     "http_5xx, protocol or expired"
@@ -47,15 +46,15 @@ void request_body_replay(struct slice body, struct arena *arena,
                          struct problem *problem,
                          struct backend_replay *ret_replay);
 
-/* Its digest is the backend's to make. */
+/* Reads a new token. The backend makes its digest. */
 void request_body_token(struct slice body, struct arena *arena,
                         struct problem *problem, struct token *ret_token);
 
-/* Whether the time at which a message is due must be given. */
+/* This says whether `schedule_at` is required. */
 enum body_schedule { BODY_NOW_OR_LATER, BODY_LATER };
 
-/* One message; `ret_message` is what ret_publish points to. Attributes are
- * encoded onto `attributes`. */
+/* Reads one message into `ret_message`, to which `ret_publish` points. It encodes the attributes
+ * onto `attributes`. */
 void request_body_message(struct slice body, enum body_schedule schedule,
                           const struct body_limits *limits, struct arena *arena,
                           struct encoder *attributes, struct problem *problem,
@@ -67,26 +66,26 @@ void request_body_test(struct slice body, const struct body_limits *limits,
                        struct arena *arena, struct problem *problem,
                        struct message *ret_message);
 
-/* One line of application/x-ndjson, a message that may be due later. What it
- * does not know is an error. */
+/* Reads one line of application/x-ndjson: a message, which may be scheduled. Unknown fields are
+ * errors. */
 void request_body_line(struct slice line, const struct body_limits *limits,
                        struct arena *arena, struct encoder *attributes,
                        struct problem *problem, struct message *ret_message,
                        struct backend_publish *ret_publish);
-/* Takes the next line that is not blank off the body; false: there is none. */
+/* Removes the next line that is not blank from the body. Returns false if there is none. */
 bool request_body_next_line(struct slice *body, struct slice *ret_line);
 
-/* A list of payloads that share topic, attributes, key and time; they live
- * in the arena. Too many: 406. */
+/* Reads a list of payloads that share topic, attributes, key and time. The messages live in the
+ * arena. Too many of them get 406. */
 void request_body_bulk(struct slice body, const struct body_limits *limits,
                        struct arena *arena, struct encoder *attributes,
                        struct problem *problem,
                        struct backend_publish *ret_publish);
 
-/* `to`, a node id; 0 when it is not given or the body is empty. */
+/* Reads the node id `to`, which is 0 if it is not given. */
 void request_body_transfer(struct slice body, struct arena *arena,
                            struct problem *problem, uint32_t *ret_to);
-/* `raft`, HOST:PORT, and `id`, which may be missing (0). */
+/* Reads the address `raft`, and `id`, which is 0 if it is not given. */
 void request_body_member(struct slice body, struct arena *arena,
                          struct problem *problem, uint32_t *ret_id,
                          struct slice *ret_address);

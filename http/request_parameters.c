@@ -1,4 +1,4 @@
-/* What requests say outside their bodies: ids in the path, pages of lists. */
+/* Reads ids from the path, and the pages of lists from the query. */
 #include "http/request.h"
 
 static bool id_parse(struct slice text, uint64_t *ret_id)

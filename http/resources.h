@@ -1,13 +1,12 @@
-/* resources.h - who answers what: the handlers of the route table.
- * One file per resource. Thread: the loop. */
+/* resources.h - declares the handlers of the route table. Each resource has a file.
+ * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_RESOURCES_H
 #define POSTOFFICE_HTTP_RESOURCES_H
 
 #include "http/attempt_write.h"
 #include "http/request.h"
 
-/* All routes of the API, ended by a NULL method. Those that this version
- * does not have yet are listed without handler and answer 501. */
+/* This is the table of all routes. It ends with a NULL method. */
 extern const struct route http_routes[];
 
 /* topic_resource.c */
@@ -96,44 +95,45 @@ void page_licences(struct request *request);
 /* ---- Shapes that resources share ---- */
 
 void topic_write(struct json_writer *json, const struct topic *topic);
-/* The members of a replay, save for its topic and what holds it up. */
+/* Writes the members of a replay, except its topic and its publisher's state. */
 void replay_write(struct json_writer *json, const struct replay *replay);
-/* Without what could be presented. */
+/* Writes a token without its secret and its digest. */
 void token_write(struct json_writer *json, const struct token *token);
-/* The member `topics`: a list, or null for all. */
+/* Writes the member `topics`: a list, or null for all topics. */
 void token_topics_write(struct json_writer *json, struct slice topics);
 
-/* publisher_write.c: a member with two decimals. */
+/* Writes a member with two decimals (publisher_write.c). */
 void rate_write(struct json_writer *json, const char *name, double rate);
-/* publisher_write.c: the members of a publisher. `clear`: with its secret. */
+/* Writes the members of a publisher; with `clear`, also its secret. */
 void publisher_write(struct json_writer *json,
                      const struct backend_result *result, uint32_t index,
                      bool clear);
-/* Of them: whether it delivers, and if not, why, since when and how long. */
+/* Writes only those members that say whether it delivers, and otherwise why not and for how
+ * long. */
 void publisher_write_state(struct json_writer *json,
                            const struct backend_result *result, uint32_t index);
 const char *publisher_state(const struct publisher_view *view,
                             const struct publisher_activity *activity,
                             uint64_t now_ms);
-/* publish_resource.c: the members `id` and `public_id`. */
+/* Writes the members `id` and `public_id` (publish_resource.c). */
 void publish_write_ids(struct json_writer *json,
                        const struct id_spaces *id_spaces, uint64_t id);
-/* The request's traceparent, for all that it publishes; empty: none. */
+/* Returns the request's valid traceparent, or an empty text. */
 struct slice publish_trace(struct request *request);
-/* explanation_write.c: explanations[index], one object. */
+/* Writes one of the result's explanations as an object (explanation_write.c). */
 void explanation_write(struct json_writer *json,
                        const struct backend_result *result, uint32_t index);
-/* message_write.c: messages[index], one object. */
+/* message_write() writes one of the result's messages as an object, in one of these forms. */
 enum message_depth {
-    MESSAGE_WHOLE,  /* The only one, with what explains its deliveries. */
-    MESSAGE_LISTED, /* A preview; deliveries without history and explanation. */
+    MESSAGE_WHOLE,  /* It has the payload, and the history and explanation of each delivery. */
+    MESSAGE_LISTED, /* It has a preview, and deliveries without history and explanation. */
 };
 void message_write(struct json_writer *json,
                    const struct backend_result *result, uint32_t index,
                    enum message_depth depth, enum role reader);
 
-/* The path's parameter as a message's id: by number, or by public id when it
- * is of this cluster. False: the request has been answered. */
+/* Reads the path's parameter as a message's id, or as a public id of this cluster. Returns false
+ * if the request has been answered. */
 bool message_id_parameter(struct request *request, uint64_t *ret_id);
 
 #endif

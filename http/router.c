@@ -8,8 +8,8 @@ bool route_is_page(const struct route *route)
            strcmp(route->parameters, ROUTE_OF_PAGE) == 0;
 }
 
-/* Takes the next segment off the path; length 0: there is none. Empty segments are
- * skipped: clients make them of a base URL that ends with a slash. */
+/* Removes the next segment from the path, and returns an empty text at the end. It skips empty
+ * segments, which clients make from a base URL that ends with a slash. */
 static struct slice next_segment(struct slice *path)
 {
     size_t start = 0;
@@ -23,7 +23,7 @@ static struct slice next_segment(struct slice *path)
     return segment;
 }
 
-/* Whether the pattern fits; the segment that a parameter stands for. */
+/* Returns whether the pattern matches the path, and finds the parameter's segment. */
 static bool pattern_fits(const char *pattern, struct slice path,
                          struct slice *ret_parameter)
 {
@@ -55,7 +55,7 @@ static void allow_add(struct router_match *match, const char *method)
     memcpy(match->allow + length, method, strnlen(method, room - 1) + 1);
 }
 
-/* Among the routes of one pattern, the one with this method. */
+/* Finds the route with this method among those of one pattern. */
 static enum router_verdict choose_method(const struct route *routes,
                                          const char *pattern,
                                          struct slice method,
@@ -82,7 +82,8 @@ enum router_verdict router_find(const struct route *routes, struct slice method,
                                 struct slice path,
                                 struct router_match *ret_match)
 {
-    /* A whole URL (RFC 9112, section 3.2.2) loses its authority: there is one host here. */
+    /* The authority of an absolute URL (RFC 9112, section 3.2.2) is ignored, because there is
+     * only one host. */
     if (endpoint_take_scheme(&path) != 0) {
         size_t authority = endpoint_authority_length(path);
         path = slice_of(path.data + authority, path.length - authority);

@@ -1,9 +1,8 @@
-/* router.h - from method and path to the one who answers.
+/* router.h - finds the route of a method and a path.
  *
- * A pattern is a path in which a segment `{...}` stands for any one segment.
- * The first pattern of the table that fits the path wins, so literal paths
- * stand before patterns with parameters. GET also serves HEAD; one trailing
- * slash is the same route. No I/O. Thread: any. */
+ * In a pattern, a segment `{...}` matches any one segment. The first matching pattern of the
+ * table wins, so literal paths come before patterns with parameters. GET also serves HEAD, and
+ * extra slashes are ignored. No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_ROUTER_H
 #define POSTOFFICE_HTTP_ROUTER_H
 
@@ -13,25 +12,25 @@
 
 struct request;
 
-/* What a caller must have the right to (identity.h tells which role has
- * which). */
+/* A route needs one of these rights. identity.h says which role has which. */
 enum route_right {
-    RIGHT_ADMIN, /* First: a row that says nothing is not open. */
+    RIGHT_ADMIN, /* It is the default, so that a route without a right is not open. */
     RIGHT_OPERATE,
     RIGHT_READ,
     RIGHT_PUBLISH,
-    RIGHT_NONE, /* Open to everybody. */
+    RIGHT_NONE, /* The route is open to everybody. */
 };
 
-/* How it is seen whether a caller who is limited to some topics may. */
+/* This says how a route is checked for a caller that is limited to topics. */
 enum route_reach {
-    REACH_CLUSTER,   /* It is about all topics: only who is not limited. */
+    REACH_CLUSTER,   /* The route is about all topics, so such a caller is refused. */
     REACH_TOPIC,     /* The path names the topic. */
-    REACH_PUBLISHER, /* The path names what is of one topic. */
+    REACH_PUBLISHER, /* The path names something that belongs to one topic. */
     REACH_MESSAGE,
     REACH_REPLAY,
-    REACH_HANDLER, /* The handler asks identity_reaches(): the body names the
-                    * topic, or the answer is a list. */
+    /* The handler calls identity_reaches(), because the body names the topic or the answer is a
+     * list. */
+    REACH_HANDLER,
 };
 
 #define ROUTE_OF_PAGE "*"
@@ -40,8 +39,8 @@ struct route {
     const char *method;
     const char *pattern;
     void (*handle)(struct request *request); /* NULL: not built yet. */
-    /* Query parameters that it knows, comma separated. ROUTE_OF_PAGE: it belongs
-     * to the web admin, not to the API, and its query is the page's business. */
+    /* The route knows these query parameters, separated by commas. With ROUTE_OF_PAGE it is a
+     * page of the web admin, whose script reads the query. */
     const char *parameters;
     bool json;   /* It reads a JSON body. */
     bool leader; /* Only the leader can answer it. */
@@ -54,10 +53,10 @@ bool route_is_page(const struct route *route);
 enum router_verdict { ROUTER_FOUND, ROUTER_METHOD, ROUTER_NONE };
 
 struct router_match {
-    const struct route *route; /* When found. */
-    struct slice parameter;    /* Of the path; empty when there is none. */
-    bool head;                 /* HEAD, served by GET. */
-    char allow[64];            /* When the method does not fit. */
+    const struct route *route; /* It is set if a route was found. */
+    struct slice parameter;    /* It is the path's parameter, or empty. */
+    bool head;                 /* The method is HEAD, which the GET route serves. */
+    char allow[64];            /* It lists the allowed methods if the method does not match. */
 };
 
 /* `routes` ends with a NULL method. */

@@ -6,8 +6,7 @@
             REACH_CLUSTER                                                      \
     }
 
-/* Literal paths stand before patterns that would fit them too; the busiest
- * stand first. */
+/* Literal paths come before patterns that would match them, too. The busiest routes come first. */
 const struct route http_routes[] = {
     {"POST", "/api/messages", message_publish, "", true, true, RIGHT_PUBLISH,
      REACH_HANDLER},
@@ -124,7 +123,7 @@ const struct route http_routes[] = {
     {"GET", "/openapi.json", openapi_get, "", false, false, RIGHT_NONE,
      REACH_CLUSTER},
 
-    /* {id} and {name} stand for `new`, too. */
+    /* {id} and {name} also match `new`. */
     PAGE("/", page_get),
     PAGE("/publishers", page_get),
     PAGE("/publishers/{id}", page_get),

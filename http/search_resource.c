@@ -1,9 +1,7 @@
-/* Searches: what is asked for, and pages of messages.
+/* Serves GET /api/messages: it reads a search, and writes a page of messages.
  *
- * A cursor holds the place where the next page goes on and stands for its
- * search alone: it carries a hash of all that was asked, so that a cursor
- * under another question is refused and does not answer a question that nobody
- * has asked. */
+ * A cursor holds the place where the next page begins, and a hash of the search. So a cursor
+ * that is used with another search is refused. */
 #include "http/identity.h"
 #include "http/resources.h"
 
@@ -128,7 +126,7 @@ static bool is_of_page(const char *name)
            strcmp(name, "consistency") == 0 || strcmp(name, "deliveries") == 0;
 }
 
-/* Of what is asked for, in any order. */
+/* Returns a hash of the search's parameters, whatever their order. */
 static uint64_t search_hash(struct request *request)
 {
     const struct query_string *query = &request->query;

@@ -1,5 +1,4 @@
-/* The server's life: clients are let in, the certificate is exchanged, and an end lets what
- * is under way finish.
+/* Opens and closes the server, accepts clients and reloads the certificate.
  *
  *     OPEN --close--> CLOSING --threads and jobs have ended--> FINISHING --> freed */
 #include "http/server_inside.h"
@@ -21,12 +20,12 @@
 
 enum {
     TICK_MS = 100,
-    /* Proxies take a connection for dead after a minute, some sooner. */
+    /* Proxies close a silent connection after a minute, some sooner. */
     HEARTBEAT_MS = 15000,
-    REFUSED_LOG_MS = 10000, /* Between two lines about clients without room. */
-    /* What answers may occupy until their clients have taken them. */
+    REFUSED_LOG_MS = 10000, /* Refused clients are logged at most this often. */
+    /* Answers that clients have not read yet may take so much memory. */
     ANSWERS_BYTES_MAX = 512 * 1024 * 1024,
-    DEFAULT_THREADS_MAX = 4, /* So many bring more than the loop can take. */
+    DEFAULT_THREADS_MAX = 4, /* So many threads bring more requests than the loop can handle. */
 };
 
 /* A node that was removed waits for no leader. It ends the connection, so that the client
@@ -79,7 +78,7 @@ static void log_refused(struct http_server *server, uint64_t now_ms)
 
 static void finish(struct http_server *server);
 
-/* The timer rests while there is no client. */
+/* The timer stops while there is no client. */
 static void on_tick(uv_timer_t *timer)
 {
     struct http_server *server = timer->data;
@@ -231,7 +230,7 @@ int http_server_open(uv_loop_t *loop, const struct http_options *options,
                      const struct backend *backend,
                      struct http_server **ret_server, struct error *error)
 {
-    /* A write to a client that has gone is an error, not the process's end. */
+    /* A write to a client that has gone must fail instead of ending the process. */
     signal(SIGPIPE, SIG_IGN);
     struct http_server *server = server_new(loop, options, backend);
     server->ports =

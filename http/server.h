@@ -14,75 +14,73 @@
 struct http_server;
 
 struct http_options {
-    const char *const *listen; /* HOST:PORT each; [v6]:PORT too. Of a name all
-                                * its addresses. */
+    const char *const *listen; /* Each is HOST:PORT or [v6]:PORT. A name means all its addresses. */
     uint32_t listen_count;
     bool local; /* All of them are on loopback (origin.h). */
-    /* The node's URL for others; NULL: none. It must live as long as the
-     * server. */
+    /* Others reach the node at this URL, which may be NULL. It must live as long as the server. */
     const char *advertised;
-    /* Web pages of these origins may read and publish (cors.h). As `advertised`. */
+    /* Web pages of these origins may read and publish (cors.h). They must live as long as the
+     * server. */
     const char *const *cors_origins;
     uint32_t cors_count;
-    const char *cluster_name; /* For people; NULL: none. As `advertised`. */
-    size_t body_bytes_max;    /* Larger bodies: 413. */
-    size_t message_bytes_max; /* Payload, attributes and key of one: 413. */
+    /* The web admin shows this name, which may be NULL. It must live as long as the server. */
+    const char *cluster_name;
+    size_t body_bytes_max;    /* Larger bodies get 413. */
+    size_t message_bytes_max; /* A message with a larger payload, attributes and key gets 413. */
     uint32_t bulk_messages_max;
     uint32_t connections_max;
     uint32_t threads;        /* 0: half of the cores, 1 to 4. */
     bool http2;              /* It is offered with TLS. */
-    uint32_t leader_wait_ms; /* How long a request may wait for a leader before
-                              * it is answered 503; 0: not at all. */
-    /* PEM files; NULL: no TLS. They must live as long as the server. */
+    /* A request waits so long for a leader before it gets 503; 0: it does not wait. */
+    uint32_t leader_wait_ms;
+    /* These are PEM files, or NULL without TLS. The names must live as long as the server. */
     const char *tls_certificate_file;
     const char *tls_key_file;
-    uint32_t idle_ms;      /* A connection without request; 0: the default. */
-    uint32_t heartbeat_ms; /* Of streams of events; 0: the default. */
-    uint32_t slow_ms; /* Until a request or its answer must go on at a least
-                       * rate; 0: the default (patience.h). */
-    size_t answers_bytes_max; /* Of answers that are not taken; 0: the
-                               * default. */
+    uint32_t idle_ms;      /* An idle connection is closed after this time; 0: the default applies. */
+    /* Streams of events send a comment this often; 0: the default applies. */
+    uint32_t heartbeat_ms;
+    /* After this time a minimum rate applies (timeouts.h); 0: the default applies. */
+    uint32_t slow_ms;
+    size_t answers_bytes_max; /* Unread answers may take so much memory; 0: the default applies. */
 };
 
-/* Binds and listens; the process ignores SIGPIPE from then on. Errors name
- * the address. The backend's table is copied; its done() is http_server_done
- * with the server as context. */
+/* Binds and listens. The process ignores SIGPIPE from then on. Errors name the address. The
+ * backend's table is copied, and the backend reports its results to http_server_done(). */
 int http_server_open(uv_loop_t *loop, const struct http_options *options,
                      const struct backend *backend,
                      struct http_server **ret_server, struct error *error);
 
-/* The result of an asynchronous operation of the backend. */
+/* Takes the result of an asynchronous operation of the backend. */
 void http_server_done(void *server, const struct backend_result *result);
 
-/* A request that another node has sent on, as http/forward.h encodes it; it is
- * not sent on again. The encoded answer comes through done(), exactly once,
- * maybe before this returns; its bytes are borrowed. */
+/* Serves a request that another node has forwarded (http/forward.h), and never forwards it
+ * again. done() gets the encoded answer exactly once, maybe before this returns, and borrows its
+ * bytes. */
 typedef void (*http_served)(void *context, uint64_t id, struct slice answer);
 void http_server_serve(struct http_server *server, struct slice request,
                        http_served done, void *context, uint64_t id);
 
-/* Tells whoever follows GET /api/events. The texts are copied. */
+/* Sends an event to the clients of GET /api/events. The texts are copied. */
 void http_server_event(struct http_server *server,
                        const struct backend_event *event);
 
-/* The port that listener `index` is bound to (for port 0). */
+/* Returns the port of listener `index`, which the system has chosen if the address had port 0. */
 uint16_t http_server_port(const struct http_server *server, uint32_t index);
 
 /* Returns when the server's certificate expires, in seconds since the epoch; 0 without TLS. */
 uint64_t http_server_certificate_expires_s(const struct http_server *server);
 
-/* Reads the certificate and its key anew, off the loop. If they cannot be used
- * that is logged, and those from before stay. Nothing without TLS. */
+/* Reads the certificate and its key again, on another thread. If they are invalid, it logs that
+ * and keeps the old ones. Without TLS it does nothing. */
 void http_server_reload(struct http_server *server);
 
-/* Goes on answering, but ends each connection behind its next answer, so that
- * clients connect anew, to another node where a balancer sends them there. */
+/* Keeps answering, but closes each connection after its next answer. Clients then reconnect, and
+ * a load balancer sends them to another node. */
 void http_server_begin_shutdown(struct http_server *server);
 
-/* Takes no new connection and closes idle ones; what is under way may end for
- * up to `grace_ms`, then connections are cut; then frees itself and calls
- * done (may be NULL). Results of the backend that come later must not be
- * handed in any more. */
+/* Stops accepting, and closes idle connections. Requests in progress have `grace_ms` to finish
+ * before their connections are cut. The server then frees itself and calls done(), which may be
+ * NULL. The backend must report no results after that. */
 void http_server_close(struct http_server *server, uint32_t grace_ms,
                        void (*done)(void *context), void *context);
 

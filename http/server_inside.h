@@ -21,11 +21,11 @@
 #include "http/traffic.h"
 
 enum {
-    /* Connections and requests beyond the bounds of clients that are read all the same:
-     * probes and metrics are answered there, others are told to come back. */
+    /* So many connections and requests are read beyond the limits. Probes and metrics among them
+     * are answered, and the others get 503. */
     SPARE_CONNECTIONS = 32,
     SPARE_REQUESTS = 1024,
-    /* Requests that other nodes have sent on, under way at once. */
+    /* So many forwarded requests may be in progress. */
     FORWARDED_MAX = 4096,
 };
 
@@ -45,18 +45,18 @@ struct http_server {
 
     struct ssl_ctx_st *tls; /* NULL: none. */
     struct listeners listeners;
-    uint16_t *ports;              /* By the addresses of the options. */
+    uint16_t *ports;              /* There is one for each address of the options. */
     struct http_threads *threads; /* NULL once they have ended. */
-    uint64_t refused_count;       /* Clients that found no room. */
-    uint64_t refused_logged;      /* Of them, in the log. */
+    uint64_t refused_count;       /* So many clients were refused because the node was full. */
+    uint64_t refused_logged;      /* So many of them were logged. */
     uint64_t refused_logged_ms;
-    uint32_t jobs; /* On libuv's threads. */
+    uint32_t jobs; /* So many jobs run on libuv's threads. */
 
-    struct request_list requests; /* Of clients, under way. */
+    struct request_list requests; /* These requests of clients are in progress. */
     struct request_list answered; /* They are freed at the end of the turn. */
-    uint32_t request_count;       /* In both. */
+    uint32_t request_count;       /* It counts both lists. */
     uint32_t requests_max;
-    struct request_list forwarded; /* Requests that other nodes sent on. */
+    struct request_list forwarded; /* Other nodes have forwarded these. */
     uint32_t forwarded_count;
     struct ticket_table tickets;
     struct park park;
@@ -64,8 +64,8 @@ struct http_server {
     struct traffic traffic;
     struct log_throttle ignored_fields;
     struct encoder scratch;
-    struct gzip *gzip;    /* For small answers; NULL until there is one. */
-    size_t packing_bytes; /* Of large answers (compression.h). */
+    struct gzip *gzip;    /* It compresses small answers, and is NULL until the first one. */
+    size_t packing_bytes; /* So many bytes of large answers are being compressed (compression.h). */
     uint64_t id_seed;
     uint64_t id_count;
 
@@ -76,27 +76,28 @@ struct http_server {
 };
 
 /* dispatch.c */
-/* Finds the route and has the request answered. */
+/* Finds the route, checks the request and calls its handler. */
 void dispatch(struct request *request);
-/* One that has waited for a leader: what was checked is not checked again. */
+/* Calls the handler again after a wait for a leader, without the checks. */
 void dispatch_again(struct request *request);
 
 /* request.c, for the sources of requests */
-/* Sets what follows from the method, the target and the fields, which must be there. */
+/* Sets the members that follow from the method, the target and the fields. The caller has set
+ * the fields. */
 void request_begin(struct request *request, struct slice method,
                    struct slice target);
 /* Voids its ticket, if it has one. */
 void request_end_wait(struct request *request);
-/* Ends its wait, and calls `finish` if the result is good. Otherwise returns false, with
- * the code that the request is to be answered for. */
+/* Ends the request's wait, and calls finish() if the result is a success. Otherwise it returns
+ * false, and the result has the code to answer with. */
 bool request_finish_with(struct request *request,
                          struct backend_result *result);
-/* Answers a request that waits, since nobody is going to. */
+/* Answers a waiting request whose result will not come. */
 void request_give_up(struct request *request);
 void request_close(struct request *request);
 
 /* answer.c */
-/* Logs and counts it. Status 0: its client has gone. */
+/* Logs and counts the request. Status 0 means that its client has gone. */
 void request_answered(struct request *request, int status);
 
 #endif

@@ -9,7 +9,7 @@
 #define NAME_START "postoffice-session-"
 enum { NAME_SIZE = sizeof NAME_START - 1 + BACKEND_CLUSTER_ID_SIZE };
 
-/* False: the cluster has no id yet. */
+/* Returns false if the cluster has no id yet. */
 static bool write_name(const struct request *request, char name[NAME_SIZE])
 {
     const struct backend *backend = request_backend(request);
@@ -54,8 +54,7 @@ bool session_cookie_find(const struct request *request,
     return false;
 }
 
-/* A proxy may end TLS: then only the browser knows that there is any, and says
- * so in Origin. */
+/* If a proxy terminates TLS, only the browser's Origin shows that TLS is used. */
 static bool is_secure(const struct request *request)
 {
     struct slice origin;

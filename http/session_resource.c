@@ -1,11 +1,11 @@
-/* Signing in to the web admin: a token is exchanged for a cookie. */
+/* Signs people in to the web admin, by exchanging a token for a cookie. */
 #include "http/body_fields.h"
 #include "http/identity.h"
 #include "http/resources.h"
 #include "http/server_inside.h"
 #include "http/session_cookie.h"
 
-/* `caller` NULL: nobody is signed in, and a token is needed. */
+/* `caller` is NULL if nobody is signed in and a token is needed. */
 static void send_session(struct request *request,
                          const struct backend_caller *caller)
 {
@@ -60,7 +60,7 @@ static void sign_in(struct request *request, struct slice token)
         identity_refuse_token(request);
         return;
     }
-    /* Where no token is needed there is nothing to sign in to. */
+    /* A node that needs no token makes no session. */
     if (caller.kind != CALLER_ANONYMOUS &&
         backend->session_make(backend->context, token, session))
         session_cookie_set(request, session);

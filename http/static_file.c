@@ -21,7 +21,7 @@ const char *static_file_tag(struct static_file *file)
     return file->tag;
 }
 
-/* Tags are compared weakly: what is compressed has W/ before ours. */
+/* Tags are compared weakly, because the tag of a compressed file begins with W/. */
 static bool client_has(const struct request *request, const char *tag)
 {
     struct slice list;
@@ -37,7 +37,7 @@ void static_file_send(struct request *request, struct static_file *file,
     bool gzip = file->gzip_start != NULL &&
                 request_find_header(request, "accept-encoding", &accepted) &&
                 header_accepts_gzip(accepted);
-    /* One tag is not to stand for two sequences of bytes, unless weakly. */
+    /* Only a weak tag may stand for both the plain and the compressed bytes. */
     snprintf(tag, sizeof tag, "W/\"%s\"", static_file_tag(file));
     request_header(
         request, "etag",

@@ -1,4 +1,4 @@
-/* GET /api/stats: what went through, point by point, for charts. */
+/* Serves GET /api/stats, the points for charts. */
 #include "http/event_text.h"
 #include "http/identity.h"
 #include "http/resources.h"
@@ -16,8 +16,8 @@ static void read_step(const struct request *request, uint32_t *ret_seconds,
         problem_parameter(problem, "step", "is invalid: 1 or 60 (seconds)");
 }
 
-/* A caller who is limited to topics sees the points of these. A publisher
- * outside of them is not found, as if there were none. */
+/* A caller that is limited to topics sees only their points. A publisher of another topic is not
+ * found. */
 static void check_reach(const struct request *request,
                         const struct backend_stats_query *query,
                         struct problem *problem)

@@ -12,7 +12,7 @@ struct http_threads {
     struct threads_events events;
     /* It is active while an outbox is filled, so that the loop does not sleep first. */
     uv_idle_t idle;
-    uv_check_t check; /* It is sooner if the outbox was filled while polling. */
+    uv_check_t check; /* It runs sooner if the outbox was filled during the poll. */
     struct worker workers[];
 };
 

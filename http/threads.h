@@ -21,14 +21,14 @@ struct threads_options {
     uint32_t connections_max;
     size_t body_bytes_max;
     size_t
-        answers_bytes_max; /* Of answers that their clients have not taken. */
+        answers_bytes_max; /* Unread answers may take so much memory. */
     struct patience patience;
 };
 
 struct threads_events {
     /* A request has come, or the client has taken a part, or it has gone instead. */
     void (*arrived)(void *context, struct exchange *exchange);
-    /* What was given back leaves now: nobody may look at it afterwards. */
+    /* The exchanges that were given back leave now, and must not be read afterwards. */
     void (*leaving)(void *context);
     /* All threads have ended after threads_close(), and the handle is freed. */
     void (*closed)(void *context);
@@ -39,19 +39,19 @@ struct http_threads *threads_open(uv_loop_t *loop,
                                   const struct threads_options *options,
                                   const struct threads_events *events);
 
-/* Prepares a context for the threads; call it once, before its first use. With `http2`
- * it offers HTTP/2. */
+/* Prepares a context for the threads. Call it once, before the context is used. With `http2` it
+ * offers HTTP/2. */
 void threads_prepare_tls(struct ssl_ctx_st *tls, bool http2);
 
-/* Takes the descriptor, and a share of the context; NULL: no TLS. A `spare` connection ends
- * behind its first answer. */
+/* Takes over the descriptor and a reference to the context, which is NULL without TLS. A `spare`
+ * connection ends after its first answer. */
 void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls,
                    bool spare);
 
 /* A connection counts until the loop has given back all of its exchanges. */
 uint32_t threads_connection_count(const struct http_threads *threads);
 
-/* From now on each connection ends behind its next answer. */
+/* From now on each connection ends after its next answer. */
 void threads_begin_shutdown(struct http_threads *threads);
 /* Ends idle connections at once, and all others a moment after `deadline_ms` (clock_ms()).
  * By then the loop should have answered what it has. */

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A client that offers none of ours is served HTTP/1.1, as one that offers nothing. */
+/* A client that offers no known protocol gets HTTP/1.1, like one that offers none. */
 static int choose_protocol(SSL *ssl, const unsigned char **out,
                            unsigned char *out_length, const unsigned char *in,
                            unsigned in_length, void *offered)
@@ -34,8 +34,7 @@ int tls_load(const char *certificate_file, const char *key_file,
     if (tls == NULL)
         return certificate_error(error, "begin with", certificate_file);
     SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-    /* A client that asks for handshake after handshake would cost us much and
-     * itself little. */
+    /* Renegotiations would cost the server much and the client little. */
     SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION |
                                  SSL_OP_CIPHER_SERVER_PREFERENCE);
     /* Idle connections need no buffers. */
@@ -63,7 +62,7 @@ void tls_free(struct ssl_ctx_st *context)
 /* ---- On the pool ---- */
 
 struct loading {
-    uv_work_t work; /* First: its callbacks give it back. */
+    uv_work_t work; /* It comes first, because its callbacks cast it. */
     const char *certificate_file;
     const char *key_file;
     tls_loaded done;

@@ -1,4 +1,4 @@
-/* The body that asks for a token. */
+/* Parses the request body that creates a token. */
 #include "base/bounds.h"
 #include "http/request_body.h"
 
@@ -35,7 +35,8 @@ void request_body_token(struct slice body, struct arena *arena,
                                   BOUND_TOKEN_NAME, &ret_token->name);
     body_fields_forbid_dots(&fields, "name", ret_token->name);
     read_role(&fields, &ret_token->role);
-    /* A program that has found no topics does not mean all of them. */
+    /* An empty list is refused, because a program that has found no topics does not mean all of
+     * them. */
     if (body_fields_list(&fields, "topics", &topics, &ret_token->topics) &&
         ret_token->topics.length == 0)
         problem_field(problem, "topics",

@@ -1,4 +1,4 @@
-/* The cluster's tokens. */
+/* Creates, lists and revokes the cluster's tokens. */
 #include "http/resources.h"
 
 void token_topics_write(struct json_writer *json, struct slice topics)
@@ -30,7 +30,7 @@ void token_write(struct json_writer *json, const struct token *token)
     json_write_end(json, '}');
 }
 
-/* The one time that it is told. */
+/* Only this answer shows the secret. */
 static void on_created(struct request *request,
                        const struct backend_result *result)
 {
@@ -48,7 +48,7 @@ void token_create(struct request *request)
     struct problem problem = {0};
     struct token token;
     request_body_token(request->body, &request->arena, &problem, &token);
-    /* From the first one on every request needs one. */
+    /* Once a token exists every request needs one, so the first must be an admin's. */
     if (problem.status == 0 && request->caller.kind == CALLER_ANONYMOUS &&
         token.role != ROLE_ADMIN)
         problem_field(&problem, "role",

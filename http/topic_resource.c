@@ -13,7 +13,7 @@ static void write_indexed(struct json_writer *json, struct slice list)
     json_write_end(json, ']');
 }
 
-/* `messages` counts what can be found: what retention has removed is gone. */
+/* `messages` does not count those that retention has removed. */
 static void write_members(struct json_writer *json, const struct topic *topic)
 {
     struct arena arena = {0};
@@ -62,7 +62,7 @@ void topic_write(struct json_writer *json, const struct topic *topic)
     json_write_end(json, '}');
 }
 
-/* A topic as it is now: with what comes in. */
+/* Writes a topic with its recovery and its current rate. */
 static void write_live(struct json_writer *json,
                        const struct backend_result *result, uint32_t index)
 {

@@ -8,7 +8,7 @@ enum {
     SPAN_AT = TRACE_AT + TRACE_DIGITS + 1,
     SPAN_DIGITS = 16,
     FLAGS_AT = SPAN_AT + SPAN_DIGITS + 1,
-    FLAG_SAMPLED = 1, /* The only one of version 00. */
+    FLAG_SAMPLED = 1, /* Version 00 has no other flag. */
 };
 
 static int digit_of(uint8_t byte)

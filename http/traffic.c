@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* From a read out of memory to a wait for a new leader. */
+/* The buckets reach from a read in memory to a wait for a new leader. */
 static const uint32_t bounds_ms[TRAFFIC_BUCKETS] = {
     1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10000};
 
@@ -57,7 +57,7 @@ struct telling {
     struct encoder *out;
 };
 
-/* Up to the labels that all have; more may follow behind a comma. */
+/* Writes the name and the common labels. More labels may follow after a comma. */
 static void say_labels(const struct telling *telling, const char *name,
                        uint32_t index)
 {

@@ -1,10 +1,8 @@
-/* traffic.h - how many requests came by route and class of status, and how
- * long their answers took.
+/* traffic.h - counts requests by route and class of status, and measures their durations.
  *
- * Routes are those of the table, and one more for what has none: so the number
- * of series is bounded by the program, never by what clients send. Requests
- * that another node has sent on are counted there, by route, and here only as
- * a sum. Thread: the loop. */
+ * There is a series for each route of the table, and one for requests without a route. So
+ * clients cannot add series. A forwarded request is counted by route on the node that forwarded
+ * it, and here only in a sum. Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_TRAFFIC_H
 #define POSTOFFICE_HTTP_TRAFFIC_H
 
@@ -13,33 +11,33 @@
 
 enum {
     TRAFFIC_BUCKETS = 12,
-    TRAFFIC_CLASSES = 5, /* 2xx to 5xx, behind those that saw no answer. */
+    TRAFFIC_CLASSES = 5, /* The first class has no answer, and the others are 2xx to 5xx. */
 };
 
 struct traffic_lane {
     uint64_t answers[TRAFFIC_CLASSES];
-    uint64_t buckets[TRAFFIC_BUCKETS]; /* Each for itself, not cumulative. */
-    uint64_t count;                    /* Answered. */
+    uint64_t buckets[TRAFFIC_BUCKETS]; /* They are not cumulative. */
+    uint64_t count;                    /* So many requests were answered. */
     uint64_t sum_us;
 };
 
 struct traffic {
-    const struct route *routes; /* Borrowed; ended by a NULL method. */
+    const struct route *routes; /* The table is borrowed, and ends with a NULL method. */
     uint32_t route_count;
-    struct traffic_lane *lanes; /* By route; one more for none. */
-    uint64_t served;            /* For other nodes. */
+    /* There is one for each route, and one more for requests without a route. */
+    struct traffic_lane *lanes;
+    uint64_t served;            /* So many requests were served for other nodes. */
 };
 
 void traffic_init(struct traffic *traffic, const struct route *routes);
 void traffic_close(struct traffic *traffic);
 
-/* `route` NULL: none was found. Status 0: the client went before its
- * answer. */
+/* `route` is NULL if none was found. Status 0 means that the client left before its answer. */
 void traffic_count(struct traffic *traffic, const struct route *route,
                    int status, uint64_t duration_us);
 
-/* The families http_requests_total, http_request_duration_seconds and
- * http_served_requests_total; a route that was never asked is left out. */
+/* Writes http_requests_total, http_request_duration_seconds and http_served_requests_total.
+ * Routes without requests are left out. */
 void traffic_write(const struct traffic *traffic, struct encoder *out);
 
 #endif

@@ -25,7 +25,7 @@ enum {
     DRAIN_MS = 2000,
 };
 
-/* The state of h2o on this thread. */
+/* This is h2o's state on this thread. */
 static __thread struct {
     struct worker *worker;
     h2o_globalconf_t config;
@@ -341,7 +341,7 @@ void threads_prepare_tls(struct ssl_ctx_st *tls, bool http2)
     SSL_CTX_set_info_callback(tls, on_tls_event);
 }
 
-/* A client that speaks plain HTTP to a port with TLS is told so in plain. */
+/* A client that speaks plain HTTP to a TLS port gets an error in plain HTTP. */
 static void on_first_bytes(h2o_socket_t *socket, const char *error)
 {
     struct connection *connection = socket->on_close.data;
@@ -369,7 +369,7 @@ static void open_connection(struct connection *connection)
 
 /* ---- The thread ---- */
 
-/* The timer rests while there is nothing to watch. */
+/* The timer stops while there is nothing to watch. */
 static void run_timer(bool runs)
 {
     struct timespec every = {.tv_nsec = runs ? SWEEP_MS * 1000000L : 0};

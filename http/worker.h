@@ -21,7 +21,7 @@ struct st_h2o_socket_t;
 struct connection;
 struct generator;
 
-/* Connections are looked at so often: it is the grain of every time-out. */
+/* Connections are checked this often, which is the resolution of every time-out. */
 enum { SWEEP_MS = 100 };
 
 #define FAULT_BODY "The body is larger than this node takes (--max-body-bytes)."
@@ -30,14 +30,14 @@ enum { SWEEP_MS = 100 };
 /* All threads and the loop use this. */
 struct worker_common {
     struct threads_options options;
-    struct queue arrivals; /* Exchanges for the loop. */
+    struct queue arrivals; /* It holds exchanges for the loop. */
     uv_async_t arrived;
-    atomic_uint running; /* Threads that have not ended. */
+    atomic_uint running; /* So many threads have not ended. */
     atomic_uint connection_count;
-    atomic_size_t input_bytes; /* As of the last sweeps. */
+    atomic_size_t input_bytes; /* The last sweeps have counted these bytes. */
     atomic_size_t answer_bytes;
     atomic_bool ending;
-    _Atomic uint64_t deadline_ms; /* Of the close; 0: the server is open. */
+    _Atomic uint64_t deadline_ms; /* The server must be closed by then; 0: it is open. */
 };
 
 struct worker {
@@ -45,21 +45,22 @@ struct worker {
     struct worker_common *common;
     pthread_t thread;
     int wake_fd;
-    struct queue accepted; /* Connections from the loop. */
-    struct queue answers;  /* Exchanges from the loop. */
+    struct queue accepted; /* It holds connections from the loop. */
+    struct queue answers;  /* It holds exchanges from the loop. */
     atomic_uint connection_count;
     struct outbox outbox; /* Only the loop uses it. */
 
     LIST_HEAD(, connection) connections;
     struct queue_items
         arrivals;       /* They go to the loop at the end of the turn. */
-    size_t input_bytes; /* Its part of the common sums. */
+    size_t input_bytes; /* This is the thread's part of the common sums. */
     size_t answer_bytes;
-    size_t sent_bytes;   /* Of large answers, since the last sweep. */
-    uint64_t crowded_ms; /* When much memory was last in use; 0: long ago. */
+    size_t sent_bytes;   /* So many bytes of large answers were sent since the last sweep. */
+    uint64_t crowded_ms; /* Much memory was last in use then; 0: that is long ago. */
 };
 
-/* An exchange with what only its thread sees. The texts of the request follow it. */
+/* A transfer is an exchange with the state that only its thread sees. The request's texts follow
+ * it in memory. */
 struct transfer {
     struct connection *connection;
     LIST_ENTRY(transfer) link;
@@ -69,19 +70,19 @@ struct transfer {
     bool begun; /* h2o has the header of the answer. */
     bool is_head;
     bool persists; /* The client wants to keep an HTTP/1.1 connection. */
-    size_t bytes;  /* Of this allocation. */
-    size_t sent;   /* Of the content. */
+    size_t bytes;  /* This allocation has so many bytes. */
+    size_t sent;   /* So many bytes of the content were sent. */
     uint64_t
         since_ms; /* A sweep first saw the content waiting then; 0: none did. */
     struct exchange exchange;
 };
 
-/* What has arrived of requests that are not whole. */
+/* This describes the incomplete requests of a connection. */
 struct input {
     bool arriving;
-    bool reads; /* h2o takes what comes next. */
+    bool reads; /* h2o reads what arrives next. */
     size_t bytes;
-    size_t capacity; /* The memory of all input. */
+    size_t capacity; /* All input takes so much memory. */
 };
 
 struct protocol {
@@ -90,9 +91,9 @@ struct protocol {
     /* Returns the transfer for a request that h2o has read or that is refused. */
     struct transfer *(*read)(struct connection *connection,
                              struct st_h2o_req_t *request);
-    /* Is called before h2o gets the header of an answer. */
+    /* It is called before h2o gets the header of an answer. */
     void (*answer)(struct transfer *transfer, bool persists);
-    /* Is called when h2o is done with a request; may be NULL. */
+    /* It is called when h2o is done with a request, and may be NULL. */
     void (*release)(struct connection *connection);
     /* Breaks off an answer while none of it is waiting. May free the transfer. */
     void (*cut)(struct transfer *transfer);
@@ -111,39 +112,40 @@ struct connection {
     struct worker *worker;
     LIST_ENTRY(connection) link;
     int fd;
-    struct ssl_ctx_st *tls; /* A share, since h2o takes none; NULL: plain. */
+    /* It holds a reference, because h2o takes none; NULL: the connection is plain. */
+    struct ssl_ctx_st *tls;
     bool spare;
     struct st_h2o_socket_t *socket; /* NULL: closed. */
     const struct protocol
-        *protocol; /* NULL: closed, or TLS is being agreed on. */
+        *protocol; /* NULL: the connection is closed, or in the TLS handshake. */
     LIST_HEAD(, transfer) transfers;
     struct transfer *arriving; /* Only its head has come (HTTP/1.1). */
-    uint32_t unanswered;       /* Exchanges that the loop has. */
+    uint32_t unanswered;       /* The loop has so many of its exchanges. */
     bool ended;                /* The client has ended TLS. */
     bool closing; /* h2o closes it. If a sweep still finds it, it is cut. */
-    bool leaving; /* The client was told to go (HTTP/2). */
+    bool leaving; /* The client was sent GOAWAY (HTTP/2). */
     bool is_cut;
-    int drain_fd;            /* A second descriptor of the socket; -1: none. */
+    int drain_fd;            /* It is a second descriptor of the socket, or -1. */
     uint64_t drain_until_ms; /* 0: it is not being drained. */
 
-    uint64_t steps; /* Requests so far. */
-    /* As the last sweep saw it. */
+    uint64_t steps; /* It counts the requests so far. */
+    /* The last sweep saw this activity. */
     enum activity activity;
     uint64_t since_ms;
     uint64_t steps_seen;
-    size_t progress_bytes; /* So much of a request had come at this time: */
+    size_t progress_bytes; /* These two say how much of a request had arrived, and when. */
     uint64_t progress_ms;
 
     union {
         struct {
-            struct st_h2o_req_t *request; /* h2o uses one for all. */
-            size_t seen;                  /* Of a head that has not ended. */
+            struct st_h2o_req_t *request; /* h2o reuses one request for the whole connection. */
+            size_t seen;                  /* So many bytes of an incomplete head were searched. */
         } http1;
         struct {
             ssize_t (*read_frame)(struct st_h2o_http2_conn_t *conn,
                                   const uint8_t *bytes, size_t length,
                                   const char **ret_fault);
-            size_t dropped; /* Bytes of refused bodies. */
+            size_t dropped; /* So many bytes of refused bodies were dropped. */
             bool greeted;   /* The preface has come. */
         } http2;
     };
@@ -153,12 +155,12 @@ struct connection {
 void *worker_run(void *worker);
 
 /* worker_limits.c */
-/* Has h2o find the connection broken, whatever it is waiting for. */
+/* Makes h2o find the connection broken, whatever it waits for. */
 void connection_cut(struct connection *connection);
 /* Returns whether another sweep is needed. */
 bool worker_sweep(struct worker *worker);
 
-/* Makes a transfer with `room` bytes behind it. */
+/* Allocates a transfer with `room` bytes after it. */
 static inline struct transfer *transfer_new(size_t room)
 {
     struct transfer *transfer = memory_new(sizeof *transfer + room);

@@ -219,7 +219,7 @@ static struct input measure(struct connection *connection)
 static bool refuse(struct connection *connection, int status, const char *fault)
 {
     h2o_req_t *request = connection->http1.request;
-    if (h2o_socket_is_writing(connection->socket)) /* "100 Continue" */
+    if (h2o_socket_is_writing(connection->socket)) /* h2o is still sending "100 Continue". */
         return false;
     request->res.status = status;
     request->res.reason = fault;

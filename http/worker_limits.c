@@ -10,21 +10,22 @@
 #include <sys/socket.h>
 
 enum {
-    /* The patience with clients while most connections are taken. */
+    /* These time-outs apply while most connections are taken. */
     SCARCE_IDLE_MS = 1000,
     SCARCE_GRACE_MS = 3000,
-    /* Otherwise a request may be as slow as it likes while so much arrives in each grace. */
+    /* Otherwise a request may be slow, as long as so many bytes arrive in each grace period. */
     PROGRESS_BYTES = 4096,
-    /* What the requests of all clients may occupy, or four of the largest body. Beyond it
-     * large ones are refused. */
+    /* The requests of all clients may take so much memory, or four times the largest body if
+     * that is more. Beyond it large ones are refused. */
     INPUT_BYTES_MAX = 512 * 1024 * 1024,
     /* While answers take too much memory, large ones may wait so long. */
     ANSWER_MS = 1000,
-    /* After so much was in use, free memory goes back to the system when all has been
-     * calm for a while. */
+    /* After so much memory was in use, free memory is returned to the system once the load has
+     * been low for a while. */
     CROWD_BYTES = 64 * 1024 * 1024,
     CALM_MS = 1000,
-    /* The loop answers what it has at the deadline of the close; that may still leave. */
+    /* The loop answers its remaining requests at the deadline. Those answers get this long to
+     * leave. */
     LAST_WORDS_MS = 2 * SWEEP_MS,
 };
 
@@ -34,10 +35,10 @@ struct sweep {
     bool scarce;
     bool closes;
     bool over;
-    /* Connections that hold so much are given up; SIZE_MAX: there is enough memory. */
+    /* Connections that hold so much are closed; SIZE_MAX: there is enough memory. */
     size_t input_share;
     size_t answer_share;
-    size_t input_bytes; /* Found so far. */
+    size_t input_bytes; /* The sweep has counted so much input so far. */
     size_t answer_bytes;
 };
 
@@ -47,7 +48,7 @@ void connection_cut(struct connection *connection)
     shutdown(connection->fd, SHUT_RDWR);
 }
 
-/* Returns whether an answer waits that its client has had enough time for. */
+/* Returns whether the client has had too long to read an answer. */
 static bool judge_answers(struct connection *connection, struct sweep *sweep)
 {
     struct transfer *transfer;
@@ -75,8 +76,8 @@ static bool judge_answers(struct connection *connection, struct sweep *sweep)
     return true;
 }
 
-/* Notes since when the connection does what it does. After another request it has begun
- * anew, however alike it looks. */
+/* Notes since when the connection has had this activity. A new request restarts the time, even
+ * with the same activity. */
 static void observe(struct connection *connection, enum activity activity,
                     uint64_t now_ms)
 {
@@ -109,7 +110,7 @@ static bool judge(struct connection *connection, struct sweep *sweep)
         return sweep->now_ms >= connection->drain_until_ms;
     if (connection->closing)
         return true;
-    if (protocol == NULL) /* The handshake goes on. */
+    if (protocol == NULL) /* The TLS handshake is still in progress. */
         return patience_ends(&sweep->patience, RECEIVING, connection->since_ms,
                              sweep->now_ms, 0);
     if (judge_answers(connection, sweep))
@@ -157,7 +158,7 @@ static struct sweep sweep_begin(const struct worker_common *common)
         .answer_share =
             share_of(common->answer_bytes, options->answers_bytes_max, count)};
     sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + LAST_WORDS_MS;
-    /* Where few places are left, those that are held for nothing are wanted back. */
+    /* When few connections are left, idle and slow ones are closed sooner. */
     sweep.scarce =
         count > options->connections_max - options->connections_max / 8;
     if (!sweep.scarce)
@@ -169,8 +170,8 @@ static struct sweep sweep_begin(const struct worker_common *common)
     return sweep;
 }
 
-/* The heap keeps what is freed (src/main.c). Giving it back takes a hundredth of a second,
- * so that waits until the crowd has gone. */
+/* The heap keeps freed memory (src/main.c). Returning it takes a hundredth of a second, so that
+ * waits until the load is low. */
 static void trim(struct worker *worker, uint64_t now_ms)
 {
     size_t bytes = worker->common->input_bytes + worker->common->answer_bytes;
@@ -183,7 +184,7 @@ static void trim(struct worker *worker, uint64_t now_ms)
     malloc_trim(0);
 }
 
-/* Returns whether it has found that the input of all threads is beyond its limit now. */
+/* Returns whether the input of all threads has just exceeded its limit. */
 static bool look(struct worker *worker)
 {
     struct worker_common *common = worker->common;
@@ -204,7 +205,7 @@ static bool look(struct worker *worker)
 
 bool worker_sweep(struct worker *worker)
 {
-    /* Input grows fast: what takes too much is refused at once. */
+    /* Input grows fast, so a second pass refuses the largest requests at once. */
     if (look(worker))
         look(worker);
     return !LIST_EMPTY(&worker->connections) || worker->crowded_ms != 0;

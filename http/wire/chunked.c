@@ -3,11 +3,12 @@
 #include "base/slice_parse.h"
 
 enum {
-    DIGITS_MAX = 2 * sizeof(size_t), /* Of a size, with leading zeros. */
-    LINE_BYTES_MAX = 1024,           /* Of an extension or a trailer. */
+    /* A size has at most so many digits, including leading zeros. */
+    DIGITS_MAX = 2 * sizeof(size_t),
+    LINE_BYTES_MAX = 1024,           /* An extension or a trailer has at most so many bytes. */
 };
 
-/* Names tell what is expected next. */
+/* Each state is named after what it expects next. */
 enum state {
     FIRST_DIGIT,
     DIGITS,
@@ -17,7 +18,7 @@ enum state {
     DATA,
     DATA_CR,
     DATA_LF,
-    TRAILERS, /* The beginning of a line. */
+    TRAILERS, /* It expects the beginning of a line. */
     TRAILER,
     TRAILER_LF,
     LAST_LF,
@@ -62,7 +63,7 @@ static enum state behind_digits(struct chunked *chunked, char byte)
                               : take_digit(chunked, byte);
 }
 
-/* Of an extension or a trailer, whose words are of no interest. */
+/* Skips a byte of an extension or a trailer. */
 static enum state within_line(struct chunked *chunked, char byte,
                               enum state within, enum state ended)
 {
@@ -83,7 +84,7 @@ static enum state behind_size(struct chunked *chunked)
     return chunked->lenient ? END : TRAILERS;
 }
 
-/* One byte of what is not data. */
+/* Reads one byte of framing. */
 static enum state step(struct chunked *chunked, char byte)
 {
     switch ((enum state)chunked->state) {

@@ -31,10 +31,9 @@ struct slice chunked_next(struct chunked *chunked, struct slice *input);
 
 enum { CHUNKED_BROKEN = -1, CHUNKED_UNFINISHED = -2 };
 
-/* Decodes what has newly arrived, in place: *length becomes that of the part
- * of the body in it. Returns how many bytes stand behind it that belong to
- * what follows, or CHUNKED_UNFINISHED when all were used and more is to come,
- * or CHUNKED_BROKEN, after which it must not be called again. */
+/* Decodes newly arrived bytes in place, and sets *length to that of the data among them. Returns
+ * how many bytes follow the body, CHUNKED_UNFINISHED if more is to come, or CHUNKED_BROKEN,
+ * after which it must not be called again. */
 ssize_t chunked_decode(struct chunked *chunked, char *bytes, size_t *length);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "http/wire/header_list.h"
 
-/* The characters of a token (RFC 9110, section 5.6.2). */
+/* Returns whether the byte may be in a token (RFC 9110, section 5.6.2). */
 static bool is_token(uint8_t byte)
 {
     static const uint8_t marks[256] = {
@@ -25,7 +25,7 @@ static size_t token_length(struct slice text)
 
 /* ---- Where it ends ---- */
 
-/* The length of an empty line that begins the bytes; 0: none does. */
+/* Returns the length of the empty line at the start, or 0 if there is none. */
 static size_t empty_line(struct slice bytes)
 {
     if (bytes.length > 0 && bytes.data[0] == '\n')
@@ -125,8 +125,8 @@ struct framing {
     unsigned hosts;
 };
 
-/* RFC 9112, section 6.1: 400 if the end of the body cannot be found, 501 if the body has
- * another coding besides. */
+/* Returns 400 if the end of the body cannot be found, and 501 if the body has a further coding
+ * (RFC 9112, section 6.1). */
 static int status_of_codings(struct slice list)
 {
     struct slice last = list;
@@ -196,7 +196,7 @@ static const char *find_fault(const struct head *head,
 static const char *read_first_line(struct slice line, struct head *head)
 {
     static const char version[] = " HTTP/1.";
-    size_t version_length = sizeof version; /* With the digit. */
+    size_t version_length = sizeof version; /* The digit takes the place of the NUL. */
     size_t length = token_length(line);
     head->method = slice_of(line.data, length);
     if (length == 0 || length == line.length || line.data[length] != ' ')

@@ -1,14 +1,13 @@
-/* head.h - the head of a request (RFC 9112): its first line and its fields.
+/* head.h - reads the head of a request (RFC 9112): its first line and its fields.
  *
  *     POST /api/messages HTTP/1.1
  *     Host: localhost
  *     Content-Length: 2
  *     (an empty line)
  *
- * What leaves a doubt where a request ends is refused: a proxy in front that reads it
- * otherwise sees other requests than we do (smuggling). Those are Transfer-Encoding beside
- * Content-Length, several lengths, folded lines, white space in front of a colon. A line
- * may end with a line feed alone.
+ * It refuses whatever makes the end of a request ambiguous, because a proxy could read that
+ * differently (smuggling): Transfer-Encoding together with Content-Length, several lengths,
+ * folded lines, and white space before a colon. A line may end with a line feed alone.
  * No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_WIRE_HEAD_H
 #define POSTOFFICE_HTTP_WIRE_HEAD_H
@@ -23,16 +22,16 @@ enum {
 #define HEAD_TOO_MANY_FIELDS "There are more than 100 header lines."
 
 struct head_field {
-    struct slice name; /* As it was sent. */
+    struct slice name; /* It has the case in which it was sent. */
     struct slice value;
 };
 
 struct head {
     struct slice method;
     struct slice target;
-    uint64_t body_bytes; /* As Content-Length says; 0 when it is chunked. */
+    uint64_t body_bytes; /* It is the Content-Length, or 0 for a chunked body. */
     bool chunked;
-    bool old;      /* HTTP/1.0 */
+    bool old;      /* The client speaks HTTP/1.0. */
     bool persists; /* The connection is to stay open. */
     bool
         continues; /* The client waits for "100 Continue" before it sends the body. */
@@ -40,23 +39,23 @@ struct head {
     struct head_field fields[HEAD_FIELDS_MAX];
 };
 
-/* How many bytes of empty lines begin these: some clients send one behind a body. They are
- * to be dropped first. */
+/* Returns the length of the empty lines at the start, which the caller drops. Some clients send
+ * one after a body. */
 size_t head_skip(struct slice bytes);
 
-/* Finds the end of the head that begins the bytes: how long it is, with the empty line,
- * or 0. *seen has what was looked at before, 0 at first, and is kept up to date. */
+/* Returns the length of the head including its empty line, or 0 if it is not complete. *seen
+ * counts the bytes that were searched before, and is 0 at first. */
 size_t head_length(struct slice bytes, size_t *seen);
 
-/* Why bytes cannot begin a request, or NULL: so nobody waits for the end of what is not
- * HTTP. */
+/* Returns why these bytes cannot begin a request, or NULL. So the server does not wait for the
+ * end of something that is not HTTP. */
 const char *head_refuses(struct slice bytes);
 
-/* Reads a whole head, whose bytes *head then refers to. Returns 0, or the status to refuse
- * it with, and why in *ret_fault; what was read by then is in *head. */
+/* Reads a complete head, from which *head borrows. Returns 0, or the status to refuse it with
+ * and the reason in *ret_fault. After an error, *head has what was read until then. */
 int head_read(struct slice bytes, struct head *head, const char **ret_fault);
 
-/* Finds the field of this lower-case name. Returns its place, or -1. */
+/* Returns the index of the field with this lower-case name, or -1. */
 int head_find(const struct head_field *fields, uint32_t count,
               const char *name);
 

@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-/* Takes what precedes the next comma off the list, without blanks around it.
- * An element that holds a comma of its own comes in parts. */
+/* Removes the next element from the list, and returns it trimmed. An element that contains a
+ * comma is returned in parts. */
 struct slice header_list_next(struct slice *list);
 
 /* Returns whether the list has this element, with or without parameters. */

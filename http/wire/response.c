@@ -115,8 +115,8 @@ static enum response_end read_line(struct response_reader *reader,
 
 /* ---- Pieces ---- */
 
-/* Keeps the beginning of a line for the next piece. Other servers are found out by
- * their first bytes, for they may wait for something. */
+/* Keeps the beginning of a line for the next piece. It recognizes other protocols by their first
+ * bytes, because their servers may never end the line. */
 static enum response_end keep_line(struct response_reader *reader,
                                    struct slice piece)
 {
@@ -207,7 +207,7 @@ enum response_end response_read(struct response_reader *reader,
             end = take_line(reader, &piece);
     }
     if (end != RESPONSE_MORE && piece.length > 0)
-        reader->keeps = false; /* Nobody asked for what stands behind it. */
+        reader->keeps = false; /* The server has sent more than the response. */
     return end;
 }
 

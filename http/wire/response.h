@@ -1,24 +1,19 @@
-/* response.h - reads an HTTP/1.x response from pieces of any size; without I/O.
+/* response.h - reads an HTTP/1.x response from pieces of any size.
  *
- * It is as lenient as libcurl: a receiver whose odd answers were understood by one
- * must be understood by the other, or its messages are delivered again. Of the
- * headers it reads what says where the response ends (RFC 9112, section 6), and
- * passes each line on.
- *
- *     response_begin(&reader, &port);
- *     response_read(&reader, piece)  ... until it returns other than
- *                                           RESPONSE_MORE
- *
- * Thread: one at a time. */
+ * It is as lenient as libcurl, because a message is delivered again if its receiver's answer is
+ * not understood. It reads the headers that say where the response ends (RFC 9112, section 6),
+ * and passes each line on. Call response_begin(), and then response_read() for as long as it
+ * returns RESPONSE_MORE.
+ * No I/O. Thread: one at a time. */
 #ifndef POSTOFFICE_HTTP_WIRE_RESPONSE_H
 #define POSTOFFICE_HTTP_WIRE_RESPONSE_H
 
 #include "base/codec.h"
 #include "http/wire/chunked.h"
 
-/* Called for each header line with its line feed, the status line, the empty line
- * and trailers included; and for each piece of the body. Another result than the
- * length ends the reading. (The form is that of libcurl's callbacks.) */
+/* These callbacks have the form of libcurl's. One gets each line with its line feed, including
+ * the status line, the empty line and trailers. The other gets each piece of the body. A result
+ * other than the length ends the reading. */
 typedef size_t (*response_part)(char *bytes, size_t size, size_t count,
                                    void *context);
 
@@ -31,22 +26,22 @@ struct response_port {
 enum response_end {
     RESPONSE_MORE,
     RESPONSE_COMPLETE,
-    RESPONSE_REFUSED, /* By the port. */
+    RESPONSE_REFUSED, /* A callback has refused it. */
     RESPONSE_INVALID, /* `fault` says why. */
 };
 
 struct response_reader {
-    uint16_t status; /* Of the last status line; 0: none was read. */
+    uint16_t status; /* The last status line had it; 0: none was read. */
     bool keeps;      /* The connection can carry another request. */
     const char *fault;
 
-    /* Private. */
+    /* The members from here on are private. */
     const struct response_port *port;
     enum {
         RESPONSE_STATUS,
         RESPONSE_HEADERS,
-        RESPONSE_BODY,       /* `left` bytes. */
-        RESPONSE_BODY_REST,  /* Until the connection ends. */
+        RESPONSE_BODY,       /* The body has `left` more bytes. */
+        RESPONSE_BODY_REST,  /* The body ends with the connection. */
         RESPONSE_CHUNKS,
         RESPONSE_TRAILERS,
     } state;
@@ -54,7 +49,7 @@ struct response_reader {
     bool chunked;
     uint64_t left;
     struct chunked chunks;
-    struct encoder line; /* The beginning of a line that goes on. */
+    struct encoder line; /* It holds the beginning of an unfinished line. */
 };
 
 /* Begins a response in a zeroed or used struct, whose memory is used again. */
