@@ -26,8 +26,7 @@
     X(ERR_LOCKED, -15, "used by another process")                              \
     X(ERR_END, -16, "the end")                                                 \
     X(ERR_CANCELLED, -17, "cancelled")                                         \
-    X(ERR_CONFLICT, -18, "in conflict with what exists")                       \
-    X(ERR_NOT_BUILT, -19, "not built yet")
+    X(ERR_CONFLICT, -18, "in conflict with what exists")
 
 enum {
 #define ERROR_ENUM(name, number, text) name = (number),

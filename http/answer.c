@@ -1,5 +1,5 @@
 /* Adds the headers to an answer, passes it to the request's source, and logs it. */
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
@@ -40,7 +40,7 @@ static void log_access(const struct request *request, int status)
         status >= 400 && !probe ? LOGGER_INFO : LOGGER_DEBUG;
     LOGGER_LINE(
         level, "http",
-        status == 0 ? "client went before its answer" : "request",
+        status == 0 ? "the client left before its answer" : "request",
         FIELD_SLICE("request_id", request->id),
         FIELD_SLICE("method", request->method),
         FIELD_SLICE("path", request->path), FIELD_U64("status", status),

@@ -2,7 +2,7 @@
 
 enum { CLAUSE_SIZE = 256 };
 
-void attempt_say(struct encoder *out, const struct attempt *attempt)
+void attempt_describe(struct encoder *out, const struct attempt *attempt)
 {
     int length = attempt->response.length < CLAUSE_SIZE
                      ? (int)attempt->response.length

@@ -14,7 +14,7 @@ void headers_write(struct json_writer *json, struct slice headers,
                    bool with_signature);
 /* Appends one clause on why it failed: class, status and the start of the response. Appends
  * nothing for an attempt that was never made. */
-void attempt_say(struct encoder *out, const struct attempt *attempt);
+void attempt_describe(struct encoder *out, const struct attempt *attempt);
 /* Writes the object `last_error` of publishers and deliveries. */
 void attempt_write_error(struct json_writer *json,
                          const struct attempt *attempt, uint64_t at_ms);

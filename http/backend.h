@@ -30,10 +30,11 @@ enum backend_caller_kind {
 };
 struct backend_caller {
     enum backend_caller_kind kind;
-    uint32_t token_id;   /* Only a token of the store has one. */
-    enum role role;      /* An anonymous caller is an admin. */
-    struct slice name;   /* This is the token's name, or "anonymous". */
-    struct slice topics; /* The caller is limited to this text list; empty: it is not limited. */
+    uint32_t token_id; /* Only a token of the store has one. */
+    enum role role;    /* An anonymous caller is an admin. */
+    struct slice name; /* This is the token's name, or "anonymous". */
+    struct slice
+        topics; /* The caller is limited to this text list; empty: it is not limited. */
 };
 
 /* These messages go to one topic, all or none. attribute_encode() has encoded their attributes.
@@ -53,7 +54,8 @@ struct backend_recovery {
     struct slice last_error; /* Empty: none. */
     uint64_t next_poll_ms;   /* 0: none is planned. */
     uint64_t waiting;        /* So many entries have stayed at the host. */
-    uint64_t recovered;      /* So many messages were recovered since this node began to lead. */
+    uint64_t
+        recovered; /* So many messages were recovered since this node began to lead. */
 };
 
 /* This is the result of one request in a batch. */
@@ -82,16 +84,18 @@ enum backend_topic_given {
 };
 struct backend_topic_change {
     struct slice name;
-    struct slice if_match;        /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given;               /* enum backend_topic_given */
+    struct slice
+        if_match;   /* See entity_tag.h; empty: the change is unconditional. */
+    uint32_t given; /* enum backend_topic_given */
     struct topic_options options; /* The name cannot be changed. */
 };
 
 /* Options that are not given keep their values. */
 struct backend_publisher_change {
     uint32_t id;
-    struct slice if_match; /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given;        /* For publisher_options_merge(). */
+    struct slice
+        if_match;   /* See entity_tag.h; empty: the change is unconditional. */
+    uint32_t given; /* For publisher_options_merge(). */
     struct publisher_options options;
     bool gives_active;
     bool active;
@@ -100,9 +104,10 @@ struct backend_publisher_change {
 /* This describes an invalid option of a publisher. */
 struct backend_fault {
     const char *field;
-    struct slice element; /* It names a part of the field; empty: the whole field is meant. */
-    const char *text;     /* The text is static. */
-    bool forbidden;       /* `text` says which kind of address it is. */
+    struct slice
+        element; /* It names a part of the field; empty: the whole field is meant. */
+    const char *text; /* The text is static. */
+    bool forbidden;   /* `text` says which kind of address it is. */
 };
 enum { BACKEND_FAULTS_MAX = 8 };
 
@@ -112,7 +117,8 @@ struct backend_search {
     struct slice reach;
     struct slice topic;
     uint32_t publisher_id;
-    uint32_t states; /* It has the bit 1 << state for each enum delivery_state. */
+    uint32_t
+        states; /* It has the bit 1 << state for each enum delivery_state. */
     struct failure_filter failure;
     struct slice key;
     struct search_term terms[BOUND_SEARCH_TERMS];
@@ -125,7 +131,8 @@ struct backend_search {
     bool oldest_first; /* It cannot be combined with a processed time. */
     struct search_cursor cursor;
     uint32_t limit;
-    uint32_t deliveries_max; /* Each message comes with at most so many deliveries. */
+    uint32_t
+        deliveries_max; /* Each message comes with at most so many deliveries. */
 };
 
 struct backend_replay {
@@ -253,9 +260,11 @@ struct publisher_activity {
     uint32_t in_flight;
     double rate_per_second;
     double published_per_second;
-    double latency_ms; /* This is the mean; negative: there were no requests lately. */
+    double
+        latency_ms; /* This is the mean; negative: there were no requests lately. */
     uint64_t next_attempt_ms;
-    uint64_t limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
+    uint64_t
+        limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
     struct backend_outcomes {
         uint64_t by_class[ATTEMPT_EXPIRED + 1]; /* enum attempt_class */
         uint64_t dead;
@@ -283,16 +292,20 @@ struct backend_member {
     const char *state_reason; /* NULL: nothing is wrong. */
     /* These describe the copy of the state that a "fetching" member gets. */
     uint64_t copy_bytes;
-    uint64_t copy_about; /* The copy has about so many bytes; 0: there is no copy. */
+    uint64_t
+        copy_about; /* The copy has about so many bytes; 0: there is no copy. */
     uint64_t copy_bytes_per_second;
     const char *raft_address;
-    const char *url; /* This and the version are NULL if the member has never reported. */
+    const char *
+        url; /* This and the version are NULL if the member has never reported. */
     const char *version;
     uint64_t applied_index;
     uint64_t lag;
     struct state_hash state_hash;
-    uint32_t level; /* The member knows this feature level; 0: it has not reported it. */
-    uint64_t unreachable_since_ms; /* 0: it is reachable, or has never been reached. */
+    uint32_t
+        level; /* The member knows this feature level; 0: it has not reported it. */
+    uint64_t
+        unreachable_since_ms; /* 0: it is reachable, or has never been reached. */
     /* The following are 0 if they are not known. */
     uint64_t started_ms;
     uint64_t disk_free_bytes;
@@ -307,7 +320,7 @@ struct backend_member {
 enum {
     BACKEND_MEMBERS_MAX = 16,
     BACKEND_CLUSTER_ID_SIZE = 37, /* It holds a UUID as text. */
-    BACKEND_SESSION_SIZE = 130,   /* It holds a session as text, with its NUL. */
+    BACKEND_SESSION_SIZE = 130, /* It holds a session as text, with its NUL. */
 };
 
 /* This is the state of the file of `serve --definitions` while this node leads. */
@@ -322,8 +335,9 @@ struct backend_status {
     bool live;
     bool ready;
     bool writable;
-    bool removed;            /* This node is no member any more. */
-    const char *live_reason; /* Each reason says why its check fails; NULL: the check passes. */
+    bool removed; /* This node is no member any more. */
+    const char *
+        live_reason; /* Each reason says why its check fails; NULL: the check passes. */
     const char *ready_reason;
     const char *writable_reason;
     /* This label of a metric says why the node needs a person; NULL: it needs none. */
@@ -337,7 +351,8 @@ struct backend_status {
     uint32_t level; /* storage/model/feature_level.h */
     bool level_held;
     uint64_t applied_index;
-    struct state_hash state_hash; /* The store had this hash at its last commit. */
+    struct state_hash
+        state_hash; /* The store had this hash at its last commit. */
     bool leader;
     struct backend_member members[BACKEND_MEMBERS_MAX];
     uint32_t member_count;
@@ -361,10 +376,12 @@ struct backend_metrics {
     uint64_t attempts_failed;
     uint64_t deliveries_delivered;
     uint64_t deliveries_dead;
-    uint64_t duplicates_possible; /* These deliveries were marked as possible duplicates. */
+    uint64_t
+        duplicates_possible; /* These deliveries were marked as possible duplicates. */
     uint64_t topics;
     uint64_t publishers;
-    uint64_t publishers_untold; /* These publishers have no series of their own. */
+    uint64_t
+        publishers_untold; /* These publishers have no series of their own. */
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
@@ -390,7 +407,8 @@ struct backend_metrics {
     uint64_t scrub_errors;
     uint64_t disk_free_bytes;
     uint64_t disk_reserve_bytes;
-    uint64_t certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
+    uint64_t
+        certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
     uint64_t idempotency_keys;
     uint64_t idempotency_keys_limit;
     uint64_t proposals_waiting_bytes;
@@ -436,11 +454,14 @@ struct backend_stats {
 /* http_server_event() passes this to the streams of events. */
 struct backend_event {
     enum event_type type;
-    uint64_t at_ms;     /* 0: now. */
-    uint32_t id;        /* It names the topic, the publisher or the leader; 0: no leader is known. */
-    struct slice topic; /* This is the topic's name; empty: the event is about no topic. */
-    const char *action; /* TOPIC, PUBLISHER, CIRCUIT: this static text says what was done. */
-    uint64_t dead;      /* DEAD: so many died since the last such event. */
+    uint64_t at_ms; /* 0: now. */
+    uint32_t
+        id; /* It names the topic, the publisher or the leader; 0: no leader is known. */
+    struct slice
+        topic; /* This is the topic's name; empty: the event is about no topic. */
+    const char *
+        action; /* TOPIC, PUBLISHER, CIRCUIT: this static text says what was done. */
+    uint64_t dead; /* DEAD: so many died since the last such event. */
     uint64_t ambiguous;
     /* MESSAGES: so many came since the last such event. Other topics may have ids in the same
      * range. */
@@ -464,7 +485,7 @@ enum backend_consistency {
 struct backup;
 
 /* Each of these belongs to one topic. */
-enum backend_thing { THING_PUBLISHER, THING_MESSAGE, THING_REPLAY };
+enum backend_resource { RESOURCE_PUBLISHER, RESOURCE_MESSAGE, RESOURCE_REPLAY };
 
 struct backend {
     void *context;
@@ -637,7 +658,7 @@ struct backend {
     /* Sets `topics` to the topic of a publisher, a message or a replay. Errors: ERR_NOT_FOUND. */
     void (*topic_of)(void *context, uint64_t ticket,
                      enum backend_consistency consistency,
-                     enum backend_thing thing, uint64_t id);
+                     enum backend_resource resource, uint64_t id);
 
     /* Opens this node's whole state as one stream (storage/copy.h). After backup_take() has
      * found nothing, ready() is called when there is more. Errors: ERR_BUSY. */

@@ -3,7 +3,7 @@
  * takes a part for the whole. */
 #include "http/client.h"
 #include "http/resources.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
@@ -11,7 +11,7 @@
 #include <time.h>
 
 struct backup_stream {
-    struct long_answer answer;
+    struct streamed_answer answer;
     struct request *request;
     struct backup *backup;
     uint64_t bytes;
@@ -37,7 +37,7 @@ static void log_end(struct backup_stream *stream)
 
 static void cut(struct backup_stream *stream, const struct error *error)
 {
-    LOG_WARN("backup", "cut: its client has no whole backup",
+    LOG_WARN("backup", "the backup was cut: the client's file is incomplete",
              FIELD_SLICE("request_id", stream->request->id),
              FIELD_U64("bytes", stream->bytes),
              FIELD_TEXT("error", error->text));
@@ -77,7 +77,7 @@ static void forget(struct request *request)
 {
     struct backup_stream *stream = request->held;
     if (!stream->over)
-        LOG_WARN("backup", "its client went, or was too slow",
+        LOG_WARN("backup", "the client left, or was too slow",
                  FIELD_SLICE("request_id", request->id),
                  FIELD_U64("bytes", stream->bytes));
     request_backend(request)->backup_close(stream->backup);
@@ -122,7 +122,7 @@ static void begin(struct request *request)
                                   &stream->backup);
     if (rc != 0) {
         problem_from_code(&problem, rc, NULL,
-                          "This node streams as many backups as it may: wait "
+                          "This node is sending too many backups: wait "
                           "for one to end, or ask another node.");
         request_fail(request, &problem);
         return;

@@ -24,7 +24,8 @@ struct place {
 };
 
 struct batch {
-    struct slice *refusals; /* Each line has one: its answer if it is invalid, or else empty. */
+    struct slice *
+        refusals; /* Each line has one: its answer if it is invalid, or else empty. */
     uint32_t count;
     struct backend_publish *publishes; /* They publish the valid lines. */
     uint32_t publish_count;

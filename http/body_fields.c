@@ -34,7 +34,7 @@ static bool malformed(struct body_fields *fields, const struct json_scan *scan,
                  "The body is empty: a JSON object is expected.");
     else
         snprintf(words, sizeof words,
-                 "The body is not the JSON expected: %s, at "
+                 "The body is not valid for this route: %s, at "
                  "byte %td.",
                  scan->failure, scan->at - body.data);
     struct slice kept = arena_copy(fields->arena, slice_text(words));
@@ -64,8 +64,8 @@ static const char *find_similar(const struct body_fields *fields,
     return similar.best;
 }
 
-static void tell_unknown(struct body_fields *fields,
-                         const struct json_value *name, bool strict)
+static void add_unknown(struct body_fields *fields,
+                        const struct json_value *name, bool strict)
 {
     if (!strict && fields->problem->warnings.count == PROBLEM_WARNINGS_MAX)
         return;
@@ -86,7 +86,7 @@ static bool scan_object(struct body_fields *fields, struct slice body,
     while (json_scan_member(&scan, &name, &value)) {
         int index = name_index(fields, &name);
         if (index < 0) {
-            tell_unknown(fields, &name, strict);
+            add_unknown(fields, &name, strict);
             continue;
         }
         if (fields->seen & 1u << index)
@@ -163,9 +163,9 @@ void body_fields_expect(struct body_fields *fields, const char *name,
 }
 
 /* Returns the value, or NULL if it is blank. That is an error if the field is required. */
-static const struct json_value *filled_or_told(struct body_fields *fields,
-                                               const char *name,
-                                               enum body_need need)
+static const struct json_value *filled_or_error(struct body_fields *fields,
+                                                const char *name,
+                                                enum body_need need)
 {
     const struct json_value *value = body_fields_filled(fields, name);
     if (value == NULL && need == BODY_REQUIRED)
@@ -176,7 +176,7 @@ static const struct json_value *filled_or_told(struct body_fields *fields,
 bool body_fields_text(struct body_fields *fields, const char *name,
                       enum body_need need, size_t length_max, struct slice *ret)
 {
-    const struct json_value *value = filled_or_told(fields, name, need);
+    const struct json_value *value = filled_or_error(fields, name, need);
     if (value == NULL)
         return false;
     struct slice text;
@@ -196,7 +196,7 @@ void body_fields_topic(struct body_fields *fields, const char *name,
                        struct slice *ret)
 {
     const struct json_value *value =
-        filled_or_told(fields, name, BODY_REQUIRED);
+        filled_or_error(fields, name, BODY_REQUIRED);
     if (value != NULL && (value->kind != KIND_STRING ||
                           json_value_text(value, fields->arena, ret) != 0 ||
                           !topic_name_is_valid(*ret)))
@@ -217,7 +217,7 @@ void body_fields_forbid_dots(struct body_fields *fields, const char *name,
 bool body_fields_boolean(struct body_fields *fields, const char *name,
                          enum body_need need, bool *ret)
 {
-    const struct json_value *value = filled_or_told(fields, name, need);
+    const struct json_value *value = filled_or_error(fields, name, need);
     if (value == NULL)
         return false;
     bool text = value->kind == KIND_STRING;
@@ -419,7 +419,7 @@ bool body_fields_list(struct body_fields *fields, const char *name,
 bool body_fields_time(struct body_fields *fields, const char *name,
                       enum body_need need, uint64_t *ret_ms)
 {
-    const struct json_value *value = filled_or_told(fields, name, need);
+    const struct json_value *value = filled_or_error(fields, name, need);
     struct slice text;
     if (value == NULL)
         return false;
@@ -429,11 +429,4 @@ bool body_fields_time(struct body_fields *fields, const char *name,
         return true;
     body_fields_expect(fields, name, "a time such as 2026-01-31T09:00:00Z");
     return false;
-}
-
-void body_fields_not_built(struct body_fields *fields, const char *name)
-{
-    const struct json_value *value = body_fields_filled(fields, name);
-    if (value != NULL && !object_is_empty(value))
-        problem_not_built(fields->problem, name);
 }

@@ -18,7 +18,8 @@ struct body_fields {
     const char *const *names; /* At most BODY_FIELDS_MAX names end with NULL. */
     struct json_value values[BODY_FIELDS_MAX];
     uint32_t seen; /* It has a bit for each name. */
-    bool digits;   /* The caller sets it to accept strings of digits as integers. */
+    bool
+        digits; /* The caller sets it to accept strings of digits as integers. */
     struct arena *arena;
     struct problem *problem;
 };
@@ -92,8 +93,5 @@ bool body_fields_time(struct body_fields *fields, const char *name,
 /* Adds the error `text` if the member is given, even as null. */
 void body_fields_forbid(struct body_fields *fields, const char *name,
                         const char *text);
-/* An option that is known but not built: anything but blank (or an empty
- * object) is told so. */
-void body_fields_not_built(struct body_fields *fields, const char *name);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "http/compression.h"
 #include "http/cors.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ static_assert(EXCHANGE_HEADERS_MAX >= REQUEST_HEADERS_MAX + 6,
 struct client_request {
     struct request request;
     struct exchange *exchange;
-    struct long_answer *parts; /* NULL: the answer is sent as a whole. */
+    struct streamed_answer *parts; /* NULL: the answer is sent as a whole. */
     char id[16];
     struct head_field fields[];
 };
@@ -95,7 +95,7 @@ static const struct request_source from_client = {.send = send_answer,
 
 /* ---- Long answers ---- */
 
-void client_begin_parts(struct request *request, struct long_answer *parts,
+void client_begin_parts(struct request *request, struct streamed_answer *parts,
                         int status, const char *type)
 {
     client_of(request)->parts = parts;
@@ -253,8 +253,7 @@ void client_arrived(void *context, struct exchange *exchange)
     if (exchange->refusal != 0)
         refuse(request, exchange->refusal, exchange->fault);
     else if (server->request_count > server->requests_max + SPARE_REQUESTS)
-        refuse(request, 503,
-               "As many requests are under way as this node takes.");
+        refuse(request, 503, "This node has too many requests in progress.");
     else
         park_begin(request);
 }

@@ -16,15 +16,18 @@ void client_leaving(void *server);
 void client_sweep(struct http_server *server, bool all);
 
 /* This is an answer that is streamed in parts. */
-struct long_answer {
+struct streamed_answer {
     bool sending; /* A part is on its way to the client. */
-    void (*proceed)(struct request *request); /* It is called when the client has taken the part. */
-    void (*forget)(struct request *request);  /* It is called when the request is over. */
+    void (*proceed)(
+        struct request
+            *request); /* It is called when the client has taken the part. */
+    void (*forget)(
+        struct request *request); /* It is called when the request is over. */
 };
 
 /* Begins a streamed answer. The header goes with the first part. The request's body is invalid
  * from now on. */
-void client_begin_parts(struct request *request, struct long_answer *parts,
+void client_begin_parts(struct request *request, struct streamed_answer *parts,
                         int status, const char *type);
 /* Sends request->answer as the next part. proceed() follows, unless it is the last. */
 void client_send_part(struct request *request, bool last);

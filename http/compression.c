@@ -1,7 +1,7 @@
 #include "http/compression.h"
 
 #include "http/gzip.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 #include "http/wire/header_list.h"
 
 #include "base/bounds.h"
@@ -9,7 +9,8 @@
 #include <stdlib.h>
 
 enum {
-    LEAST_BYTES = 1024, /* A smaller answer fits into about one packet with its header. */
+    LEAST_BYTES =
+        1024, /* A smaller answer fits into about one packet with its header. */
     /* Compressing so much takes a tenth of a millisecond. */
     ON_LOOP_BYTES = 32 * 1024,
 };
@@ -59,8 +60,8 @@ static void pack(uv_work_t *work)
     struct compression *compression = (struct compression *)work;
     struct gzip *gzip = gzip_new();
     compression->done =
-        gzip != NULL && gzip_pack(gzip, encoder_slice(&compression->plain),
-                                  &compression->packed);
+        gzip != NULL && gzip_compress(gzip, encoder_slice(&compression->plain),
+                                      &compression->packed);
     gzip_free(gzip);
 }
 
@@ -71,7 +72,7 @@ static void on_packed(uv_work_t *work, int status)
     struct request *request =
         ticket_holder(&server->tickets, compression->ticket);
     (void)status; /* It is never cancelled. */
-    server->packing_bytes -= compression->plain.length;
+    server->compressing_bytes -= compression->plain.length;
     if (request != NULL) {
         struct encoder *answer =
             compression->done ? &compression->packed : &compression->plain;
@@ -99,7 +100,7 @@ static void pack_later(struct request *request, int status, const char *type,
     compression->status = status;
     compression->type = type;
     compression->plain = request->answer;
-    server->packing_bytes += compression->plain.length;
+    server->compressing_bytes += compression->plain.length;
     request->answer = (struct encoder){0};
     request->ticket = ticket_issue(&server->tickets, request);
     compression->ticket = request->ticket;
@@ -116,7 +117,7 @@ static void pack_now(struct request *request)
     if (server->gzip == NULL)
         server->gzip = gzip_new();
     if (server->gzip != NULL &&
-        gzip_pack(server->gzip, encoder_slice(&request->answer), &packed)) {
+        gzip_compress(server->gzip, encoder_slice(&request->answer), &packed)) {
         struct encoder plain = request->answer;
         request->answer = packed;
         packed = plain;
@@ -137,7 +138,7 @@ bool compression_begin(struct request *request, int status, const char *type,
         pack_now(request);
         return false;
     }
-    if (request->server->packing_bytes >= BOUND_PACKING_BYTES)
+    if (request->server->compressing_bytes >= BOUND_PACKING_BYTES)
         return false;
     pack_later(request, status, type, send);
     return true;

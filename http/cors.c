@@ -1,7 +1,7 @@
 #include "http/cors.h"
 
 #include "base/endpoint.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 bool cors_is_origin(const char *text)
 {

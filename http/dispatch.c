@@ -1,6 +1,6 @@
 /* Passes a request to the handler of its route. It first checks path, method, caller, origin,
  * content type and query, in this order. */
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "http/cors.h"
 #include "http/forward.h"
@@ -59,7 +59,7 @@ static bool read_query(struct request *request, const struct route *route)
     return false;
 }
 
-static void hand_over(struct request *request)
+static void call_handler(struct request *request)
 {
     if (request_needs_leader(request) && forward_is_needed(request))
         forward_send(request);
@@ -68,11 +68,11 @@ static void hand_over(struct request *request)
 }
 
 /* Keeps what the checks have allocated, because the handler may run several times. */
-static void hand_over_first(struct request *request)
+static void call_handler_first(struct request *request)
 {
     request->kept = request->arena;
     request->arena = (struct arena){0};
-    hand_over(request);
+    call_handler(request);
 }
 
 /* Compressed bytes would be taken for the body itself. */
@@ -89,22 +89,19 @@ static void refuse_encoding(struct request *request)
 {
     request_header(request, "accept-encoding", slice_text("identity"));
     fail(request, 415, "unsupported_media_type",
-         "The body must come as it is, without a content-encoding.");
+         "The body must not have a content-encoding.");
 }
 
 static void run(struct request *request, const struct route *route)
 {
-    if (route->handle == NULL)
-        fail(request, 501, "not_built",
-             "This route is not built yet in this version.");
-    else if (is_encoded(request))
+    if (is_encoded(request))
         refuse_encoding(request);
     else if (route->json && !type_is_json(request))
         fail(request, 415, "unsupported_media_type",
              "The header Content-Type must be application/json (curl sets it "
              "with --json).");
     else if (read_query(request, route))
-        hand_over_first(request);
+        call_handler_first(request);
 }
 
 void dispatch_again(struct request *request)
@@ -113,7 +110,7 @@ void dispatch_again(struct request *request)
     request->header_count = 0;
     request->warnings = NULL;
     arena_close(&request->arena);
-    hand_over(request);
+    call_handler(request);
 }
 
 /* Probes and metrics are answered even when all connections are taken. */
@@ -148,8 +145,7 @@ static bool check_room(struct request *request, const struct route *route)
     if (!request->spare || is_probe(route))
         return true;
     struct problem problem = {.retry_after = 1};
-    problem_set(&problem, 503, "busy",
-                "As many clients are connected as this node takes.");
+    problem_set(&problem, 503, "busy", "This node has too many connections.");
     request->server->refused_count++;
     request_fail(request, &problem);
     return false;
@@ -175,7 +171,7 @@ void dispatch(struct request *request)
         request_header(request, "allow",
                        arena_copy(&request->arena, slice_text(match.allow)));
         fail(request, 405, "method_not_allowed",
-             "This path does not know that method.");
+             "This path does not allow that method.");
         return;
     case ROUTER_NONE:
         fail(request, 404, "not_found", "There is no such path.");

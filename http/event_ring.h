@@ -32,7 +32,8 @@ struct ring_event {
 };
 
 struct event_ring {
-    struct kept_event **kept; /* They are indexed by number, modulo the capacity. */
+    struct kept_event *
+        *kept; /* They are indexed by number, modulo the capacity. */
     uint32_t capacity;
     uint64_t first; /* Numbers begin with 1. */
     uint64_t last;  /* It is first - 1 while the ring is empty. */

@@ -4,7 +4,7 @@
 #include "http/event_text.h"
 #include "http/identity.h"
 #include "http/resources.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "base/bounds.h"
 #include "base/clock.h"
@@ -14,20 +14,22 @@
 #include <stdlib.h>
 
 enum {
-    PART_BYTES = 16 * 1024, /* A part ends with the event that exceeds this size. */
+    PART_BYTES =
+        16 * 1024, /* A part ends with the event that exceeds this size. */
     /* A client whose connection has broken reconnects after this time. */
     RETRY_MS = 1000,
     /* A stream's token is checked this often. */
-    VET_MS = 1000,
+    TOKEN_CHECK_MS = 1000,
 };
 
 struct event_stream {
-    struct long_answer answer;
+    struct streamed_answer answer;
     struct request *request;
     LIST_ENTRY(event_stream) link;
-    uint64_t read;      /* The stream has sent the events up to this one. */
-    uint32_t types;     /* It has a bit for each selected type. */
-    struct slice topic; /* Only events about this topic are sent; empty: all are. */
+    uint64_t read;  /* The stream has sent the events up to this one. */
+    uint32_t types; /* It has a bit for each selected type. */
+    struct slice
+        topic; /* Only events about this topic are sent; empty: all are. */
     bool ending;
     bool cut;
     uint64_t spoken_ms;
@@ -84,7 +86,8 @@ static bool is_wanted(const struct event_stream *stream,
     if (stream->topic.length > 0 && !slice_equal(stream->topic, event->topic))
         return false;
     return request->caller.topics.length == 0 ||
-           (event->topic.length > 0 && identity_reaches(request, event->topic));
+           (event->topic.length > 0 &&
+            identity_has_topic(request, event->topic));
 }
 
 static void write_id(const struct event_stream *stream, uint64_t number)
@@ -173,14 +176,14 @@ static void finish(struct event_stream *stream)
 void events_sweep(struct http_server *server, uint64_t now_ms)
 {
     uint32_t beat_ms = server->events.heartbeat_ms;
-    uint32_t vet_ms = beat_ms < VET_MS ? beat_ms : VET_MS;
+    uint32_t vet_ms = beat_ms < TOKEN_CHECK_MS ? beat_ms : TOKEN_CHECK_MS;
     struct event_stream *stream, *next;
     LIST_FOREACH_SAFE(stream, &server->events.streams, link, next)
     {
         bool vet = !stream->ending && now_ms - stream->vetted_ms >= vet_ms;
         if (vet)
             stream->vetted_ms = now_ms;
-        if (vet && !identity_stands(stream->request))
+        if (vet && !identity_is_still_valid(stream->request))
             finish(stream);
         else if (!stream->answer.sending &&
                  now_ms - stream->spoken_ms >= beat_ms)
@@ -293,8 +296,8 @@ void events_get(struct request *request)
     if (problem.status == 0 &&
         request->server->events.stream_count >= BOUND_EVENT_STREAMS)
         problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
-                          "So many clients follow the events of this node "
-                          "already: ask another one.");
+                          "Too many clients follow the events of this node: "
+                          "ask another node.");
     if (request_failed(request, &problem))
         return;
     if (request->head)

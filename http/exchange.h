@@ -36,7 +36,8 @@ enum exchange_step {
 /* The loop gives these exchanges back to one thread in this turn. */
 struct outbox {
     struct queue_items items;
-    void (*filled)(void *context); /* It is called when the first one is added. */
+    void (*filled)(
+        void *context); /* It is called when the first one is added. */
     void *context;
 };
 

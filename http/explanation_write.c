@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 /* This combines the facts from the store with those from delivery. */
-struct account {
+struct explained {
     const struct backend_explanation *explanation;
     const struct explain *facts;
     enum explain_reason reason;
@@ -13,38 +13,40 @@ struct account {
 };
 
 /* A queued message of a publisher that is at its rate limit waits for that limit. */
-static struct account account_of(const struct backend_result *result,
-                                 uint32_t index)
+static struct explained explained_of(const struct backend_result *result,
+                                     uint32_t index)
 {
     const struct backend_explanation *explanation =
         &result->messages.explanations[index];
-    struct account account = {.explanation = explanation,
-                              .facts = &explanation->facts,
-                              .reason = explanation->facts.reason,
-                              .next_ms = explanation->facts.next_attempt_ms};
+    struct explained explained = {.explanation = explanation,
+                                  .facts = &explanation->facts,
+                                  .reason = explanation->facts.reason,
+                                  .next_ms =
+                                      explanation->facts.next_attempt_ms};
     uint64_t limited_ms = result->messages.activities[index].limited_until_ms;
-    if (account.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
-        account.reason = REASON_RATE_LIMITED;
-        account.next_ms = limited_ms;
+    if (explained.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
+        explained.reason = REASON_RATE_LIMITED;
+        explained.next_ms = limited_ms;
     }
-    return account;
+    return explained;
 }
 
 /* ---- Words ---- */
 
-static void say_time(struct encoder *out, const char *before, uint64_t time_ms)
+static void describe_time(struct encoder *out, const char *before,
+                          uint64_t time_ms)
 {
     char text[TIME_TEXT_SIZE];
     if (time_ms != 0)
         encoder_print(out, "%s%s", before, time_text(time_ms, text));
 }
 
-static void say_attempt(struct encoder *out, const struct attempt *attempt)
+static void describe_attempt(struct encoder *out, const struct attempt *attempt)
 {
     if (attempt->number == 0 && attempt->class == ATTEMPT_OK)
         return;
     encoder_print(out, ": ");
-    attempt_say(out, attempt);
+    attempt_describe(out, attempt);
 }
 
 /* Returns the last failure among the kept attempts. */
@@ -57,9 +59,10 @@ static const struct attempt *last_failure(const struct delivery *delivery)
     return &none;
 }
 
-static void say_paused(struct encoder *out, const struct account *account)
+static void describe_paused(struct encoder *out,
+                            const struct explained *explained)
 {
-    const struct publisher *publisher = &account->facts->publisher.publisher;
+    const struct publisher *publisher = &explained->facts->publisher.publisher;
     encoder_print(out, "The publisher is paused");
     if (publisher->paused_by.length > 0)
         encoder_print(out, " by %.*s", (int)publisher->paused_by.length,
@@ -67,28 +70,28 @@ static void say_paused(struct encoder *out, const struct account *account)
     if (publisher->pause_reason.length > 0)
         encoder_print(out, " (%.*s)", (int)publisher->pause_reason.length,
                       (const char *)publisher->pause_reason.data);
-    say_time(out, " since ", publisher->paused_ms);
+    describe_time(out, " since ", publisher->paused_ms);
     encoder_print(out, " and holds its messages until it is resumed.");
 }
 
-static void say_filtered(struct encoder *out, const struct account *account)
+static void describe_filtered(struct encoder *out,
+                              const struct explained *explained)
 {
-    const struct filter_verdict *verdict = &account->explanation->verdict;
+    const struct filter_verdict *verdict = &explained->explanation->verdict;
     if (verdict->clause[0] != '\0')
-        encoder_print(out,
-                      "The publisher's filter does not want it: at %s, %s.",
+        encoder_print(out, "The publisher's filter excludes it: at %s, %s.",
                       verdict->clause, verdict->text);
     else
-        encoder_print(
-            out, "The filter that the publisher had when the message came did "
-                 "not want it.");
+        encoder_print(out, "The filter that the publisher had when the message "
+                           "came excluded it.");
 }
 
-static void say_behind(struct encoder *out, const struct account *account)
+static void describe_behind(struct encoder *out,
+                            const struct explained *explained)
 {
-    const struct message *message = &account->facts->message;
-    uint64_t blocking = account->facts->blocking_id;
-    if (account->reason == REASON_WAITING_FOR_KEY)
+    const struct message *message = &explained->facts->message;
+    uint64_t blocking = explained->facts->blocking_id;
+    if (explained->reason == REASON_WAITING_FOR_KEY)
         encoder_print(out,
                       "It waits behind message %" PRIu64
                       " of the same key \"%.*s\", which is not settled yet.",
@@ -102,103 +105,109 @@ static void say_behind(struct encoder *out, const struct account *account)
             blocking);
 }
 
-static void say_ended(struct encoder *out, const struct account *account,
-                      const char *ending)
+static void describe_ended(struct encoder *out,
+                           const struct explained *explained,
+                           const char *ending)
 {
-    const struct delivery *delivery = &account->facts->delivery;
+    const struct delivery *delivery = &explained->facts->delivery;
     encoder_print(out, "%s", ending);
-    say_time(out, " at ", account->facts->since_ms);
+    describe_time(out, " at ", explained->facts->since_ms);
     encoder_print(out, " after %" PRIu32 " attempt%s", delivery->attempts,
                   delivery->attempts == 1 ? "" : "s");
-    say_attempt(out, last_failure(delivery));
+    describe_attempt(out, last_failure(delivery));
     encoder_print(out, ".");
 }
 
-static void say_until(struct encoder *out, const struct account *account,
-                      const char *before, const char *until)
+static void describe_until(struct encoder *out,
+                           const struct explained *explained,
+                           const char *before, const char *until)
 {
     encoder_print(out, "%s", before);
-    say_time(out, until, account->next_ms);
+    describe_time(out, until, explained->next_ms);
     encoder_print(out, ".");
 }
 
-static void say_queued(struct encoder *out, const struct account *account)
+static void describe_queued(struct encoder *out,
+                            const struct explained *explained)
 {
-    if (account->facts->ahead > 0)
+    if (explained->facts->ahead > 0)
         encoder_print(
             out, "It is queued, with %" PRIu64 " message%s before it.",
-            account->facts->ahead, account->facts->ahead == 1 ? "" : "s");
+            explained->facts->ahead, explained->facts->ahead == 1 ? "" : "s");
     else
         encoder_print(out, "It is queued and about to be sent.");
 }
 
-static void say_held(struct encoder *out, const struct account *account)
+static void describe_held(struct encoder *out,
+                          const struct explained *explained)
 {
-    const struct publisher_view *view = &account->facts->publisher;
-    if (account->reason == REASON_CIRCUIT_OPEN) {
+    const struct publisher_view *view = &explained->facts->publisher;
+    if (explained->reason == REASON_CIRCUIT_OPEN) {
         encoder_print(out, "The circuit is open");
-        say_time(out, " since ", view->circuit.since_ms);
+        describe_time(out, " since ", view->circuit.since_ms);
         encoder_print(out, ", because the target fails");
-        say_attempt(out, &view->circuit.error);
-        say_time(out, "; the next probe is due at ", account->next_ms);
+        describe_attempt(out, &view->circuit.error);
+        describe_time(out, "; the next probe is due at ", explained->next_ms);
         encoder_print(out, ".");
         return;
     }
     encoder_print(out, "Its last attempt failed");
-    say_attempt(out, last_failure(&account->facts->delivery));
-    say_time(out, "; the next one is due at ", account->next_ms);
+    describe_attempt(out, last_failure(&explained->facts->delivery));
+    describe_time(out, "; the next one is due at ", explained->next_ms);
     encoder_print(out, ".");
 }
 
-static void say_reason(struct encoder *out, const struct account *account)
+static void describe_reason(struct encoder *out,
+                            const struct explained *explained)
 {
-    switch (account->reason) {
+    switch (explained->reason) {
     case REASON_QUEUED:
-        say_queued(out, account);
+        describe_queued(out, explained);
         return;
     case REASON_IN_FLIGHT:
         encoder_print(out, "It is being sent now.");
         return;
     case REASON_DELIVERED:
         encoder_print(out, "It was delivered");
-        say_time(out, " at ", account->facts->since_ms);
+        describe_time(out, " at ", explained->facts->since_ms);
         encoder_print(out, ".");
         return;
     case REASON_FILTERED:
-        say_filtered(out, account);
+        describe_filtered(out, explained);
         return;
     case REASON_WAITING_FOR_ORDER:
     case REASON_WAITING_FOR_KEY:
-        say_behind(out, account);
+        describe_behind(out, explained);
         return;
     case REASON_RATE_LIMITED:
-        say_until(out, account,
-                  "The publisher sends as fast as its rate_limit_per_second "
-                  "allows; the next message goes",
-                  " at ");
+        describe_until(
+            out, explained,
+            "The publisher sends as fast as its rate_limit_per_second "
+            "allows; the next message goes",
+            " at ");
         return;
     case REASON_RETRY_AFTER:
-        say_until(out, account, "The target asked to wait (Retry-After)",
-                  " until ");
+        describe_until(out, explained, "The target asked to wait (Retry-After)",
+                       " until ");
         return;
     case REASON_BACKING_OFF:
     case REASON_CIRCUIT_OPEN:
-        say_held(out, account);
+        describe_held(out, explained);
         return;
     case REASON_PAUSED:
-        say_paused(out, account);
+        describe_paused(out, explained);
         return;
     case REASON_SCHEDULED:
-        say_until(out, account, "It is scheduled", " for ");
+        describe_until(out, explained, "It is scheduled", " for ");
         return;
     case REASON_DEAD:
-        say_ended(out, account, "It was given up as dead");
+        describe_ended(out, explained, "It was given up as dead");
         return;
     case REASON_DISCARDED:
-        say_ended(out, account, "It was discarded");
+        describe_ended(out, explained, "It was discarded");
         return;
     case REASON_AMBIGUOUS:
-        say_ended(out, account, "It became ambiguous");
+        describe_ended(out, explained, "It became ambiguous");
         encoder_print(out, " It may have arrived, and at_most_once does not "
                            "repeat it: retry or discard it.");
         return;
@@ -212,26 +221,26 @@ static void say_reason(struct encoder *out, const struct account *account)
 /* ---- The answer ---- */
 
 static void write_details(struct json_writer *json,
-                          const struct account *account)
+                          const struct explained *explained)
 {
-    const struct explain *facts = account->facts;
+    const struct explain *facts = explained->facts;
     json_write_begin(json, '{');
     json_member_u64(json, "attempts", facts->delivery.attempts);
     if (facts->blocking_id != 0)
         json_member_u64(json, "blocking_message", facts->blocking_id);
-    if (account->reason == REASON_WAITING_FOR_KEY)
+    if (explained->reason == REASON_WAITING_FOR_KEY)
         json_member_text(json, "key", facts->message.key);
-    if (account->reason == REASON_QUEUED)
+    if (explained->reason == REASON_QUEUED)
         json_member_u64(json, "ahead", facts->ahead);
-    if (account->reason == REASON_FILTERED)
+    if (explained->reason == REASON_FILTERED)
         json_member_text_or_null(
-            json, "clause", slice_text(account->explanation->verdict.clause));
-    if (account->reason == REASON_PAUSED) {
+            json, "clause", slice_text(explained->explanation->verdict.clause));
+    if (explained->reason == REASON_PAUSED) {
         const struct publisher *publisher = &facts->publisher.publisher;
         json_member_text_or_null(json, "pause_reason", publisher->pause_reason);
         json_member_text_or_null(json, "paused_by", publisher->paused_by);
     }
-    if (account->reason == REASON_CIRCUIT_OPEN) {
+    if (explained->reason == REASON_CIRCUIT_OPEN) {
         const struct circuit *circuit = &facts->publisher.circuit;
         json_member_u64(json, "failures", circuit->failures);
         json_write_name(json, "error");
@@ -245,20 +254,20 @@ static void write_details(struct json_writer *json,
 void explanation_write(struct json_writer *json,
                        const struct backend_result *result, uint32_t index)
 {
-    struct account account = account_of(result, index);
+    struct explained explained = explained_of(result, index);
     struct encoder text = {0};
-    say_reason(&text, &account);
+    describe_reason(&text, &explained);
     json_write_begin(json, '{');
-    json_member_u64(json, "message", account.facts->message.id);
-    json_member_u64(json, "publisher", account.facts->publisher.publisher.id);
+    json_member_u64(json, "message", explained.facts->message.id);
+    json_member_u64(json, "publisher", explained.facts->publisher.publisher.id);
     json_member_string(json, "state",
-                       delivery_state_text(account.facts->delivery.state));
-    json_member_string(json, "reason", explain_reason_text(account.reason));
+                       delivery_state_text(explained.facts->delivery.state));
+    json_member_string(json, "reason", explain_reason_text(explained.reason));
     json_member_text(json, "text", encoder_slice(&text));
-    json_member_time(json, "since", account.facts->since_ms);
-    json_member_time(json, "next_attempt_at", account.next_ms);
+    json_member_time(json, "since", explained.facts->since_ms);
+    json_member_time(json, "next_attempt_at", explained.next_ms);
     json_write_name(json, "details");
-    write_details(json, &account);
+    write_details(json, &explained);
     json_write_end(json, '}');
     encoder_close(&text);
 }

@@ -1,7 +1,7 @@
 #include "http/forward.h"
 
 #include "http/identity.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "storage/model/feature_level.h"
 

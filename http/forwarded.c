@@ -2,7 +2,7 @@
 #include "http/forward.h"
 
 #include "http/identity.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include <stdlib.h>
 
@@ -114,11 +114,11 @@ void http_server_serve(struct http_server *server, struct slice bytes,
     struct problem problem = {0};
     if (!decode_request(forwarded, bytes.length))
         problem_from_code(&problem, ERR_INVALID, NULL,
-                          "A node sent on what cannot be read.");
+                          "A node forwarded a malformed request.");
     else if (!room)
-        problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
-                          "The leader takes no more requests of other nodes "
-                          "now.");
+        problem_from_code(
+            &problem, ERR_UNAVAILABLE, NULL,
+            "The leader has too many forwarded requests in progress.");
     if (problem.status == 0)
         park_begin(request);
     else

@@ -36,7 +36,7 @@ void gzip_free(struct gzip *gzip)
     free(gzip);
 }
 
-bool gzip_pack(struct gzip *gzip, struct slice plain, struct encoder *out)
+bool gzip_compress(struct gzip *gzip, struct slice plain, struct encoder *out)
 {
     z_stream *stream = &gzip->stream;
     size_t start = out->length;

@@ -13,6 +13,6 @@ struct gzip *gzip_new(void);       /* Returns NULL if memory is exhausted. */
 void gzip_free(struct gzip *gzip); /* NULL is fine. */
 
 /* Appends the compressed bytes to *out. Returns false, and leaves *out alone, if that fails. */
-bool gzip_pack(struct gzip *gzip, struct slice plain, struct encoder *out);
+bool gzip_compress(struct gzip *gzip, struct slice plain, struct encoder *out);
 
 #endif

@@ -13,7 +13,7 @@ static void write_detail(struct json_writer *json,
                             .response = row->detail};
     struct encoder words = {0};
     if (row->action == HISTORY_OPENED)
-        attempt_say(&words, &cause);
+        attempt_describe(&words, &cause);
     else
         encoder_bytes(&words, row->detail);
     json_member_text_or_null(json, "detail", encoder_slice(&words));

@@ -1,7 +1,7 @@
 #include "http/identity.h"
 
-#include "base/slice_parse.h"
 #include "base/bounds.h"
+#include "base/slice_parse.h"
 #include "http/authorization.h"
 #include "http/resources.h"
 #include "http/session_cookie.h"
@@ -70,8 +70,8 @@ bool identity_of_token(const struct request *request, struct slice token,
     return true;
 }
 
-static const char unknown_token[] = "This token is not known here: it was "
-                                    "never made, or it was revoked.";
+static const char unknown_token[] =
+    "This token is unknown: it was never created, or it was revoked.";
 
 /* A proxy may ask browsers for a password of its own, which they then add to
  * every request. */
@@ -170,10 +170,10 @@ static bool recognize(struct request *request)
     if (backend->recognize == NULL ||
         backend->recognize(backend->context, &request->caller))
         return true;
-    return refuse_unknown(request, request->caller.kind == CALLER_ANONYMOUS
-                                       ? "This needs a token: the cluster's "
-                                         "leader takes no request without."
-                                       : "This token was revoked.");
+    return refuse_unknown(
+        request, request->caller.kind == CALLER_ANONYMOUS
+                     ? "This needs a token: the cluster's leader requires one."
+                     : "This token was revoked.");
 }
 
 bool identity_admit(struct request *request)
@@ -190,7 +190,7 @@ bool identity_admit(struct request *request)
     return false;
 }
 
-bool identity_stands(struct request *request)
+bool identity_is_still_valid(struct request *request)
 {
     struct arena arena = {0};
     struct backend_caller caller;
@@ -206,7 +206,7 @@ bool identity_stands(struct request *request)
 
 static const char outside[] = "This token is limited to other topics.";
 
-bool identity_reaches(const struct request *request, struct slice topic)
+bool identity_has_topic(const struct request *request, struct slice topic)
 {
     return request->caller.topics.length == 0 ||
            text_list_has(request->caller.topics, topic);
@@ -215,7 +215,7 @@ bool identity_reaches(const struct request *request, struct slice topic)
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem)
 {
-    if (problem->status == 0 && !identity_reaches(request, topic))
+    if (problem->status == 0 && !identity_has_topic(request, topic))
         problem_set(problem, 403, "forbidden", outside);
 }
 
@@ -223,7 +223,7 @@ static void on_topic_known(struct request *request,
                            const struct backend_result *result)
 {
     struct problem problem = {0};
-    if (identity_reaches(request, result->topics.all[0].options.name)) {
+    if (identity_has_topic(request, result->topics.all[0].options.name)) {
         request->route->handle(request);
         return;
     }
@@ -231,12 +231,12 @@ static void on_topic_known(struct request *request,
     request_fail(request, &problem);
 }
 
-static void ask_topic(struct request *request, enum backend_thing thing,
+static void ask_topic(struct request *request, enum backend_resource resource,
                       uint64_t id)
 {
     const struct backend *backend = request_backend(request);
     backend->topic_of(backend->context, request_wait(request, on_topic_known),
-                      request->consistency, thing, id);
+                      request->consistency, resource, id);
 }
 
 void identity_confine(struct request *request)
@@ -250,30 +250,30 @@ void identity_confine(struct request *request)
         return;
     }
     switch (request->route->reach) {
-    case REACH_CLUSTER:
+    case SCOPE_CLUSTER:
         refuse(request, 403, "forbidden",
                "This is about the whole cluster: it needs a token that is not "
                "limited to topics.");
         return;
-    case REACH_TOPIC:
-        if (identity_reaches(request, request->parameter))
+    case SCOPE_TOPIC:
+        if (identity_has_topic(request, request->parameter))
             handle(request);
         else
             refuse(request, 403, "forbidden", outside);
         return;
-    case REACH_PUBLISHER:
+    case SCOPE_PUBLISHER:
         if (request_small_id(request, &small))
-            ask_topic(request, THING_PUBLISHER, small);
+            ask_topic(request, RESOURCE_PUBLISHER, small);
         return;
-    case REACH_MESSAGE:
+    case SCOPE_MESSAGE:
         if (message_id_parameter(request, &id))
-            ask_topic(request, THING_MESSAGE, id);
+            ask_topic(request, RESOURCE_MESSAGE, id);
         return;
-    case REACH_REPLAY:
+    case SCOPE_REPLAY:
         if (request_small_id(request, &small))
-            ask_topic(request, THING_REPLAY, small);
+            ask_topic(request, RESOURCE_REPLAY, small);
         return;
-    case REACH_HANDLER:
+    case SCOPE_HANDLER:
         handle(request);
         return;
     }

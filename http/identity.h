@@ -33,14 +33,14 @@ void identity_refuse_token(struct request *request);
 
 /* Returns whether the client's token still has the route's right. Long streams check this from
  * time to time. */
-bool identity_stands(struct request *request);
+bool identity_is_still_valid(struct request *request);
 
 /* Calls the route's handler, at once or later, if the path names something within the caller's
  * topics. Otherwise it refuses the request. */
 void identity_confine(struct request *request);
 
 /* Returns whether the topic is among the caller's. */
-bool identity_reaches(const struct request *request, struct slice topic);
+bool identity_has_topic(const struct request *request, struct slice topic);
 /* Sets the problem if the topic is not among the caller's, unless there is a problem already. */
 void identity_check_topic(const struct request *request, struct slice topic,
                           struct problem *problem);

@@ -99,7 +99,7 @@ static bool set_payload(struct message *message, struct slice payload,
     if (payload.length + other_bytes <= limits->message_bytes_max)
         return true;
     problem_set(problem, 413, "too_large",
-                "The message is larger than this node takes: its payload, "
+                "The message is too large: its payload, "
                 "attributes and key count (--max-message-bytes).");
     return false;
 }

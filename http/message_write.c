@@ -18,7 +18,7 @@ static void write_history(struct json_writer *json,
 }
 
 /* Writes the history and the explanation of a delivery, which lists leave out. */
-static void write_account(struct json_writer *json,
+static void write_details(struct json_writer *json,
                           const struct backend_result *result, uint32_t index,
                           enum role reader)
 {
@@ -134,7 +134,7 @@ void message_write(struct json_writer *json,
         json_write_begin(json, '{');
         write_delivery(json, view, i);
         if (depth == MESSAGE_WHOLE)
-            write_account(json, result, i, reader);
+            write_details(json, result, i, reader);
         json_write_end(json, '}');
     }
     json_write_end(json, ']');

@@ -5,25 +5,27 @@
 #include <inttypes.h>
 #include <string.h>
 
-static void say_family(struct encoder *out, const char *name, const char *help)
+static void write_family(struct encoder *out, const char *name,
+                         const char *help)
 {
     encoder_print(out, "# HELP postoffice_%s %s\n# TYPE postoffice_%s gauge\n",
                   name, help, name);
 }
 
-static void say_member(struct encoder *out, const char *name,
-                       const struct backend_member *member, uint64_t value)
+static void write_member(struct encoder *out, const char *name,
+                         const struct backend_member *member, uint64_t value)
 {
     encoder_print(out, "postoffice_%s{member=\"%" PRIu32 "\"} %" PRIu64 "\n",
                   name, member->id, value);
 }
 
-static void tell_build(struct encoder *out, const struct backend_status *status)
+static void write_build(struct encoder *out,
+                        const struct backend_status *status)
 {
-    say_family(out, "build_info", "1, with the program's version as label.");
+    write_family(out, "build_info", "1, with the program's version as label.");
     encoder_print(out, "postoffice_build_info{version=\"%s\"} 1\n",
                   POSTOFFICE_VERSION);
-    say_family(out, "node_info", "1, with who this node is as labels.");
+    write_family(out, "node_info", "1, with the node's identity as labels.");
     encoder_print(
         out, "postoffice_node_info{node=\"%" PRIu32 "\",cluster_id=\"%s\"} 1\n",
         status->node_id, status->cluster_id);
@@ -40,29 +42,29 @@ void metrics_write_members(struct encoder *out,
                            const struct backend_status *status)
 {
     const struct backend_member *members = status->members;
-    tell_build(out, status);
-    say_family(
+    write_build(out, status);
+    write_family(
         out, "node_halted",
         "1 while this node cannot go on without a person, with the reason.");
     if (status->halted != NULL)
         encoder_print(out, "postoffice_node_halted{reason=\"%s\"} 1\n",
                       status->halted);
-    say_family(out, "member_up",
-               "1 while this node hears of that member and it keeps up with "
-               "the log.");
+    write_family(out, "member_up",
+                 "1 while this node reaches the member and the member keeps up "
+                 "with the log.");
     for (uint32_t i = 0; i < status->member_count; i++)
-        say_member(out, "member_up", &members[i], !is_missing(&members[i]));
-    say_family(out, "member_is_voter", "1 for a member that votes.");
+        write_member(out, "member_up", &members[i], !is_missing(&members[i]));
+    write_family(out, "member_is_voter", "1 for a member that votes.");
     for (uint32_t i = 0; i < status->member_count; i++)
-        say_member(out, "member_is_voter", &members[i], members[i].voter);
-    say_family(out, "member_applied_index",
-               "Index of the last log entry that the member has applied, as it "
-               "last told.");
+        write_member(out, "member_is_voter", &members[i], members[i].voter);
+    write_family(out, "member_applied_index",
+                 "Index of the last log entry that the member has applied, as "
+                 "last reported.");
     for (uint32_t i = 0; i < status->member_count; i++)
-        say_member(out, "member_applied_index", &members[i],
-                   members[i].applied_index);
-    say_family(out, "member_lag_entries",
-               "Committed log entries that the member has not applied.");
+        write_member(out, "member_applied_index", &members[i],
+                     members[i].applied_index);
+    write_family(out, "member_lag_entries",
+                 "Committed log entries that the member has not applied.");
     for (uint32_t i = 0; i < status->member_count; i++)
-        say_member(out, "member_lag_entries", &members[i], members[i].lag);
+        write_member(out, "member_lag_entries", &members[i], members[i].lag);
 }

@@ -2,7 +2,7 @@
 
 #include "base/endpoint.h"
 #include "http/cors.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 static bool changes(const struct request *request)
 {
@@ -88,8 +88,8 @@ bool origin_admit(struct request *request)
         problem_set(&problem, 403, "cross_origin", fault);
     else if (named && is_foreign(request, host))
         problem_set(&problem, 403, "foreign_host",
-                    "This node takes requests without a token, for loopback "
-                    "alone: the header Host must be localhost, a loopback "
+                    "This node accepts requests without a token only on "
+                    "loopback: the header Host must be localhost, a loopback "
                     "address or the host of --advertise-url.");
     return !request_failed(request, &problem);
 }

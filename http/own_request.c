@@ -43,7 +43,8 @@ void own_request_send(struct http_server *server,
     identity_encode(&out, &caller);
     encoder_string(&out, slice_text(request->method));
     encoder_string(&out, slice_text(request->target));
-    encoder_string(&out, slice_text(request->caller)); /* This is the request's id. */
+    encoder_string(&out,
+                   slice_text(request->caller)); /* This is the request's id. */
     encoder_u8(&out, 1);
     encoder_string(&out, slice_text("content-type"));
     encoder_string(&out, slice_text("application/json"));

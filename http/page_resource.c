@@ -5,7 +5,7 @@
  * health that is visible without the script. */
 #include "http/base_path.h"
 #include "http/resources.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 #include "http/static_file.h"
 
 STATIC_BYTES(index_html, "embedded/index.html");
@@ -51,8 +51,8 @@ static void write_style_version(struct encoder *out, struct request *request)
     encoder_print(out, "?v=%s", static_file_tag(&style));
 }
 
-static const char *judge(const struct backend_status *status,
-                         const char **ret_reason)
+static const char *must_close(const struct backend_status *status,
+                              const char **ret_reason)
 {
     *ret_reason = status->live_reason;
     if (!status->live)
@@ -74,7 +74,7 @@ static void write_health(struct encoder *out, struct request *request)
     struct backend_status status = {0};
     const char *reason;
     backend->status(backend->context, &status);
-    encoder_bytes(out, slice_text(judge(&status, &reason)));
+    encoder_bytes(out, slice_text(must_close(&status, &reason)));
     if (reason != NULL && reason[0] != '\0') {
         encoder_bytes(out, slice_text(": "));
         write_escaped(out, slice_text(reason));

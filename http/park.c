@@ -1,6 +1,6 @@
 #include "http/park.h"
 
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "base/clock.h"
 #include "base/turn.h"

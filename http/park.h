@@ -22,7 +22,8 @@ struct park {
     uint64_t *tickets;
     uint32_t count;
     size_t capacity;
-    uint32_t wait_ms; /* A request waits at most so long; 0: it does not wait. */
+    uint32_t
+        wait_ms; /* A request waits at most so long; 0: it does not wait. */
 };
 
 void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms,

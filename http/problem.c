@@ -60,17 +60,6 @@ static void add(struct problem *problem, struct problem_error error)
         problem->errors[problem->error_count++] = error;
 }
 
-/* What is wrong outweighs what is not built: the client can mend the former
- * first and is then told the latter. */
-static void become_invalid(struct problem *problem)
-{
-    if (problem->status == 501) {
-        problem->status = 0;
-        problem->error_count = 0;
-    }
-    problem_set(problem, 400, "invalid", NULL);
-}
-
 void problem_field(struct problem *problem, const char *field, const char *text)
 {
     problem_element(problem, field, slice_of(NULL, 0), text);
@@ -79,7 +68,7 @@ void problem_field(struct problem *problem, const char *field, const char *text)
 void problem_element(struct problem *problem, const char *field,
                      struct slice element, const char *text)
 {
-    become_invalid(problem);
+    problem_set(problem, 400, "invalid", NULL);
     add(problem, (struct problem_error){
                      .field = field, .element = element, .text = text});
 }
@@ -87,7 +76,7 @@ void problem_element(struct problem *problem, const char *field,
 void problem_pointer(struct problem *problem, const char *field,
                      struct slice pointer, const char *text)
 {
-    become_invalid(problem);
+    problem_set(problem, 400, "invalid", NULL);
     add(problem, (struct problem_error){
                      .field = field, .pointer = pointer, .text = text});
 }
@@ -95,32 +84,16 @@ void problem_pointer(struct problem *problem, const char *field,
 void problem_parameter(struct problem *problem, const char *name,
                        const char *text)
 {
-    become_invalid(problem);
+    problem_set(problem, 400, "invalid", NULL);
     add(problem, (struct problem_error){
                      .field = name, .text = text, .place = PROBLEM_IN_QUERY});
 }
 
 void problem_header(struct problem *problem, const char *name, const char *text)
 {
-    become_invalid(problem);
+    problem_set(problem, 400, "invalid", NULL);
     add(problem, (struct problem_error){
                      .field = name, .text = text, .place = PROBLEM_IN_HEADER});
-}
-
-static void not_built(struct problem *problem, const char *field,
-                      enum problem_place place)
-{
-    problem_set(problem, 501, "not_built", NULL);
-    if (problem->status == 501)
-        add(problem,
-            (struct problem_error){.field = field,
-                                   .text = "is not built yet in this version",
-                                   .place = place});
-}
-
-void problem_not_built(struct problem *problem, const char *field)
-{
-    not_built(problem, field, PROBLEM_IN_BODY);
 }
 
 void problem_warn(struct problem *problem, struct slice field,
@@ -153,7 +126,6 @@ static const struct mapping mappings[] = {
     {ERR_UNKNOWN_OUTCOME, 504, "unknown_outcome", 0, NULL},
     {ERR_NO_SPACE, 507, "store_full", 0, NULL},
     {ERR_TOO_LARGE, 413, "too_large", 0, "is too large"},
-    {ERR_NOT_BUILT, 501, "not_built", 0, "is not built yet in this version"},
     {0, 500, "internal", 0, NULL},
 };
 

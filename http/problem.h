@@ -35,9 +35,11 @@ enum {
 enum problem_place { PROBLEM_IN_BODY, PROBLEM_IN_QUERY, PROBLEM_IN_HEADER };
 
 struct problem_error {
-    const char *field;    /* It names a field, a parameter or a header. */
-    struct slice element; /* It names a member of the field; empty: the whole field is meant. */
-    struct slice pointer; /* This JSON pointer leads further into it, and may be empty. */
+    const char *field; /* It names a field, a parameter or a header. */
+    struct slice
+        element; /* It names a member of the field; empty: the whole field is meant. */
+    struct slice
+        pointer; /* This JSON pointer leads further into it, and may be empty. */
     const char *text;
     enum problem_place place;
 };
@@ -50,9 +52,10 @@ struct problem_warnings {
 };
 
 struct problem {
-    int status;           /* 0: no problem so far. */
-    const char *code;     /* Programs read the code. */
-    const char *detail;   /* People read the detail; NULL: the first error is used. */
+    int status;       /* 0: no problem so far. */
+    const char *code; /* Programs read the code. */
+    const char
+        *detail; /* People read the detail; NULL: the first error is used. */
     unsigned retry_after; /* It is in seconds; 0: the header is left out. */
     bool close;           /* The connection cannot go on. */
     struct problem_error errors[PROBLEM_ERRORS_MAX];
@@ -76,10 +79,6 @@ void problem_parameter(struct problem *problem, const char *name,
                        const char *text);
 void problem_header(struct problem *problem, const char *name,
                     const char *text);
-/* A known thing that this version cannot do: 501, unless something is wrong
- * as well. */
-void problem_not_built(struct problem *problem, const char *field);
-
 /* Adds a member of the body that is ignored. */
 void problem_warn(struct problem *problem, struct slice field,
                   const char *similar);

@@ -9,7 +9,7 @@
 
 /* ---- Publishing ---- */
 
-static void tell_replayed(struct request *request,
+static void mark_replayed(struct request *request,
                           const struct backend_result *result)
 {
     if (result->published.replayed)
@@ -28,7 +28,7 @@ void publish_write_ids(struct json_writer *json,
 static void on_published(struct request *request,
                          const struct backend_result *result)
 {
-    tell_replayed(request, result);
+    mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     publish_write_ids(&json, result->id_spaces, result->published.id);
@@ -38,7 +38,7 @@ static void on_published(struct request *request,
 static void on_published_bulk(struct request *request,
                               const struct backend_result *result)
 {
-    tell_replayed(request, result);
+    mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     json_write_name(&json, "result");
@@ -53,7 +53,7 @@ static void on_published_bulk(struct request *request,
 static void on_scheduled(struct request *request,
                          const struct backend_result *result)
 {
-    tell_replayed(request, result);
+    mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
     json_member_u64(&json, "id", result->published.id);

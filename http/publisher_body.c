@@ -16,8 +16,8 @@ static void read_type(struct body_fields *fields, enum publisher_type *ret_type)
         body_fields_expect(fields, "type", "http or pubsub");
 }
 
-static void tell_conflict(const struct publisher_options *options,
-                          struct problem *problem)
+static void add_conflict(const struct publisher_options *options,
+                         struct problem *problem)
 {
     const char *text;
     const char *field = publisher_options_conflict(options, &text);
@@ -52,7 +52,7 @@ void request_body_publisher(struct slice body, struct arena *arena,
     body_fields_boolean(&fields, "from_now", BODY_OPTIONAL,
                         &ret_create->from_now);
     publisher_options_read(&fields, false, &ret_create->options);
-    tell_conflict(&ret_create->options, problem);
+    add_conflict(&ret_create->options, problem);
 }
 
 void request_body_publisher_change(struct slice body, struct arena *arena,
@@ -68,14 +68,14 @@ void request_body_publisher_change(struct slice body, struct arena *arena,
     body_fields_forbid(&fields, "topic", "cannot be changed");
     body_fields_forbid(&fields, "type", "cannot be changed");
     body_fields_forbid(&fields, "from_now",
-                       "cannot be changed: a publisher has begun");
+                       "cannot be changed after the publisher was created");
     ret_change->gives_active =
         body_fields_value(&fields, "active") != NULL &&
         body_fields_boolean(&fields, "active", BODY_REQUIRED,
                             &ret_change->active);
     ret_change->given =
         publisher_options_read(&fields, true, &ret_change->options);
-    tell_conflict(&ret_change->options, problem);
+    add_conflict(&ret_change->options, problem);
 }
 
 void request_body_pause(struct slice body, struct arena *arena,

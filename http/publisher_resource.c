@@ -52,9 +52,9 @@ static const char *fault_text(struct request *request,
 }
 
 /* Adds the faults that delivery finds to the errors of the body. */
-static void tell_faults(struct request *request,
-                        const struct publisher_options *options,
-                        struct problem *problem)
+static void add_faults(struct request *request,
+                       const struct publisher_options *options,
+                       struct problem *problem)
 {
     const struct backend *backend = request_backend(request);
     struct backend_fault faults[BACKEND_FAULTS_MAX];
@@ -76,7 +76,7 @@ void publisher_create(struct request *request)
     publisher_options_tell_gap(&create.options, &problem);
     publisher_secrets_tell_mask(&create.options, &problem);
     identity_check_topic(request, create.topic, &problem);
-    tell_faults(request, &create.options, &problem);
+    add_faults(request, &create.options, &problem);
     if (!request_failed(request, &problem))
         backend->publisher_create(backend->context,
                                   request_wait(request, on_created), &create);
@@ -103,7 +103,7 @@ void publisher_change(struct request *request)
     request_body_publisher_change(request->body, &request->arena, &problem,
                                   &change);
     change.if_match = entity_tag_condition(request, &problem);
-    tell_faults(request, &change.options, &problem);
+    add_faults(request, &change.options, &problem);
     if (request_failed(request, &problem))
         return;
     change.id = id;

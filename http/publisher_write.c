@@ -8,11 +8,12 @@
 #include <stdio.h>
 
 /* This says why a publisher is in its state, since when, and when it is tried again. */
-struct standing {
+struct state_reason {
     struct slice reason;
     uint64_t since_ms;
     uint64_t next_ms;
-    const struct attempt *cause; /* It is written after the reason, and may be NULL. */
+    const struct attempt
+        *cause; /* It is written after the reason, and may be NULL. */
 };
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -26,19 +27,19 @@ static uint64_t active_since(const struct publisher_view *view)
                  view->circuit.since_ms);
 }
 
-static struct standing throttled(const struct publisher_view *view,
-                                 const struct publisher_activity *activity,
-                                 uint64_t now_ms)
+static struct state_reason throttled(const struct publisher_view *view,
+                                     const struct publisher_activity *activity,
+                                     uint64_t now_ms)
 {
     if (view->throttled_until_ms > now_ms)
-        return (struct standing){
+        return (struct state_reason){
             .reason = slice_text("the target said Retry-After: "),
             .since_ms = view->counts.last_error_ms,
             .next_ms = view->throttled_until_ms,
             .cause = &view->counts.last_error};
-    return (struct standing){.reason = slice_text("rate_limit_per_second"),
-                             .since_ms = active_since(view),
-                             .next_ms = activity->limited_until_ms};
+    return (struct state_reason){.reason = slice_text("rate_limit_per_second"),
+                                 .since_ms = active_since(view),
+                                 .next_ms = activity->limited_until_ms};
 }
 
 static enum publisher_condition
@@ -49,25 +50,25 @@ condition_of(const struct publisher_view *view,
                                now_ms);
 }
 
-static struct standing standing_of(const struct publisher_view *view,
-                                   const struct publisher_activity *activity,
-                                   uint64_t now_ms)
+static struct state_reason
+state_reason_of(const struct publisher_view *view,
+                const struct publisher_activity *activity, uint64_t now_ms)
 {
     switch (condition_of(view, activity, now_ms)) {
     case PUBLISHER_PAUSED:
-        return (struct standing){.reason = view->publisher.pause_reason,
-                                 .since_ms = view->publisher.paused_ms};
+        return (struct state_reason){.reason = view->publisher.pause_reason,
+                                     .since_ms = view->publisher.paused_ms};
     case PUBLISHER_CIRCUIT_OPEN:
-        return (struct standing){.since_ms = view->circuit.since_ms,
-                                 .next_ms = view->circuit.next_probe_ms,
-                                 .cause = &view->circuit.error};
+        return (struct state_reason){.since_ms = view->circuit.since_ms,
+                                     .next_ms = view->circuit.next_probe_ms,
+                                     .cause = &view->circuit.error};
     case PUBLISHER_THROTTLED:
         return throttled(view, activity, now_ms);
     case PUBLISHER_ACTIVE:
         break;
     }
-    return (struct standing){.since_ms = active_since(view),
-                             .next_ms = view->first_due_ms};
+    return (struct state_reason){.since_ms = active_since(view),
+                                 .next_ms = view->first_due_ms};
 }
 
 const char *publisher_state(const struct publisher_view *view,
@@ -92,17 +93,17 @@ void publisher_write_state(struct json_writer *json,
     const struct publisher_view *view = &result->publishers.all[index];
     const struct publisher_activity *activity = activity_of(result, index);
     uint64_t now_ms = clock_wall_ms();
-    struct standing standing = standing_of(view, activity, now_ms);
+    struct state_reason state_reason = state_reason_of(view, activity, now_ms);
     struct encoder reason = {0};
-    encoder_bytes(&reason, standing.reason);
-    if (standing.cause != NULL)
-        attempt_say(&reason, standing.cause);
+    encoder_bytes(&reason, state_reason.reason);
+    if (state_reason.cause != NULL)
+        attempt_describe(&reason, state_reason.cause);
     json_member_boolean(json, "active", !view->publisher.paused);
     json_member_string(json, "state", publisher_state(view, activity, now_ms));
     json_member_text_or_null(json, "state_reason", encoder_slice(&reason));
-    json_member_time(json, "state_since", standing.since_ms);
+    json_member_time(json, "state_since", state_reason.since_ms);
     json_member_text_or_null(json, "paused_by", view->publisher.paused_by);
-    json_member_time(json, "next_attempt_at", standing.next_ms);
+    json_member_time(json, "next_attempt_at", state_reason.next_ms);
     encoder_close(&reason);
 }
 

@@ -1,5 +1,5 @@
 /* Answers a request, at once or after it has waited for the backend. */
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "base/certificate.h"
 #include "base/clock.h"
@@ -78,18 +78,18 @@ bool request_type_is(const struct request *request, const char *type)
                                      slice_text(type));
 }
 
-void request_tell_server(struct request *request)
+void request_write_server_metrics(struct request *request)
 {
     const struct http_server *server = request->server;
     struct encoder *out = &request->answer;
     traffic_write(&server->traffic, out);
     encoder_print(
         out,
-        "# HELP postoffice_http_connections Connections of clients.\n"
+        "# HELP postoffice_http_connections Open client connections.\n"
         "# TYPE postoffice_http_connections gauge\n"
         "postoffice_http_connections %" PRIu32 "\n"
-        "# HELP postoffice_http_connections_limit As many clients "
-        "may be connected.\n"
+        "# HELP postoffice_http_connections_limit Maximum number of client "
+        "connections.\n"
         "# TYPE postoffice_http_connections_limit gauge\n"
         "postoffice_http_connections_limit %" PRIu32 "\n"
         "# HELP postoffice_http_refused_total Clients refused because "
@@ -131,7 +131,7 @@ static void keep_refusal(struct request *request, const struct problem *problem)
 
 /* Returns "publisher" for "/api/publishers/{id}/pause", or an empty text if the pattern has no
  * parameter. */
-static struct slice thing_of(const struct route *route)
+static struct slice resource_of(const struct route *route)
 {
     const char *end = strstr(route->pattern, "s/{");
     const char *start = end;
@@ -144,25 +144,26 @@ static struct slice thing_of(const struct route *route)
 
 /* Returns the detail of a 404, which repeats the path's name or id. So a caller cannot tell a
  * missing object from one that its token may not see. A detail about something else stays. */
-static const char *missing_words(struct request *request,
-                                 const struct problem *problem)
+static const char *not_found_detail(struct request *request,
+                                    const struct problem *problem)
 {
     struct slice name = request->parameter;
     const char *detail = problem->detail;
     if (problem->status != 404 || name.length == 0)
         return detail;
-    struct slice thing = thing_of(request->route);
-    if (thing.length == 0)
+    struct slice resource = resource_of(request->route);
+    if (resource.length == 0)
         return detail;
     bool plain =
         detail == NULL || strcmp(detail, error_text(ERR_NOT_FOUND)) == 0;
-    if (!plain && strncmp(detail, (const char *)thing.data, thing.length) != 0)
+    if (!plain &&
+        strncmp(detail, (const char *)resource.data, resource.length) != 0)
         return detail;
     if (name.length > PROBLEM_NAME_MAX)
         name.length = PROBLEM_NAME_MAX;
     struct encoder words = {0};
-    encoder_print(&words, "%.*s %.*s: %s", (int)thing.length,
-                  (const char *)thing.data, (int)name.length,
+    encoder_print(&words, "%.*s %.*s: %s", (int)resource.length,
+                  (const char *)resource.data, (int)name.length,
                   (const char *)name.data, error_text(ERR_NOT_FOUND));
     struct slice kept = arena_copy(&request->arena, encoder_slice(&words));
     encoder_close(&words);
@@ -172,7 +173,7 @@ static const char *missing_words(struct request *request,
 void request_fail(struct request *request, const struct problem *problem)
 {
     struct problem told = *problem;
-    told.detail = missing_words(request, problem);
+    told.detail = not_found_detail(request, problem);
     keep_refusal(request, problem);
     request->answer.length = 0;
     problem_write(&told, request->path, request->id, &request->answer);
@@ -272,8 +273,8 @@ uint64_t request_wait(struct request *request, request_finish finish)
 }
 
 /* Local answers, also 404, carry the applied index. */
-static void tell_applied_index(struct request *request,
-                               const struct backend_result *result)
+static void add_applied_index(struct request *request,
+                              const struct backend_result *result)
 {
     if (request->consistency == BACKEND_LOCAL &&
         (result->code == 0 || result->code == ERR_NOT_FOUND))
@@ -294,7 +295,7 @@ bool request_finish_with(struct request *request, struct backend_result *result)
 {
     request_end_wait(request);
     result->code = code_of(request, result);
-    tell_applied_index(request, result);
+    add_applied_index(request, result);
     if (result->code != 0)
         return false;
     request->finish(request, result);

@@ -39,7 +39,9 @@ struct request_header {
 };
 
 enum { REQUEST_ID_MAX = 128 };
-enum { REQUEST_HEADERS_MAX = 12 }; /* An answer has at most so many, besides its content type. */
+enum {
+    REQUEST_HEADERS_MAX = 12
+}; /* An answer has at most so many, besides its content type. */
 
 typedef void (*request_finish)(struct request *request,
                                const struct backend_result *result);
@@ -76,9 +78,9 @@ struct request {
     uint64_t ticket; /* 0: none. */
     request_finish finish;
     request_finish
-        fail;   /* It takes a result with an error; NULL: the usual answer is sent. */
-    bool keyed; /* The request has an idempotency key. */
-    void *held; /* The handler's callbacks keep their own state here. */
+        fail; /* It takes a result with an error; NULL: the usual answer is sent. */
+    bool keyed;         /* The request has an idempotency key. */
+    void *held;         /* The handler's callbacks keep their own state here. */
     struct arena arena; /* It is emptied for each retry. */
     struct arena kept;  /* It holds what was set before the handler ran. */
 
@@ -87,15 +89,16 @@ struct request {
     struct request_header headers[REQUEST_HEADERS_MAX];
     uint32_t header_count;
     const struct problem_warnings *warnings; /* NULL: none. */
-    const char *refusal;                     /* The log gets the problem's code. */
-    struct slice refused_fields;             /* It gets the names of the invalid fields, too. */
-    bool closes; /* The connection ends after the answer. */
+    const char *refusal; /* The log gets the problem's code. */
+    struct slice
+        refused_fields; /* It gets the names of the invalid fields, too. */
+    bool closes;        /* The connection ends after the answer. */
 };
 
 const struct backend *request_backend(const struct request *request);
 const struct body_limits *request_limits(const struct request *request);
 /* Writes the server's own part of /metrics. */
-void request_tell_server(struct request *request);
+void request_write_server_metrics(struct request *request);
 /* Returns an empty buffer of the server, for bytes that are needed only during one call. */
 struct encoder *request_scratch(struct request *request);
 

@@ -9,7 +9,8 @@
 #include "http/body_fields.h"
 
 struct body_limits {
-    size_t message_bytes_max; /* It limits the payload, attributes and key of one message. */
+    size_t
+        message_bytes_max; /* It limits the payload, attributes and key of one message. */
     uint32_t bulk_messages_max;
 };
 

@@ -125,7 +125,7 @@ void explanation_write(struct json_writer *json,
                        const struct backend_result *result, uint32_t index);
 /* message_write() writes one of the result's messages as an object, in one of these forms. */
 enum message_depth {
-    MESSAGE_WHOLE,  /* It has the payload, and the history and explanation of each delivery. */
+    MESSAGE_WHOLE, /* It has the payload, and the history and explanation of each delivery. */
     MESSAGE_LISTED, /* It has a preview, and deliveries without history and explanation. */
 };
 void message_write(struct json_writer *json,

@@ -22,15 +22,15 @@ enum route_right {
 };
 
 /* This says how a route is checked for a caller that is limited to topics. */
-enum route_reach {
-    REACH_CLUSTER,   /* The route is about all topics, so such a caller is refused. */
-    REACH_TOPIC,     /* The path names the topic. */
-    REACH_PUBLISHER, /* The path names something that belongs to one topic. */
-    REACH_MESSAGE,
-    REACH_REPLAY,
-    /* The handler calls identity_reaches(), because the body names the topic or the answer is a
+enum route_scope {
+    SCOPE_CLUSTER, /* The route is about all topics, so such a caller is refused. */
+    SCOPE_TOPIC,     /* The path names the topic. */
+    SCOPE_PUBLISHER, /* The path names something that belongs to one topic. */
+    SCOPE_MESSAGE,
+    SCOPE_REPLAY,
+    /* The handler calls identity_has_topic(), because the body names the topic or the answer is a
      * list. */
-    REACH_HANDLER,
+    SCOPE_HANDLER,
 };
 
 #define ROUTE_OF_PAGE "*"
@@ -38,14 +38,14 @@ enum route_reach {
 struct route {
     const char *method;
     const char *pattern;
-    void (*handle)(struct request *request); /* NULL: not built yet. */
+    void (*handle)(struct request *request);
     /* The route knows these query parameters, separated by commas. With ROUTE_OF_PAGE it is a
      * page of the web admin, whose script reads the query. */
     const char *parameters;
     bool json;   /* It reads a JSON body. */
     bool leader; /* Only the leader can answer it. */
     enum route_right right;
-    enum route_reach reach;
+    enum route_scope reach;
 };
 
 bool route_is_page(const struct route *route);
@@ -55,8 +55,9 @@ enum router_verdict { ROUTER_FOUND, ROUTER_METHOD, ROUTER_NONE };
 struct router_match {
     const struct route *route; /* It is set if a route was found. */
     struct slice parameter;    /* It is the path's parameter, or empty. */
-    bool head;                 /* The method is HEAD, which the GET route serves. */
-    char allow[64];            /* It lists the allowed methods if the method does not match. */
+    bool head; /* The method is HEAD, which the GET route serves. */
+    char allow
+        [64]; /* It lists the allowed methods if the method does not match. */
 };
 
 /* `routes` ends with a NULL method. */

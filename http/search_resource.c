@@ -86,7 +86,7 @@ static const char *field_fault(const struct search_term *term,
     if (term->name.length > BOUND_INDEXED_POINTER ||
         json_pointer_split(term->name, arena, BOUND_FILTER_DEPTH, &tokens,
                            &count) != 0)
-        return "is invalid: a JSON pointer is expected behind the dot, such as "
+        return "is invalid: a JSON pointer is expected after the dot, such as "
                "field./customer/id";
     return NULL;
 }
@@ -242,7 +242,7 @@ static void on_list(struct request *request,
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < result->messages.count; i++)
-        if (identity_reaches(request, result->messages.all[i].topic))
+        if (identity_has_topic(request, result->messages.all[i].topic))
             message_write(&json, result, i, MESSAGE_LISTED,
                           request->caller.role);
     json_write_end(&json, ']');

@@ -1,7 +1,7 @@
 /* Opens and closes the server, accepts clients and reloads the certificate.
  *
  *     OPEN --close--> CLOSING --threads and jobs have ended--> FINISHING --> freed */
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include "http/client.h"
 #include "http/gzip.h"
@@ -25,12 +25,13 @@ enum {
     REFUSED_LOG_MS = 10000, /* Refused clients are logged at most this often. */
     /* Answers that clients have not read yet may take so much memory. */
     ANSWERS_BYTES_MAX = 512 * 1024 * 1024,
-    DEFAULT_THREADS_MAX = 4, /* So many threads bring more requests than the loop can handle. */
+    DEFAULT_THREADS_MAX =
+        4, /* So many threads bring more requests than the loop can handle. */
 };
 
 /* A node that was removed waits for no leader. It ends the connection, so that the client
  * tries another node. */
-static bool turn_away(struct request *request)
+static bool refuse_if_removed(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     struct backend_status status = {0};
@@ -54,7 +55,7 @@ void http_server_done(void *context, const struct backend_result *given)
     if (request == NULL || request_finish_with(request, &result))
         return;
     if (result.code == ERR_UNAVAILABLE &&
-        (turn_away(request) || park_request(request)))
+        (refuse_if_removed(request) || park_request(request)))
         return;
     (request->fail != NULL ? request->fail : request_fail_result)(request,
                                                                   &result);
@@ -125,7 +126,7 @@ static void on_reloaded(void *context, struct ssl_ctx_st *loaded,
 {
     struct http_server *server = context;
     if (loaded == NULL) {
-        LOG_ERROR("http", "the certificate from before stays in use",
+        LOG_ERROR("http", "the old certificate stays in use",
                   FIELD_TEXT("error", error->text));
     } else {
         LOG_INFO("http", "certificate reloaded");
@@ -182,15 +183,15 @@ static void start_threads(struct http_server *server)
         .answers_bytes_max = given->answers_bytes_max == 0
                                  ? ANSWERS_BYTES_MAX
                                  : given->answers_bytes_max,
-        .patience = PATIENCE_DEFAULT};
+        .timeouts = TIMEOUTS_DEFAULT};
     const struct threads_events events = {.arrived = client_arrived,
                                           .leaving = client_leaving,
                                           .closed = on_threads_closed,
                                           .context = server};
     if (given->idle_ms != 0)
-        options.patience.idle_ms = given->idle_ms;
+        options.timeouts.idle_ms = given->idle_ms;
     if (given->slow_ms != 0)
-        options.patience.grace_ms = given->slow_ms;
+        options.timeouts.grace_ms = given->slow_ms;
     server->threads = threads_open(server->loop, &options, &events);
 }
 

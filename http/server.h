@@ -14,7 +14,8 @@
 struct http_server;
 
 struct http_options {
-    const char *const *listen; /* Each is HOST:PORT or [v6]:PORT. A name means all its addresses. */
+    const char *const *
+        listen; /* Each is HOST:PORT or [v6]:PORT. A name means all its addresses. */
     uint32_t listen_count;
     bool local; /* All of them are on loopback (origin.h). */
     /* Others reach the node at this URL, which may be NULL. It must live as long as the server. */
@@ -25,23 +26,26 @@ struct http_options {
     uint32_t cors_count;
     /* The web admin shows this name, which may be NULL. It must live as long as the server. */
     const char *cluster_name;
-    size_t body_bytes_max;    /* Larger bodies get 413. */
-    size_t message_bytes_max; /* A message with a larger payload, attributes and key gets 413. */
+    size_t body_bytes_max; /* Larger bodies get 413. */
+    size_t
+        message_bytes_max; /* A message with a larger payload, attributes and key gets 413. */
     uint32_t bulk_messages_max;
     uint32_t connections_max;
-    uint32_t threads;        /* 0: half of the cores, 1 to 4. */
-    bool http2;              /* It is offered with TLS. */
+    uint32_t threads; /* 0: half of the cores, 1 to 4. */
+    bool http2;       /* It is offered with TLS. */
     /* A request waits so long for a leader before it gets 503; 0: it does not wait. */
     uint32_t leader_wait_ms;
     /* These are PEM files, or NULL without TLS. The names must live as long as the server. */
     const char *tls_certificate_file;
     const char *tls_key_file;
-    uint32_t idle_ms;      /* An idle connection is closed after this time; 0: the default applies. */
+    uint32_t
+        idle_ms; /* An idle connection is closed after this time; 0: the default applies. */
     /* Streams of events send a comment this often; 0: the default applies. */
     uint32_t heartbeat_ms;
     /* After this time a minimum rate applies (timeouts.h); 0: the default applies. */
     uint32_t slow_ms;
-    size_t answers_bytes_max; /* Unread answers may take so much memory; 0: the default applies. */
+    size_t
+        answers_bytes_max; /* Unread answers may take so much memory; 0: the default applies. */
 };
 
 /* Binds and listens. The process ignores SIGPIPE from then on. Errors name the address. The

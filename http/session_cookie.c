@@ -3,8 +3,7 @@
 #include "base/slice_parse.h"
 
 #include "http/base_path.h"
-#include "http/server_inside.h"
-
+#include "http/server_internal.h"
 
 #define NAME_START "postoffice-session-"
 enum { NAME_SIZE = sizeof NAME_START - 1 + BACKEND_CLUSTER_ID_SIZE };

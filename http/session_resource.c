@@ -2,7 +2,7 @@
 #include "http/body_fields.h"
 #include "http/identity.h"
 #include "http/resources.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 #include "http/session_cookie.h"
 
 /* `caller` is NULL if nobody is signed in and a token is needed. */
@@ -74,7 +74,7 @@ void session_create(struct request *request)
     read_token(request, &problem, &token);
     if (problem.status == 0 && !session_cookie_can_be_set(request))
         problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
-                          "The cluster has not begun yet.");
+                          "The cluster is not founded yet.");
     if (!request_failed(request, &problem))
         sign_in(request, token);
 }

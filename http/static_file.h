@@ -23,7 +23,8 @@ enum { STATIC_TAG_SIZE = 16 + 1 };
 
 struct static_file {
     const char *start, *end;
-    const char *gzip_start, *gzip_end; /* They are NULL if the file is not compressed. */
+    const char *gzip_start,
+        *gzip_end; /* They are NULL if the file is not compressed. */
     const char *type;
     char tag[STATIC_TAG_SIZE]; /* It is empty until its first use. */
 };

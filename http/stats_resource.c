@@ -18,7 +18,7 @@ static void read_step(const struct request *request, uint32_t *ret_seconds,
 
 /* A caller that is limited to topics sees only their points. A publisher of another topic is not
  * found. */
-static void check_reach(const struct request *request,
+static void check_scope(const struct request *request,
                         const struct backend_stats_query *query,
                         struct problem *problem)
 {
@@ -31,9 +31,9 @@ static void check_reach(const struct request *request,
         problem_set(problem, 403, "forbidden",
                     "This is about all topics: give a topic or publisher, or a "
                     "token that is not limited to topics.");
-    else if (!identity_reaches(request,
-                               backend->publisher_topic(backend->context,
-                                                        query->publisher_id)))
+    else if (!identity_has_topic(request,
+                                 backend->publisher_topic(backend->context,
+                                                          query->publisher_id)))
         problem_from_code(problem, ERR_NOT_FOUND, "publisher", NULL);
 }
 
@@ -47,7 +47,7 @@ static void read_query(const struct request *request,
     if (query_string_get(&request->query, "topic", &query->topic) && publisher)
         problem_parameter(problem, "topic",
                           "is one too many: give a topic or a publisher");
-    check_reach(request, query, problem);
+    check_scope(request, query, problem);
 }
 
 void stats_get(struct request *request)

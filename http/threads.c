@@ -12,7 +12,8 @@ struct http_threads {
     struct threads_events events;
     /* It is active while an outbox is filled, so that the loop does not sleep first. */
     uv_idle_t idle;
-    uv_check_t check; /* It runs sooner if the outbox was filled during the poll. */
+    uv_check_t
+        check; /* It runs sooner if the outbox was filled during the poll. */
     struct worker workers[];
 };
 
@@ -21,7 +22,7 @@ static void wake(struct worker *worker)
     eventfd_write(worker->wake_fd, 1);
 }
 
-static void hand_over(struct http_threads *threads)
+static void call_handler(struct http_threads *threads)
 {
     threads->events.leaving(threads->events.context);
     uv_idle_stop(&threads->idle);
@@ -35,12 +36,12 @@ static void hand_over(struct http_threads *threads)
 
 static void on_idle(uv_idle_t *idle)
 {
-    hand_over(idle->data);
+    call_handler(idle->data);
 }
 
 static void on_check(uv_check_t *check)
 {
-    hand_over(check->data);
+    call_handler(check->data);
 }
 
 static void on_filled(void *context)

@@ -9,7 +9,7 @@
 #define POSTOFFICE_HTTP_THREADS_H
 
 #include "http/exchange.h"
-#include "http/patience.h"
+#include "http/timeouts.h"
 
 #include <uv.h>
 
@@ -20,9 +20,8 @@ struct threads_options {
     uint32_t count;
     uint32_t connections_max;
     size_t body_bytes_max;
-    size_t
-        answers_bytes_max; /* Unread answers may take so much memory. */
-    struct patience patience;
+    size_t answers_bytes_max; /* Unread answers may take so much memory. */
+    struct timeouts timeouts;
 };
 
 struct threads_events {

@@ -40,7 +40,7 @@ void request_body_token(struct slice body, struct arena *arena,
     if (body_fields_list(&fields, "topics", &topics, &ret_token->topics) &&
         ret_token->topics.length == 0)
         problem_field(problem, "topics",
-                      "names no topic: left out, it stands for all");
+                      "is empty: leave it out to allow all topics");
     const char *fault = named ? token_fault(ret_token, &field) : NULL;
     if (fault != NULL)
         problem_field(problem, field, fault);

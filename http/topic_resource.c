@@ -120,7 +120,7 @@ static void on_list(struct request *request,
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
-        if (identity_reaches(request, result->topics.all[i].options.name))
+        if (identity_has_topic(request, result->topics.all[i].options.name))
             write_live(&json, result, i);
     request_page_end(
         request, &json, 't',

@@ -11,10 +11,11 @@
 
 enum {
     TRAFFIC_BUCKETS = 12,
-    TRAFFIC_CLASSES = 5, /* The first class has no answer, and the others are 2xx to 5xx. */
+    TRAFFIC_CLASSES =
+        5, /* The first class has no answer, and the others are 2xx to 5xx. */
 };
 
-struct traffic_lane {
+struct traffic_route {
     uint64_t answers[TRAFFIC_CLASSES];
     uint64_t buckets[TRAFFIC_BUCKETS]; /* They are not cumulative. */
     uint64_t count;                    /* So many requests were answered. */
@@ -22,11 +23,12 @@ struct traffic_lane {
 };
 
 struct traffic {
-    const struct route *routes; /* The table is borrowed, and ends with a NULL method. */
+    const struct route
+        *routes; /* The table is borrowed, and ends with a NULL method. */
     uint32_t route_count;
     /* There is one for each route, and one more for requests without a route. */
-    struct traffic_lane *lanes;
-    uint64_t served;            /* So many requests were served for other nodes. */
+    struct traffic_route *by_route;
+    uint64_t served; /* So many requests were served for other nodes. */
 };
 
 void traffic_init(struct traffic *traffic, const struct route *routes);

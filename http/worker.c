@@ -206,7 +206,7 @@ static void on_own_refusal(h2o_ostream_t *stream, h2o_req_t *request,
     if (request->res.status == 413)
         request->res.reason = FAULT_BODY;
     else if (request->version < 0x200)
-        request->res.reason = "The body's chunks are not sound.";
+        request->res.reason = "The body's chunks are malformed.";
     else
         request->res.reason = "A header has a character that is not allowed.";
     on_request(NULL, request);

@@ -37,7 +37,8 @@ struct worker_common {
     atomic_size_t input_bytes; /* The last sweeps have counted these bytes. */
     atomic_size_t answer_bytes;
     atomic_bool ending;
-    _Atomic uint64_t deadline_ms; /* The server must be closed by then; 0: it is open. */
+    _Atomic uint64_t
+        deadline_ms; /* The server must be closed by then; 0: it is open. */
 };
 
 struct worker {
@@ -55,8 +56,10 @@ struct worker {
         arrivals;       /* They go to the loop at the end of the turn. */
     size_t input_bytes; /* This is the thread's part of the common sums. */
     size_t answer_bytes;
-    size_t sent_bytes;   /* So many bytes of large answers were sent since the last sweep. */
-    uint64_t crowded_ms; /* Much memory was last in use then; 0: that is long ago. */
+    size_t
+        sent_bytes; /* So many bytes of large answers were sent since the last sweep. */
+    uint64_t
+        peak_ms; /* Much memory was last in use then; 0: that is long ago. */
 };
 
 /* A transfer is an exchange with the state that only its thread sees. The request's texts follow
@@ -116,8 +119,8 @@ struct connection {
     struct ssl_ctx_st *tls;
     bool spare;
     struct st_h2o_socket_t *socket; /* NULL: closed. */
-    const struct protocol
-        *protocol; /* NULL: the connection is closed, or in the TLS handshake. */
+    const struct protocol *
+        protocol; /* NULL: the connection is closed, or in the TLS handshake. */
     LIST_HEAD(, transfer) transfers;
     struct transfer *arriving; /* Only its head has come (HTTP/1.1). */
     uint32_t unanswered;       /* The loop has so many of its exchanges. */
@@ -125,7 +128,7 @@ struct connection {
     bool closing; /* h2o closes it. If a sweep still finds it, it is cut. */
     bool leaving; /* The client was sent GOAWAY (HTTP/2). */
     bool is_cut;
-    int drain_fd;            /* It is a second descriptor of the socket, or -1. */
+    int drain_fd; /* It is a second descriptor of the socket, or -1. */
     uint64_t drain_until_ms; /* 0: it is not being drained. */
 
     uint64_t steps; /* It counts the requests so far. */
@@ -133,13 +136,16 @@ struct connection {
     enum activity activity;
     uint64_t since_ms;
     uint64_t steps_seen;
-    size_t progress_bytes; /* These two say how much of a request had arrived, and when. */
+    size_t
+        progress_bytes; /* These two say how much of a request had arrived, and when. */
     uint64_t progress_ms;
 
     union {
         struct {
-            struct st_h2o_req_t *request; /* h2o reuses one request for the whole connection. */
-            size_t seen;                  /* So many bytes of an incomplete head were searched. */
+            struct st_h2o_req_t
+                *request; /* h2o reuses one request for the whole connection. */
+            size_t
+                seen; /* So many bytes of an incomplete head were searched. */
         } http1;
         struct {
             ssize_t (*read_frame)(struct st_h2o_http2_conn_t *conn,

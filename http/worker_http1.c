@@ -85,7 +85,7 @@ static struct transfer *keep_head(const struct head *head, struct slice bytes)
 
 /* h2o is told only of the fields that frame the body. It makes their names lower case
  * in place. */
-static size_t tell_framing(const struct head *head, bool body_began,
+static size_t pass_framing(const struct head *head, bool body_began,
                            struct phr_header *headers)
 {
     const char *wanted[2] = {
@@ -168,7 +168,7 @@ int phr_parse_request(const char *bytes, size_t length, const char **method,
         return 0;
     }
     *minor_version = !head.old;
-    *header_count = tell_framing(&head, input.length > head_bytes, headers);
+    *header_count = pass_framing(&head, input.length > head_bytes, headers);
     return (int)head_bytes;
 }
 
@@ -219,7 +219,8 @@ static struct input measure(struct connection *connection)
 static bool refuse(struct connection *connection, int status, const char *fault)
 {
     h2o_req_t *request = connection->http1.request;
-    if (h2o_socket_is_writing(connection->socket)) /* h2o is still sending "100 Continue". */
+    if (h2o_socket_is_writing(
+            connection->socket)) /* h2o is still sending "100 Continue". */
         return false;
     request->res.status = status;
     request->res.reason = fault;

@@ -1,5 +1,5 @@
 /* The sweep looks at a thread's connections ten times a second. It ends those that take
- * too long (patience.h) or too much memory, and all when the server closes. It never
+ * too long (timeouts.h) or too much memory, and all when the server closes. It never
  * frees one: h2o does that when it next looks at the socket. */
 #include "http/worker.h"
 
@@ -22,16 +22,16 @@ enum {
     ANSWER_MS = 1000,
     /* After so much memory was in use, free memory is returned to the system once the load has
      * been low for a while. */
-    CROWD_BYTES = 64 * 1024 * 1024,
-    CALM_MS = 1000,
+    PEAK_BYTES = 64 * 1024 * 1024,
+    TRIM_DELAY_MS = 1000,
     /* The loop answers its remaining requests at the deadline. Those answers get this long to
      * leave. */
-    LAST_WORDS_MS = 2 * SWEEP_MS,
+    FLUSH_MS = 2 * SWEEP_MS,
 };
 
 struct sweep {
     uint64_t now_ms;
-    struct patience patience;
+    struct timeouts timeouts;
     bool scarce;
     bool closes;
     bool over;
@@ -49,7 +49,8 @@ void connection_cut(struct connection *connection)
 }
 
 /* Returns whether the client has had too long to read an answer. */
-static bool judge_answers(struct connection *connection, struct sweep *sweep)
+static bool has_overdue_answer(struct connection *connection,
+                               struct sweep *sweep)
 {
     struct transfer *transfer;
     size_t bytes = 0;
@@ -65,14 +66,14 @@ static bool judge_answers(struct connection *connection, struct sweep *sweep)
         bytes += length;
         waited |= sweep->now_ms - transfer->since_ms >= ANSWER_MS;
         late |= transfer->exchange.abandoned ||
-                patience_ends(&sweep->patience, SENDING, transfer->since_ms,
-                              sweep->now_ms, length);
+                timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms,
+                                 sweep->now_ms, length);
     }
     sweep->answer_bytes += bytes;
     if (late || !waited || bytes < sweep->answer_share)
         return late;
     LOG_INFO("http", "connection cut", FIELD_U64("bytes", bytes),
-             FIELD_TEXT("reason", "Too many large answers are not taken."));
+             FIELD_TEXT("reason", "Too many large answers are unread."));
     return true;
 }
 
@@ -99,11 +100,11 @@ static bool is_steady(struct connection *connection, size_t bytes,
         connection->progress_ms = sweep->now_ms;
     }
     return !sweep->scarce &&
-           sweep->now_ms - connection->progress_ms < sweep->patience.grace_ms;
+           sweep->now_ms - connection->progress_ms < sweep->timeouts.grace_ms;
 }
 
 /* Returns whether the connection must be cut. */
-static bool judge(struct connection *connection, struct sweep *sweep)
+static bool must_close(struct connection *connection, struct sweep *sweep)
 {
     const struct protocol *protocol = connection->protocol;
     if (connection->drain_until_ms != 0)
@@ -111,17 +112,18 @@ static bool judge(struct connection *connection, struct sweep *sweep)
     if (connection->closing)
         return true;
     if (protocol == NULL) /* The TLS handshake is still in progress. */
-        return patience_ends(&sweep->patience, RECEIVING, connection->since_ms,
-                             sweep->now_ms, 0);
-    if (judge_answers(connection, sweep))
+        return timeouts_expired(&sweep->timeouts, RECEIVING,
+                                connection->since_ms, sweep->now_ms, 0);
+    if (has_overdue_answer(connection, sweep))
         return true;
     struct input input = protocol->measure(connection);
     bool busy = !LIST_EMPTY(&connection->transfers);
     enum activity activity = input.arriving ? RECEIVING : busy ? WAITING : IDLE;
     sweep->input_bytes += input.capacity;
     observe(connection, activity, sweep->now_ms);
-    bool late = patience_ends(&sweep->patience, activity, connection->since_ms,
-                              sweep->now_ms, input.bytes);
+    bool late =
+        timeouts_expired(&sweep->timeouts, activity, connection->since_ms,
+                         sweep->now_ms, input.bytes);
     if (connection->ended && input.reads)
         return true;
     if (activity == RECEIVING && !is_steady(connection, input.bytes, sweep) &&
@@ -152,21 +154,21 @@ static struct sweep sweep_begin(const struct worker_common *common)
                            : INPUT_BYTES_MAX;
     struct sweep sweep = {
         .now_ms = clock_ms(),
-        .patience = options->patience,
+        .timeouts = options->timeouts,
         .closes = deadline_ms != 0,
         .input_share = share_of(common->input_bytes, input_max, count),
         .answer_share =
             share_of(common->answer_bytes, options->answers_bytes_max, count)};
-    sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + LAST_WORDS_MS;
+    sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + FLUSH_MS;
     /* When few connections are left, idle and slow ones are closed sooner. */
     sweep.scarce =
         count > options->connections_max - options->connections_max / 8;
     if (!sweep.scarce)
         return sweep;
-    if (sweep.patience.idle_ms > SCARCE_IDLE_MS)
-        sweep.patience.idle_ms = SCARCE_IDLE_MS;
-    if (sweep.patience.grace_ms > SCARCE_GRACE_MS)
-        sweep.patience.grace_ms = SCARCE_GRACE_MS;
+    if (sweep.timeouts.idle_ms > SCARCE_IDLE_MS)
+        sweep.timeouts.idle_ms = SCARCE_IDLE_MS;
+    if (sweep.timeouts.grace_ms > SCARCE_GRACE_MS)
+        sweep.timeouts.grace_ms = SCARCE_GRACE_MS;
     return sweep;
 }
 
@@ -175,24 +177,24 @@ static struct sweep sweep_begin(const struct worker_common *common)
 static void trim(struct worker *worker, uint64_t now_ms)
 {
     size_t bytes = worker->common->input_bytes + worker->common->answer_bytes;
-    if (bytes + worker->sent_bytes >= CROWD_BYTES)
-        worker->crowded_ms = now_ms;
+    if (bytes + worker->sent_bytes >= PEAK_BYTES)
+        worker->peak_ms = now_ms;
     worker->sent_bytes = 0;
-    if (worker->crowded_ms == 0 || now_ms - worker->crowded_ms < CALM_MS)
+    if (worker->peak_ms == 0 || now_ms - worker->peak_ms < TRIM_DELAY_MS)
         return;
-    worker->crowded_ms = 0;
+    worker->peak_ms = 0;
     malloc_trim(0);
 }
 
 /* Returns whether the input of all threads has just exceeded its limit. */
-static bool look(struct worker *worker)
+static bool sweep_once(struct worker *worker)
 {
     struct worker_common *common = worker->common;
     struct sweep sweep = sweep_begin(common);
     struct connection *connection;
     LIST_FOREACH(connection, &worker->connections, link)
     if (connection->socket != NULL && !connection->is_cut &&
-        (sweep.over || judge(connection, &sweep)))
+        (sweep.over || must_close(connection, &sweep)))
         connection_cut(connection);
     common->input_bytes += sweep.input_bytes - worker->input_bytes;
     common->answer_bytes += sweep.answer_bytes - worker->answer_bytes;
@@ -206,7 +208,7 @@ static bool look(struct worker *worker)
 bool worker_sweep(struct worker *worker)
 {
     /* Input grows fast, so a second pass refuses the largest requests at once. */
-    if (look(worker))
-        look(worker);
-    return !LIST_EMPTY(&worker->connections) || worker->crowded_ms != 0;
+    if (sweep_once(worker))
+        sweep_once(worker);
+    return !LIST_EMPTY(&worker->connections) || worker->peak_ms != 0;
 }

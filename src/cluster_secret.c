@@ -44,7 +44,7 @@ static int take(const struct raw *raw, const char *name, bool may_be_empty,
     if (end - start < CLUSTER_SECRET_MIN || end > CLUSTER_SECRET_MAX)
         return error_set(error, ERR_INVALID,
                          "the cluster secret must have %d to %d bytes, which "
-                         "that in %.100s has not",
+                         "the one in %.100s does not",
                          CLUSTER_SECRET_MIN, CLUSTER_SECRET_MAX, name);
     ret->length = end - start;
     memcpy(ret->bytes, raw->text + start, ret->length);

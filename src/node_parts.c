@@ -220,7 +220,7 @@ static void open_index(struct node *node)
         node->indexer = indexer_start(node->index, node->store, node->dir.index,
                                       settings->min_free_bytes);
     else
-        LOG_WARN("index", "searches look at each message",
+        LOG_WARN("index", "searches run without the index",
                  FIELD_TEXT("error", error.text));
 }
 

@@ -65,7 +65,7 @@ const char *head_refuses(struct slice bytes)
     if (bytes.length == 0 || is_token(bytes.data[0]) || bytes.data[0] == '\r')
         return NULL;
     return bytes.data[0] == 0x16 ? "This port speaks HTTP, not HTTPS."
-                                 : "This is no HTTP request.";
+                                 : "This is not an HTTP request.";
 }
 
 /* ---- Fields ---- */
@@ -97,7 +97,7 @@ static const char *read_field(struct slice line, struct head *head)
     if (line.data[0] == ' ' || line.data[0] == '\t')
         return "A header line is folded.";
     if (length == 0 || length == line.length || line.data[length] != ':')
-        return "A header line has no name, or no colon right behind it.";
+        return "A header line has no name, or no colon right after it.";
     struct slice value = without_blanks(slice_after(line, length + 1));
     if (!is_text(value))
         return "A header has a control character.";
@@ -138,8 +138,8 @@ static int status_of_codings(struct slice list)
 }
 
 /* Returns the status to refuse it with, or 0. */
-static int look_at(const struct head_field *field, struct head *head,
-                   struct framing *framing, const char **ret_fault)
+static int check_field(const struct head_field *field, struct head *head,
+                       struct framing *framing, const char **ret_fault)
 {
     struct slice value = field->value;
     switch (field->name.length) {
@@ -162,7 +162,9 @@ static int look_at(const struct head_field *field, struct head *head,
             return 0;
         framing->lengths++;
         *ret_fault = "Content-Length is not a number of bytes.";
-        return header_number(&value, &head->body_bytes) && value.length == 0 ? 0 : 400;
+        return header_number(&value, &head->body_bytes) && value.length == 0
+                   ? 0
+                   : 400;
     case sizeof "transfer-encoding" - 1:
         if (!slice_is_word(field->name, "transfer-encoding"))
             return 0;
@@ -196,7 +198,8 @@ static const char *find_fault(const struct head *head,
 static const char *read_first_line(struct slice line, struct head *head)
 {
     static const char version[] = " HTTP/1.";
-    size_t version_length = sizeof version; /* The digit takes the place of the NUL. */
+    size_t version_length =
+        sizeof version; /* The digit takes the place of the NUL. */
     size_t length = token_length(line);
     head->method = slice_of(line.data, length);
     if (length == 0 || length == line.length || line.data[length] != ' ')
@@ -241,7 +244,7 @@ int head_read(struct slice bytes, struct head *head, const char **ret_fault)
     if (*ret_fault != NULL)
         return 400;
     for (uint32_t i = 0; i < head->field_count && status == 0; i++)
-        status = look_at(&head->fields[i], head, &framing, ret_fault);
+        status = check_field(&head->fields[i], head, &framing, ret_fault);
     const char *fault = find_fault(head, &framing);
     if (fault != NULL)
         *ret_fault = fault;

@@ -29,7 +29,8 @@ struct head_field {
 struct head {
     struct slice method;
     struct slice target;
-    uint64_t body_bytes; /* It is the Content-Length, or 0 for a chunked body. */
+    uint64_t
+        body_bytes; /* It is the Content-Length, or 0 for a chunked body. */
     bool chunked;
     bool old;      /* The client speaks HTTP/1.0. */
     bool persists; /* The connection is to stay open. */

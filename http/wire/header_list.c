@@ -19,15 +19,16 @@ bool header_list_has(struct slice list, const char *word)
 
 void header_connection(struct slice list, bool *persists)
 {
-    *persists =
-        !header_list_has(list, "close") && (*persists || header_list_has(list, "keep-alive"));
+    *persists = !header_list_has(list, "close") &&
+                (*persists || header_list_has(list, "keep-alive"));
 }
 
 bool header_number(struct slice *text, uint64_t *ret_number)
 {
     uint64_t number = 0;
     size_t length = 0;
-    for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9; length++)
+    for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9;
+         length++)
         if (__builtin_mul_overflow(number, 10, &number) ||
             __builtin_add_overflow(number, text->data[length] - '0', &number))
             return false;
@@ -37,7 +38,7 @@ bool header_number(struct slice *text, uint64_t *ret_number)
 }
 
 /* Returns whether the parameters behind a coding are "q=0", "q=0.000" ... */
-static bool weighs_nothing(struct slice parameters)
+static bool has_zero_weight(struct slice parameters)
 {
     while (parameters.length > 0) {
         struct slice value = slice_trim(slice_take_until(&parameters, ';'));
@@ -60,9 +61,9 @@ bool header_accepts_gzip(struct slice accept_encoding)
         struct slice parameters = header_list_next(&accept_encoding);
         struct slice coding = slice_trim(slice_take_until(&parameters, ';'));
         if (slice_is_word(coding, "gzip") || slice_is_word(coding, "x-gzip"))
-            return !weighs_nothing(parameters);
+            return !has_zero_weight(parameters);
         if (slice_is_word(coding, "*"))
-            others = !weighs_nothing(parameters);
+            others = !has_zero_weight(parameters);
     }
     return others;
 }

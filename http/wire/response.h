@@ -15,7 +15,7 @@
  * the status line, the empty line and trailers. The other gets each piece of the body. A result
  * other than the length ends the reading. */
 typedef size_t (*response_part)(char *bytes, size_t size, size_t count,
-                                   void *context);
+                                void *context);
 
 struct response_port {
     void *context;
@@ -40,8 +40,8 @@ struct response_reader {
     enum {
         RESPONSE_STATUS,
         RESPONSE_HEADERS,
-        RESPONSE_BODY,       /* The body has `left` more bytes. */
-        RESPONSE_BODY_REST,  /* The body ends with the connection. */
+        RESPONSE_BODY,      /* The body has `left` more bytes. */
+        RESPONSE_BODY_REST, /* The body ends with the connection. */
         RESPONSE_CHUNKS,
         RESPONSE_TRAILERS,
     } state;
@@ -54,10 +54,10 @@ struct response_reader {
 
 /* Begins a response in a zeroed or used struct, whose memory is used again. */
 void response_begin(struct response_reader *reader,
-                       const struct response_port *port);
+                    const struct response_port *port);
 /* Reads the next bytes. They are changed neither by this nor by the port. */
 enum response_end response_read(struct response_reader *reader,
-                                      struct slice piece);
+                                struct slice piece);
 /* Returns how the response ends if the connection ends here. */
 enum response_end response_close(struct response_reader *reader);
 void response_free(struct response_reader *reader);

@@ -1,5 +1,5 @@
-/* A pass is a session of nobody: no token has this name, for names have no tilde, and
- * no cluster this id. */
+/* A pass has the format of a session. Its name has a tilde, which no token's name can have, and
+ * its cluster id is that of no cluster. */
 #include "src/access/member_pass.h"
 
 enum { GOOD_FOR_S = 600 };

@@ -1,6 +1,6 @@
-/* member_pass.h - what a node shows to the API of another one, before it is a member
- * of its cluster: a proof that it knows the cluster secret, good for some minutes.
- * It may read, and nothing else. Thread: any. */
+/* member_pass.h - a token with which a joining node calls a member's API. It proves that the
+ * node knows the cluster secret, is valid for some minutes, and may only read.
+ * Thread: any. */
 #ifndef POSTOFFICE_ACCESS_MEMBER_PASS_H
 #define POSTOFFICE_ACCESS_MEMBER_PASS_H
 

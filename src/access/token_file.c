@@ -147,7 +147,7 @@ static const char *add_line(struct token_list *list, struct slice line)
         return "more tokens than a file may hold";
     const char *fault = read_token(line, &list->arena, &token);
     if (fault == NULL && name_is_taken(list, token.name))
-        fault = "this name stands further up already";
+        fault = "an earlier line has this name";
     if (fault == NULL)
         list->tokens[list->count++] = token;
     return fault;

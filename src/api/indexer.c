@@ -98,7 +98,7 @@ static uint64_t work(struct indexer *indexer)
         indexer->sweeps = sweeps;
     }
     if (rc != 0) {
-        LOG_WARN("index", "searches look at each message for now",
+        LOG_WARN("index", "searches run without the index for now",
                  FIELD_TEXT("error", error.text));
         return rc == ERR_CORRUPT ? REST_MS : ERROR_REST_MS;
     }

@@ -101,8 +101,8 @@ static bool is_stale(struct service_edit *edit, const char *tag)
     if (edit->if_match.length == 0 || entity_tag_match(edit->if_match, tag))
         return false;
     refuse(edit, ERR_STALE, NULL,
-           "It was changed after you had read it, so that If-Match does not "
-           "name what is there now. Read it again, and decide anew.");
+           "It was changed after you had read it, so If-Match does not match. "
+           "Read it again.");
     return true;
 }
 

@@ -92,13 +92,13 @@ static int find_topic(struct service_read *read, struct view *view,
     struct pipeline_view pipeline;
     struct replay replay = {0};
     int rc = 0;
-    if (read->thing == THING_MESSAGE) {
+    if (read->resource == RESOURCE_MESSAGE) {
         rc = query_message(view, read->id, arena, &message, error);
         topic->options.name = message.topic;
         return rc;
     }
     uint32_t publisher_id = (uint32_t)read->id;
-    if (read->thing == THING_REPLAY) {
+    if (read->resource == RESOURCE_REPLAY) {
         rc = query_replay(view, (uint32_t)read->id, arena, &replay, error);
         publisher_id = replay.publisher_id;
     }
@@ -122,10 +122,10 @@ static int run_topic_of(struct service_read *read, struct view *view,
 
 void service_topic_of(void *context, uint64_t ticket,
                       enum backend_consistency consistency,
-                      enum backend_thing thing, uint64_t id)
+                      enum backend_resource resource, uint64_t id)
 {
     struct service_read *read = service_read_new(context, ticket, run_topic_of);
     read->id = id;
-    read->thing = thing;
+    read->resource = resource;
     service_read_submit(read, consistency);
 }

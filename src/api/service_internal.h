@@ -84,7 +84,7 @@ struct service_read {
     uint64_t id_space; /* Of the message `id`. */
     uint32_t publisher_id;
     uint64_t now_ms;
-    enum backend_thing thing;
+    enum backend_resource resource;
     struct backend_page page;
     struct message_query search;
     bool busy; /* The search is throttled. */
@@ -194,7 +194,7 @@ struct backend_caller service_caller_of(const struct token *token);
 bool service_recognize(void *context, const struct backend_caller *caller);
 void service_topic_of(void *context, uint64_t ticket,
                       enum backend_consistency consistency,
-                      enum backend_thing thing, uint64_t id);
+                      enum backend_resource resource, uint64_t id);
 /* service_session.c */
 bool service_session_make(void *context, struct slice token,
                           char ret_text[BACKEND_SESSION_SIZE]);

@@ -215,8 +215,7 @@ void service_message_list(void *context, uint64_t ticket,
 static const char *conflict_text(enum command_type type, int code)
 {
     if (code == ERR_BUSY)
-        return "The message is being sent at this moment: its outcome "
-               "decides.";
+        return "The message is being sent: wait for the result.";
     if (code == ERR_INVALID)
         return "The message waits for the time that it is scheduled for. Until "
                "then it can only be discarded for all publishers at once: name "

@@ -42,7 +42,7 @@ int service_publish_check(struct service *service, size_t size,
         return ERR_UNAVAILABLE;
     }
     if (rc == ERR_BUSY)
-        *ret_detail = "more is waiting to be written than fits";
+        *ret_detail = "too much is waiting to be written";
     if (rc == ERR_TOO_LARGE)
         *ret_detail = "all messages together, each with its attributes, are "
                       "larger than the log takes at once: send fewer";

@@ -226,5 +226,6 @@ void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
                              service, ticket);
     if (rc != 0)
         service_refuse(service, ticket, rc, NULL,
-                       rc == ERR_BUSY ? "so many tests are under way" : NULL);
+                       rc == ERR_BUSY ? "too many tests are in progress"
+                                      : NULL);
 }

@@ -47,7 +47,7 @@ static bool leader_is_writable(struct service *service, uint32_t leader_id,
 {
     const struct peer_report *report =
         peers_find(gateway_peers(service->parts.gateway), leader_id);
-    *ret_reason = "the leader takes none, or is not heard";
+    *ret_reason = "the leader accepts no messages, or cannot be reached";
     return peer_report_is_fresh(report, clock_ms()) && report->writable;
 }
 

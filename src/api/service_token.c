@@ -202,8 +202,8 @@ void service_token_revoke(void *context, uint64_t ticket, struct slice name)
         rc = ERR_NOT_FOUND;
         if (token_book_of_file(service->parts.tokens, name)) {
             rc = ERR_CONFLICT;
-            detail = "This token stands in the node's --api-tokens-file: take "
-                     "it out there.";
+            detail = "This token is in the node's --api-tokens-file: remove it "
+                     "there.";
         }
     }
     if (rc != 0) {

@@ -300,7 +300,7 @@ static const char *refuse(struct host *host, struct origin_message *message)
                               COMMAND_ENVELOPE_SIZE +
                                   message_encoded_size(&message->message)) == 0
                    ? NULL
-                   : "more is waiting to be written than fits";
+                   : "too much is waiting to be written";
     }
     encoder_print(&text,
                   topic == NULL

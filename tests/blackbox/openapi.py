@@ -37,7 +37,6 @@ class Operation:
         self.method = method.upper()
         self.path = path
         self.id = self._item["operationId"]
-        self.built = "x-not-built" not in self._item
         self.streams = "x-stream" in self._item  # Its answer is a stream.
         self.role = self._item["x-role"]
         self.parameters = [

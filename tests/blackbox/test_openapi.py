@@ -149,9 +149,7 @@ def test_examples_work_as_they_stand(node, receiver):
                 told[operation.id] = answer
                 if operation.id == "createToken":
                     node.token = answer.json()["data"]["token"]
-                if not operation.built:
-                    assert answer.status == 501, answer
-                elif operation.id in OTHERWISE:
+                if operation.id in OTHERWISE:
                     assert answer.status == OTHERWISE[operation.id], answer
                 else:
                     assert answer.status < 300, (operation, body, answer)
@@ -215,19 +213,16 @@ def members(schema):
 
 def test_docs_name_every_path_and_no_other():
     """A path may stand there by its last step, beside its brother."""
-    built = {each.path for each in document().operations if each.built}
     known = {each.path for each in document().operations}
     told = set(re.findall(r"[ `](/[a-z][^` ]*)", docs()))
     assert {path for path in told if path.startswith("/api/")} <= known
-    for path in built - told:
+    for path in known - told:
         assert "/" + path.rsplit("/", 1)[1] in told, f"docs/api.md lacks {path}"
 
 
 def test_docs_name_every_parameter():
     told = set(re.findall(r"`\??([A-Za-z_.-]+)[^`]*`", docs()))
     for operation in document().operations:
-        if not operation.built:
-            continue
         wanted = {each["name"] for each in operation.parameters} - {"traceparent"}
         for content_type, _ in operation.bodies():
             if content_type is not None:

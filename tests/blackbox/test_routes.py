@@ -12,7 +12,6 @@ from test_rules import assert_problem
 OPERATIONS = openapi.load().operations
 PATHS = sorted({each.path for each in OPERATIONS})
 READS = [each for each in OPERATIONS if each.method == "GET" and not each.streams]
-BUILT = [each for each in OPERATIONS if each.built]
 # Those of the original take any member; what it lacked does not.
 LENIENT = {
     "createTopic", "createPublisher", "publishMessage", "publishBulk", "scheduleMessage",
@@ -102,7 +101,7 @@ def test_the_request_id_is_echoed(filled, operation):
 # ---- Query and body ----
 
 
-@named(BUILT)
+@named(OPERATIONS)
 def test_an_unknown_parameter_is_named(filled, operation):
     if operation.path in PROBES:
         pytest.skip("a probe answers whatever it is asked with")
@@ -112,27 +111,27 @@ def test_an_unknown_parameter_is_named(filled, operation):
     assert "nothing" in problem["data"]["errors"]
 
 
-@named([each for each in BUILT if takes_json(each)])
+@named([each for each in OPERATIONS if takes_json(each)])
 def test_another_type_is_415(filled, operation):
     answer = ask(filled, operation, body="a=1", headers={"content-type": "text/plain"})
     assert_problem(answer, 415)
 
 
-@named([each for each in BUILT if takes_json(each)])
+@named([each for each in OPERATIONS if takes_json(each)])
 @pytest.mark.parametrize("body", ["{", "[]", "{} {}", "{,}", "\xff", "7"])
 def test_what_is_not_an_object_is_400(filled, operation, body):
     problem = assert_problem(ask(filled, operation, body=body.encode("latin-1")), 400)
     assert problem["code"] == "malformed_json"
 
 
-@named([each for each in BUILT if takes_json(each)])
+@named([each for each in OPERATIONS if takes_json(each)])
 def test_unknown_fields(filled, operation):
     problem = assert_problem(ask(filled, operation, body={"no~t/hing": 1}), 400)
     told = "/no~0t~1hing" in [each["pointer"] for each in problem["errors"]]
     assert told == (operation.id not in LENIENT)
 
 
-@named([each for each in BUILT if takes_json(each)])
+@named([each for each in OPERATIONS if takes_json(each)])
 def test_a_field_that_is_given_twice(filled, operation):
     schema = openapi.load().resolve(operation.body_schema("application/json"))
     if not schema["properties"]:
@@ -186,7 +185,7 @@ def test_one_connection_serves_all(filled):
         if operation.streams:
             continue
         answer = ask(filled, operation, "nothing=1", connection=connection)
-        assert answer.status < 500 or answer.status in (501, 503), answer
+        assert answer.status < 500 or answer.status == 503, answer
         assert sock is None or connection.sock is sock, operation
         sock = connection.sock
     connection.close()

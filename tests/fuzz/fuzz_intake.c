@@ -75,7 +75,7 @@ static void open_threads(void)
                                             .connections_max = 64,
                                             .body_bytes_max = BODY_MAX,
                                             .answers_bytes_max = SIZE_MAX,
-                                            .patience = PATIENCE_DEFAULT};
+                                            .timeouts = TIMEOUTS_DEFAULT};
     const struct threads_events events = {
         .arrived = on_arrived, .leaving = ignore, .closed = ignore};
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);

@@ -91,7 +91,8 @@ static void test_a_bad_line_is_named(void **state)
         {LINE("a admin x"), "line 1: topics cannot limit an admin"},
         {"a read * sha256:12\n", "line 1: the last field is not sha256:"},
         {"a read * md5:" HEX64 "\n", "line 1: the last field"},
-        {"\n" LINE("a read *") LINE("a admin *"), "line 3: this name stands"},
+        {"\n" LINE("a read *") LINE("a admin *"),
+         "line 3: an earlier line has"},
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct token_list list;

@@ -792,7 +792,7 @@ static bool on_recognize(void *context, const struct backend_caller *caller)
 /* Everything is of the topic "orders". */
 static void on_topic_of(void *context, uint64_t ticket,
                         enum backend_consistency consistency,
-                        enum backend_thing thing, uint64_t id)
+                        enum backend_resource thing, uint64_t id)
 {
     struct fake_backend *fake = context;
     note_consistency(fake, consistency);

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/logger.h"
-#include "http/server_inside.h"
+#include "http/server_internal.h"
 
 #include <jansson.h>
 #include <setjmp.h>

@@ -272,7 +272,7 @@ static void test_too_many(void **state)
     }
     int more = follow("", "");
     assert_true(read_until(more, "HTTP/1.1 503 "));
-    assert_true(read_until(more, "ask another one"));
+    assert_true(read_until(more, "ask another node"));
     close(more);
     for (int i = 0; i < BOUND_EVENT_STREAMS; i++)
         close(clients[i]);

@@ -259,10 +259,10 @@ static void test_too_many_are_refused_with_words(void **state)
     (void)state;
     enum { MOST = 4096 };
     static const char *const parts[] = {
-        "retry-after",   "\"code\":\"unavailable\"",
-        "\"errors\":[",  "\"instance\":\"/api/publishers/7\"",
-        "\"data\":{",    "\"request_id\":\"r-1\"",
-        "takes no more",
+        "retry-after",        "\"code\":\"unavailable\"",
+        "\"errors\":[",       "\"instance\":\"/api/publishers/7\"",
+        "\"data\":{",         "\"request_id\":\"r-1\"",
+        "too many forwarded",
     };
     struct house house;
     struct encoder request = {0};

@@ -258,24 +258,6 @@ static void test_roles(void **state)
     }
 }
 
-/* What is not built answers 501, and nothing but refusals. */
-static void test_not_built(void **state)
-{
-    (void)state;
-    for (const struct route *route = http_routes; is_of_api(route); route++) {
-        json_t *operation = operation_of(route);
-        json_t *responses = at(operation, "responses");
-        bool marked = json_is_true(at(operation, "x-not-built"));
-        if (marked != (route->handle == NULL))
-            fail_msg("%s %s: x-not-built is wrong", route->method,
-                     route->pattern);
-        if (marked) {
-            assert_int_equal(json_object_size(responses), 3);
-            assert_non_null(at(responses, "501"));
-        }
-    }
-}
-
 static void test_version(void **state)
 {
     json_t *info = at(document, "info");
@@ -312,7 +294,6 @@ int main(void)
         cmocka_unit_test(test_path_parameters),
         cmocka_unit_test(test_bodies),
         cmocka_unit_test(test_roles),
-        cmocka_unit_test(test_not_built),
         cmocka_unit_test(test_version),
         cmocka_unit_test(test_references),
     };

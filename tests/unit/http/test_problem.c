@@ -36,7 +36,6 @@ static void test_fields(void **state)
 {
     (void)state;
     struct problem problem = {0};
-    problem_not_built(&problem, "filter");
     problem_field(&problem, "name", PROBLEM_BLANK);
     problem_field(&problem, "topic", PROBLEM_INVALID);
     problem_element(&problem, "attributes", slice_text("a/b~c"), "bad");
@@ -84,8 +83,6 @@ static void test_codes(void **state)
         {ERR_UNKNOWN_OUTCOME, NULL, 504, "unknown_outcome", 0, NULL},
         {ERR_NO_SPACE, NULL, 507, "store_full", 0, NULL},
         {ERR_TOO_LARGE, NULL, 413, "too_large", 0, NULL},
-        {ERR_NOT_BUILT, "filter", 501, "not_built", 0,
-         "is not built yet in this version"},
         {ERR_CORRUPT, NULL, 500, "internal", 0, NULL},
         {ERR_IO, NULL, 500, "internal", 0, NULL},
     };
@@ -106,21 +103,6 @@ static void test_codes(void **state)
     }
 }
 
-static void test_wrong_outweighs_unbuilt(void **state)
-{
-    (void)state;
-    struct problem problem = {0};
-    problem_field(&problem, "topic", PROBLEM_BLANK);
-    problem_not_built(&problem, "filter");
-    assert_int_equal(problem.status, 400);
-    assert_int_equal(problem.error_count, 1);
-    problem = (struct problem){0};
-    problem_not_built(&problem, "filter");
-    problem_not_built(&problem, "headers");
-    assert_int_equal(problem.status, 501);
-    assert_int_equal(problem.error_count, 2);
-}
-
 static void test_many_errors_are_bounded(void **state)
 {
     (void)state;
@@ -136,7 +118,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_fields),
         cmocka_unit_test(test_codes),
-        cmocka_unit_test(test_wrong_outweighs_unbuilt),
         cmocka_unit_test(test_many_errors_are_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -229,7 +229,7 @@ static void test_change_errors(void **state)
     (void)state;
     read_change("{\"topic\":\"t\",\"type\":null,\"from_now\":true}");
     body_expect("400 topic: cannot be changed; type: cannot be changed; "
-                "from_now: cannot be changed: a publisher has begun");
+                "from_now: cannot be changed after the publisher was created");
     read_change("{\"colour\":1,\"seconds_timeot\":2}");
     body_expect("400 colour: is not a field of this request; "
                 "seconds_timeot: is not a field of this request");

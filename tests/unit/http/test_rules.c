@@ -1,8 +1,8 @@
-/* The small rules without I/O: heads, query strings, patience, tickets. */
+/* The small rules without I/O: heads, query strings, timeouts, tickets. */
 #include "base/bounds.h"
-#include "http/patience.h"
 #include "http/query_string.h"
 #include "http/ticket.h"
+#include "http/timeouts.h"
 #include "http/wire/head.h"
 
 #include <setjmp.h>
@@ -146,18 +146,18 @@ static void test_pages(void **state)
 static void test_patience(void **state)
 {
     (void)state;
-    const struct patience patience = {
+    const struct timeouts timeouts = {
         .idle_ms = 1000, .grace_ms = 500, .bytes_per_second = 1000};
-    assert_false(patience_ends(&patience, IDLE, 100, 1099, 0));
-    assert_true(patience_ends(&patience, IDLE, 100, 1100, 0));
-    assert_false(patience_ends(&patience, WAITING, 0, UINT64_MAX, 0));
-    assert_false(patience_ends(&patience, RECEIVING, 0, 499, 0));
-    assert_true(patience_ends(&patience, RECEIVING, 0, 500, 0));
+    assert_false(timeouts_expired(&timeouts, IDLE, 100, 1099, 0));
+    assert_true(timeouts_expired(&timeouts, IDLE, 100, 1100, 0));
+    assert_false(timeouts_expired(&timeouts, WAITING, 0, UINT64_MAX, 0));
+    assert_false(timeouts_expired(&timeouts, RECEIVING, 0, 499, 0));
+    assert_true(timeouts_expired(&timeouts, RECEIVING, 0, 500, 0));
     /* Each byte that arrives buys time. */
-    assert_false(patience_ends(&patience, RECEIVING, 0, 2499, 2000));
-    assert_true(patience_ends(&patience, RECEIVING, 0, 2500, 2000));
-    assert_true(patience_ends(&patience, SENDING, 0, 1500, 1000));
-    assert_false(patience_ends(&patience, SENDING, 2000, 1500, 0));
+    assert_false(timeouts_expired(&timeouts, RECEIVING, 0, 2499, 2000));
+    assert_true(timeouts_expired(&timeouts, RECEIVING, 0, 2500, 2000));
+    assert_true(timeouts_expired(&timeouts, SENDING, 0, 1500, 1000));
+    assert_false(timeouts_expired(&timeouts, SENDING, 2000, 1500, 0));
 }
 
 /* A ticket that was voided never finds the next holder of its slot. */

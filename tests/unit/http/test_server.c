@@ -669,7 +669,7 @@ static void test_explain(void **state)
         .clause = "/attributes/kind", .text = "attribute is missing"};
     facts = (struct explain){.reason = REASON_FILTERED};
     expect_reason(facts, "filtered",
-                  "The publisher's filter does not want it: at "
+                  "The publisher's filter excludes it: at "
                   "/attributes/kind, attribute is missing.");
     expect("GET", "/api/messages/42/explain", "", 400);
     assert_non_null(strstr(last, "\"parameter\":\"publisher\""));

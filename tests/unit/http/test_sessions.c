@@ -152,7 +152,7 @@ static void test_behind_a_proxy_with_a_password(void **state)
     snprintf(headers, sizeof headers, COOKIE OWN "%s", password);
     expect("POST", path, headers, "{}", 200);
     expect("GET", "/api/topics", password, "", 401);
-    expect_text("This token is not known here");
+    expect_text("This token is unknown");
 }
 
 /* Nor can another site sign somebody in or out. */

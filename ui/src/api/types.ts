@@ -1951,15 +1951,6 @@ export interface components {
                 "application/problem+json": components["schemas"]["Problem"];
             };
         };
-        /** @description Not implemented yet. */
-        NotBuilt: {
-            headers: {
-                [name: string]: unknown;
-            };
-            content: {
-                "application/problem+json": components["schemas"]["Problem"];
-            };
-        };
         /** @description Not done: there is no leader, or the node is shutting down. */
         Unavailable: {
             headers: {
@@ -2872,7 +2863,6 @@ export interface operations {
             415: components["responses"]["UnsupportedType"];
             429: components["responses"]["Busy"];
             500: components["responses"]["Internal"];
-            501: components["responses"]["NotBuilt"];
             503: components["responses"]["Unavailable"];
             504: components["responses"]["UnknownOutcome"];
         };

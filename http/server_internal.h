@@ -1,4 +1,4 @@
-/* server_inside.h - what the files of the server share on the loop.
+/* server_internal.h - what the files of the server share on the loop.
  *
  *     listeners.h --> threads.h --> client.h --+
  *                                              +--> park.h --> dispatch.c --> resource
@@ -7,8 +7,8 @@
  *
  * Each of them calls request.h, which calls none of them.
  * Thread: the loop. */
-#ifndef POSTOFFICE_HTTP_SERVER_INSIDE_H
-#define POSTOFFICE_HTTP_SERVER_INSIDE_H
+#ifndef POSTOFFICE_HTTP_SERVER_INTERNAL_H
+#define POSTOFFICE_HTTP_SERVER_INTERNAL_H
 
 #include "base/list.h"
 #include "base/log_throttle.h"
@@ -45,14 +45,16 @@ struct http_server {
 
     struct ssl_ctx_st *tls; /* NULL: none. */
     struct listeners listeners;
-    uint16_t *ports;              /* There is one for each address of the options. */
+    uint16_t *ports; /* There is one for each address of the options. */
     struct http_threads *threads; /* NULL once they have ended. */
-    uint64_t refused_count;       /* So many clients were refused because the node was full. */
-    uint64_t refused_logged;      /* So many of them were logged. */
+    uint64_t
+        refused_count; /* So many clients were refused because the node was full. */
+    uint64_t refused_logged; /* So many of them were logged. */
     uint64_t refused_logged_ms;
     uint32_t jobs; /* So many jobs run on libuv's threads. */
 
-    struct request_list requests; /* These requests of clients are in progress. */
+    struct request_list
+        requests; /* These requests of clients are in progress. */
     struct request_list answered; /* They are freed at the end of the turn. */
     uint32_t request_count;       /* It counts both lists. */
     uint32_t requests_max;
@@ -64,8 +66,10 @@ struct http_server {
     struct traffic traffic;
     struct log_throttle ignored_fields;
     struct encoder scratch;
-    struct gzip *gzip;    /* It compresses small answers, and is NULL until the first one. */
-    size_t packing_bytes; /* So many bytes of large answers are being compressed (compression.h). */
+    struct gzip *
+        gzip; /* It compresses small answers, and is NULL until the first one. */
+    size_t
+        compressing_bytes; /* So many bytes of large answers are being compressed (compression.h). */
     uint64_t id_seed;
     uint64_t id_count;
 
