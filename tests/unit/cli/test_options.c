@@ -113,9 +113,8 @@ static void test_options_have_flags(void **state)
              i++)
             encoder_print(&words, "%s%s", i > 0 ? "|" : "", option->words[i]);
         if (words.length > 0)
-            expect(strcmp(flag->words != NULL ? flag->words : flag->value,
-                          encoder_text(&words)) == 0,
-                   option, "its choices in its flag");
+            expect(strcmp(flag->value, encoder_text(&words)) == 0, option,
+                   "its choices in its flag");
         encoder_close(&words);
     }
     assert_nothing_missing();
