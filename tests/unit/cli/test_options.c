@@ -86,8 +86,8 @@ static const struct flag *flag_of(const struct option_info *option)
 {
     char name[64];
     snprintf(name, sizeof name, "%s", option->name);
-    for (char *c = name; *c != '\0'; c++)
-        *c = *c == '_' ? '-' : *c;
+    for (char *c = name; (c = strchr(c, '_')) != NULL;)
+        *c = '-';
     for (const struct flag *flag = publisher_flags; flag->name != NULL; flag++)
         if (flag->member != NULL ? strcmp(flag->member, option->name) == 0
                                  : strcmp(flag->name, name) == 0)
