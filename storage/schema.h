@@ -47,6 +47,22 @@
  *                                                   failure.h
  *     hist, histc entry index and number u64        the history (change_log.h)
  *
+ * Nothing stays for ever. The leader removes most rows, in bounded steps
+ * (src/leader/maintenance_steps.h):
+ *
+ *     msg, chunk, gone, log, kidx,  by retention, once every publisher has settled the
+ *     spos, out, exc, exs           message; or with the topic
+ *     rdue, bkey, bfirst, sdue, sid when the delivery is tried, the key is free, or it is due
+ *     topic, pub, hot, fail         with the topic or publisher, and so do their indexes
+ *     done                          a part of its outdated rows with each commit
+ *     idem, idem_time               a day later, by the next requests with a key; those of
+ *                                   recovered messages once their host lists them no more
+ *     replay, audit, hist, histc    the oldest, above a number of rows (base/bounds.h)
+ *     token                         when it is revoked
+ *
+ * meta, fail, hist and histc are outside the state hash. Each node derives the last three from
+ * the log, so they can change without a new feature level.
+ *
  * Decoders return 0, ERR_CORRUPT or ERR_VERSION, and borrow.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_SCHEMA_H

@@ -74,6 +74,14 @@ def test_links_lead_somewhere():
             assert not anchor or anchor in anchors(target), f"{page.name}: {link}"
 
 
+@pytest.mark.parametrize("page", ["ARCHITECTURE.md", "CONTRIBUTING.md", "tests/README.md"])
+def test_files_that_are_named_exist(page):
+    folders = "base|http|raft|scripts|src|storage|tests|ui"
+    named = re.findall(rf"`((?:{folders})/[a-z0-9_/.]*)`", (ROOT / page).read_text())
+    assert len(named) > 10
+    assert [name for name in named if not (ROOT / name).exists()] == []
+
+
 def test_settings_are_those_of_the_help():
     subprocess.run([ROOT / "scripts/settings-page", "--check", BINARY], check=True)
 
