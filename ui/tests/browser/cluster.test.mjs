@@ -9,7 +9,6 @@ test('a topic is made, changed, and deleted by its name', async (t) => {
     const page = await visit(t, 'topics', { as: 'operate', expected: [/status of 4\d\d/] })
     await press(page, 'New topic', 'link')
     await page.getByLabel('Name').fill('two words')
-    await page.getByLabel('Origin host').fill('shop.example.com')
     await press(page, 'Create topic')
     await page.getByRole('alert').first().waitFor()
     await page.getByLabel('Name').fill('parcels')
