@@ -60,7 +60,7 @@
  *     replay, audit, hist, histc    the oldest, above a number of rows (base/bounds.h)
  *     token                         when it is revoked
  *
- * meta, fail, hist and histc are outside the state hash. Each node derives the last three from
+ * meta, done, fail, hist and histc are outside the state hash. Each node derives the last four from
  * the log, so they can change without a new feature level.
  *
  * Decoders return 0, ERR_CORRUPT or ERR_VERSION, and borrow.
