@@ -23,9 +23,9 @@ enum { WATCHER_MS = 5000 };
 static void (*die)(void *context, const struct error *fault);
 static void *die_context;
 static struct sigaction before;
-static sem_t noted;
+static sem_t fault_reported;
 static _Atomic uintptr_t address; /* Of the first fault; 0: none. */
-static atomic_bool elsewhere;     /* The fault was not in a file of LMDB. */
+static atomic_bool outside_store; /* The fault was not in a file of LMDB. */
 
 static void on_fault(int number, siginfo_t *info, void *unused)
 {
@@ -35,10 +35,10 @@ static void on_fault(int number, siginfo_t *info, void *unused)
     if (info->si_code == BUS_ADRERR) {
         if (atomic_compare_exchange_strong(&address, &none,
                                            (uintptr_t)info->si_addr))
-            sem_post(&noted);
-        for (int i = 0; i < WATCHER_MS && !atomic_load(&elsewhere); i++)
+            sem_post(&fault_reported);
+        for (int i = 0; i < WATCHER_MS && !atomic_load(&outside_store); i++)
             poll(NULL, 0, 1);
-        if (!atomic_load(&elsewhere))
+        if (!atomic_load(&outside_store))
             _exit(1);
     }
     /* The failed instruction runs again and raises the signal again. A signal
@@ -93,11 +93,11 @@ static void *watcher_main(void *unused)
     (void)unused;
     prctl(PR_SET_NAME, "map-fault");
     thread_leave_signals();
-    while (sem_wait(&noted) != 0)
+    while (sem_wait(&fault_reported) != 0)
         ;
     if (find_file(atomic_load(&address), &fault))
         die(die_context, &fault);
-    atomic_store(&elsewhere, true);
+    atomic_store(&outside_store, true);
     return NULL;
 }
 
@@ -109,7 +109,7 @@ int map_fault_watch(void (*on_die)(void *context, const struct error *fault),
     pthread_t thread;
     die = on_die;
     die_context = context;
-    sem_init(&noted, 0, 0);
+    sem_init(&fault_reported, 0, 0);
     int number = pthread_create(&thread, NULL, watcher_main, NULL);
     if (number != 0)
         return error_system(error, number, "start a thread");

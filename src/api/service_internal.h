@@ -1,5 +1,5 @@
-/* service_internal.h - shared by the files of the service: service.c (life,
- * transfer of leadership), service_read.c (reads that answer requests),
+/* service_internal.h - shared by the files of the service: service.c (the table
+ * of operations), service_answer.c, service_read.c (reads that answer requests),
  * service_status.c (health, space, members), service_metrics.c, and one file for
  * each resource. */
 #ifndef POSTOFFICE_API_SERVICE_INTERNAL_H
