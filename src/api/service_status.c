@@ -247,17 +247,6 @@ static void fill_state(struct service *service,
     member->state_reason = own ? refused_reason : double_reason;
 }
 
-void service_every_second(struct service *service,
-                          uint64_t certificate_expires_s)
-{
-    service->certificate_expires_s = certificate_expires_s;
-    service_publish_notices(service);
-    struct cluster_status cluster = cluster_status(service->parts.cluster);
-    sync_time_update(&service->sync_time, clock_ms(),
-                     (struct sync_count){.syncs = cluster.syncs,
-                                         .us = cluster.sync_us_total});
-}
-
 static struct peer_figures own_figures(struct service *service)
 {
     const struct writer_statistics *writer = service_statistics(service);
