@@ -50,7 +50,7 @@ enum {
      * frames that have waited longer than hundreds of others are worth
      * nothing. One frame of any size goes when nothing waits. */
     BOUND_ENTRIES_QUEUE_BYTES = 8 * 1024 * 1024,
-    BOUND_SMALL_QUEUE_BYTES = 256 * 1024,
+    BOUND_CONTROL_QUEUE_BYTES = 256 * 1024,
     BOUND_CALLS_QUEUE_BYTES = 16 * 1024 * 1024,
     /* Responses are not retransmitted, and a client on the other member waits
      * for each, so this queue is larger: it holds a few hundred of the largest
@@ -71,7 +71,7 @@ enum {
      * and as many again while members restart. */
     BOUND_INBOUND_CONNECTIONS = 256,
     /* Connections that have not: each costs a few KiB, with TLS some 50, and
-     * seconds. A real peer needs two or three round trips, so that strangers can
+     * seconds. A real peer needs two or three round trips, so that others can
      * hardly crowd it out when the oldest gives way. */
     BOUND_HANDSHAKES = 64,
     /* Nodes that wait for the leader to admit them: no more than a cluster has. */

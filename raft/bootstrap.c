@@ -1,13 +1,33 @@
 #include "raft/bootstrap.h"
 
-#include "base/codec.h"
+#include "base/serialize.h"
 #include "raft/entry.h"
 
 #include <assert.h>
 
-enum { MESSAGE_VERSION = 1, MESSAGE_LOG_ID = 17 };
+enum { MESSAGE_VERSION = 1 };
 
-/* By node id, so that all have the same order. */
+struct bootstrap_message {
+    uint8_t version;
+    uint64_t list;
+    uint64_t nonce; /* 0: the sender does not reach all members yet. */
+    uint64_t log_id;
+};
+
+static void message_serialize(struct serializer *s,
+                              struct bootstrap_message *message)
+{
+    serialize_u8(s, &message->version);
+    serialize_check_known(s, message->version == MESSAGE_VERSION);
+    serialize_u64(s, &message->list);
+    serialize_u64(s, &message->nonce);
+    serialize_u64(s, &message->log_id);
+}
+
+static DEFINE_DECODER(message_decode, struct bootstrap_message,
+                      message_serialize)
+
+/* Keeps the members sorted by node id, so that all nodes have the same order. */
 static void add_member(struct bootstrap *bootstrap, uint32_t node_id)
 {
     unsigned at = bootstrap->count++;
@@ -75,14 +95,15 @@ void bootstrap_encode(const struct bootstrap *bootstrap,
 {
     const struct bootstrap_member *own =
         find((struct bootstrap *)bootstrap, bootstrap->node_id);
-    message[0] = MESSAGE_VERSION;
-    put_u64(message + 1, bootstrap->list);
-    bool tells = bootstrap->log_id != 0 || reaches_all(bootstrap);
-    put_u64(message + 9, tells ? own->nonce : 0);
-    put_u64(message + MESSAGE_LOG_ID, bootstrap->log_id);
+    bool sends_nonce = bootstrap->log_id != 0 || reaches_all(bootstrap);
+    struct bootstrap_message fields = {MESSAGE_VERSION, bootstrap->list,
+                                       sends_nonce ? own->nonce : 0,
+                                       bootstrap->log_id};
+    struct encoder out = {.data = message, .capacity = BOOTSTRAP_MESSAGE_BYTES};
+    message_serialize(&(struct serializer){.out = &out}, &fields);
 }
 
-/* 0 while a nonce is missing. */
+/* Returns 0 while a nonce is missing. */
 static uint64_t make_log_id(const struct bootstrap *bootstrap)
 {
     uint8_t bytes[8 + 8 * BOUND_PEERS];
@@ -106,7 +127,7 @@ static int alone_already(struct error *error, uint32_t node_id)
                      node_id);
 }
 
-/* Whoever has founded must have done so with the nonces that are known. */
+/* Checks that every existing log was created from the known nonces. */
 static int check_log_ids(const struct bootstrap *bootstrap, uint64_t log_id,
                          struct error *error)
 {
@@ -123,7 +144,7 @@ static int check_log_ids(const struct bootstrap *bootstrap, uint64_t log_id,
     return 0;
 }
 
-/* One who has founded has reached all, and the others follow. */
+/* A member that has created its log has reached all, so the others may follow. */
 static bool may_create(const struct bootstrap *bootstrap, uint64_t log_id)
 {
     for (unsigned i = 0; i < bootstrap->count; i++) {
@@ -144,8 +165,8 @@ void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id,
     member->has_log = has_log;
 }
 
-/* Why this member is missing; 0: it is not. A log alone does not say whether
- * its cluster knows this node: only what the member tells does. */
+/* Returns why this member is missing, or 0. That it has a log does not show whether its cluster
+ * knows this node; only its message does. */
 static int describe_missing(const struct bootstrap *bootstrap,
                             const struct bootstrap_member *member,
                             struct error *ret)
@@ -153,18 +174,17 @@ static int describe_missing(const struct bootstrap *bootstrap,
     if (member->nonce == 0 && member->log_id != 0)
         return alone_already(ret, member->node_id);
     if (!member->reached)
-        return error_set(ret, ERR_UNAVAILABLE,
-                         "node %u is not reached at its address in "
-                         "--initial-cluster",
-                         member->node_id);
+        return error_set(
+            ret, ERR_UNAVAILABLE,
+            "node %u cannot be reached at its address in --initial-cluster",
+            member->node_id);
     if (member->nonce != 0)
         return 0;
     if (member->has_log)
         return error_set(ret, ERR_CONFLICT,
-                         "node %u has a cluster, and does not speak to this "
-                         "node: /api/cluster there tells whether it was "
-                         "started alone once, or has another address for node "
-                         "%u",
+                         "node %u has a cluster and does not answer this node: "
+                         "its /api/cluster shows whether it was once started "
+                         "alone, or has another address for node %u",
                          member->node_id, bootstrap->node_id);
     return error_set(
         ret, ERR_UNAVAILABLE,
@@ -187,28 +207,22 @@ int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
                       struct slice message, uint64_t *ret_log_id,
                       struct error *error)
 {
-    struct decoder from = decoder_of(message);
-    uint8_t version = decoder_u8(&from);
-    uint64_t list = decoder_u64(&from);
-    uint64_t nonce = decoder_u64(&from);
-    uint64_t log_id = decoder_u64(&from);
+    struct bootstrap_message fields;
     struct bootstrap_member *member = find(bootstrap, node_id);
-    if (version != MESSAGE_VERSION)
-        return error_set(error, ERR_VERSION,
-                         "its bootstrap message has version %u", version);
-    if (!decoder_done(&from))
-        return error_set(error, ERR_CORRUPT,
-                         "its bootstrap message is damaged");
+    int rc = message_decode(message, &fields);
+    if (rc != 0)
+        return error_set(error, rc, "its bootstrap message is %s",
+                         rc == ERR_VERSION ? "of another version" : "damaged");
     *ret_log_id = 0;
     if (bootstrap->log_id != 0)
         return 0;
-    if (member == NULL || (list != 0 && list != bootstrap->list))
+    if (member == NULL || (fields.list != 0 && fields.list != bootstrap->list))
         return error_set(error, ERR_CONFLICT,
                          "node %u has another --initial-cluster: give all "
                          "first members the same",
                          node_id);
-    member->nonce = nonce;
-    member->log_id = log_id;
+    member->nonce = fields.nonce;
+    member->log_id = fields.log_id;
     uint64_t id = make_log_id(bootstrap);
     *ret_log_id = may_create(bootstrap, id) ? id : 0;
     return check_log_ids(bootstrap, id, error);
@@ -216,6 +230,6 @@ int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
 
 bool bootstrap_sender_waits(struct slice message)
 {
-    return message.length == BOOTSTRAP_MESSAGE_BYTES &&
-           get_u64(message.data + MESSAGE_LOG_ID) == 0;
+    struct bootstrap_message fields;
+    return message_decode(message, &fields) == 0 && fields.log_id == 0;
 }

@@ -1,24 +1,20 @@
-/* bootstrap.h - how the first members of a cluster agree to begin it. No I/O.
+/* bootstrap.h - how the initial members agree to create a cluster. No I/O.
  *
- *     each, empty:   statement {list, nonce} to all the others
- *     all nonces known:  log id = hash(list, nonces)  --> found the log
+ *     each empty node:    message {list, nonce} to all the others
+ *     all nonces known:   log id = hash(list, nonces)  --> create the log
  *
- * A node that has an empty directory and a list of first members writes a
- * random nonce to its vote file and tells it to the others, as soon as it reaches all of
- * them: so whoever has all nonces knows that the others have them, too. Once it knows the
- * nonce of each, and has reached each at its address in the list, it founds its
- * log under an id made of all nonces; so all come to the same id, and none
- * begins before all have answered that they are empty. An address that nobody
- * can dial would leave its member out for good: it is found out before anything
- * is stored, and can be corrected. Who has founded tells its log id with its
- * nonce: a node that was slower follows only if that id is what the nonces
- * give, its own among them. A node that has lost its volume has a new nonce, so
- * it can never found a second time under an id that has voted; its words say
- * so.
+ * An empty node with a list of initial members writes a random nonce to its vote file. It
+ * sends the nonce only once it reaches all the others, so a node that has all nonces knows
+ * that the others have them, too. It then creates its log, with an id computed from them. So
+ * all get the same id, and none starts before all have said that they are empty. A wrong
+ * address shows before anything is stored, and can still be corrected.
  *
- * The log id stands for the cluster: segments, vote file and handshakes carry
- * it.
- * Thread: the loop. */
+ * A node that has its log sends the log id with its nonce. A slower node follows only if the
+ * nonces, including its own, give that id. A node that has lost its volume has a new nonce, so
+ * it can never start again under a Raft id that has voted.
+ *
+ * The log id identifies the cluster: segments, vote file and handshakes carry it. Thread: the
+ * loop. */
 #ifndef POSTOFFICE_RAFT_BOOTSTRAP_H
 #define POSTOFFICE_RAFT_BOOTSTRAP_H
 
@@ -29,50 +25,49 @@
 enum { BOOTSTRAP_MESSAGE_BYTES = 25 };
 
 struct bootstrap {
-    uint64_t list;   /* Hash of the first members; 0: not looked at. */
-    uint64_t log_id; /* 0: has not founded. */
+    uint64_t list;   /* Hash of the initial members; 0: not compared. */
+    uint64_t log_id; /* 0: there is no log yet. */
     uint32_t node_id;
     unsigned count;
     struct bootstrap_member {
         uint32_t node_id;
-        uint64_t nonce; /* 0: has not spoken. */
+        uint64_t nonce; /* 0: not received yet. */
         uint64_t log_id;
         bool reached;       /* At its address in the list. */
         bool has_log;       /* It has a log, as its handshake says. */
     } members[BOUND_PEERS]; /* By node id. */
 };
 
-/* A node that waits. `members` are those of cluster_options, in any order. */
+/* Initialises a node that waits. `members` are those of cluster_options, in any order. */
 void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id,
                     uint64_t nonce, const struct cluster_address *members,
                     size_t count);
-/* A node that has a log. */
+/* Initialises a node that has a log. */
 void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id,
                          uint64_t nonce, uint64_t log_id);
 
-/* What it tells the others. */
+/* Encodes this node's message to the others. */
 void bootstrap_encode(const struct bootstrap *bootstrap,
                       uint8_t message[BOOTSTRAP_MESSAGE_BYTES]);
 
-/* Notes whether another one can be dialed now, and whether it has a log. Nodes
- * that the list does not name are ignored. */
+/* Records whether a peer is connected, and whether it has a log. Ignores nodes that the list
+ * does not name. */
 void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id,
                         bool reached, bool has_log);
 
-/* What another one tells. 0: noted; *ret_log_id is the id to found under, or 0
- * while somebody has not spoken or was not reached. Errors, with words:
- * ERR_CORRUPT, ERR_VERSION, ERR_CONFLICT (it has another list, or a cluster of
- * its own), ERR_STALE (the cluster was founded with an earlier state of this node,
- * which now can only join). */
+/* Takes a peer's message. *ret_log_id is the id to create the log with, or 0 while a member is
+ * missing. Errors: ERR_CORRUPT, ERR_VERSION, ERR_CONFLICT (the peer has another list, or a
+ * cluster of its own), ERR_STALE (the cluster was created with an earlier state of this node,
+ * which must join). */
 int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
                       struct slice message, uint64_t *ret_log_id,
                       struct error *error);
 
-/* Says in words whom a node still waits for, and why; false: for nobody. */
+/* Describes which member is missing, and why. Returns false if none is. */
 bool bootstrap_describe_wait(const struct bootstrap *bootstrap,
                              struct error *ret);
 
-/* Whether such a statement asks for an answer: it comes from one who waits. */
+/* Returns whether the message's sender still waits, and so needs an answer. */
 bool bootstrap_sender_waits(struct slice message);
 
 #endif

@@ -1,9 +1,8 @@
 /* calls.h - requests to other members that wait for their answers. No I/O.
  *
- * Bounded: a slot for each, and an id that names the slot and is never used
- * again, so that an answer that comes too late finds nothing; also one to an
- * earlier run of this node, for the ids begin with a random number.
- * Thread: the loop. */
+ * Each call has a slot. Its id names the slot and is never reused, so a late answer finds
+ * nothing. Ids begin at a random number, so this also holds for answers to an earlier run of
+ * this node. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_CALLS_H
 #define POSTOFFICE_RAFT_CALLS_H
 
@@ -18,20 +17,20 @@ struct call {
     void *context;
 };
 
-/* Zero-initialised but for `ids`: none wait. */
+/* Zero it and set `ids` to initialise it. */
 struct calls {
     struct call slots[BOUND_CALLS_WAITING];
     unsigned count;
     unsigned next;   /* Where to look for a free slot first. */
     uint64_t ids;    /* Begins below 2^51. */
-    uint64_t due_ms; /* No call is due before; 0: none waits. */
+    uint64_t due_ms; /* No call is due earlier; 0: none waits. */
 };
 
-/* Its id; 0: too many wait. */
+/* Returns the call's id, or 0 if too many wait. */
 uint64_t calls_add(struct calls *calls, const struct call *call);
-/* Takes it out again; false: it does not wait (any more). */
+/* Removes a call. Returns false if it is not there. */
 bool calls_take(struct calls *calls, uint64_t id, struct call *ret);
-/* One of those that are due, or that wait for this node, or of all. */
+/* These remove one call that is due, that goes to this node, or any. */
 bool calls_take_due(struct calls *calls, uint64_t now_ms, struct call *ret);
 bool calls_take_node(struct calls *calls, uint32_t node_id, struct call *ret);
 bool calls_take_any(struct calls *calls, struct call *ret);

@@ -6,8 +6,8 @@
  *     cluster_pump() <-- wake <-- threads <-----------+
  *       `--> committed, leading, deposed, failed
  *
- * Callbacks come from cluster_pump() alone, which runs from the wake handle and
- * the timer; what other calls change only wakes it. */
+ * Callbacks come only from cluster_pump(), which the wake handle and the timer run. Other
+ * calls only wake it. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -19,8 +19,8 @@
 #include <stdlib.h>
 
 enum {
-    /* Left in a segment for barriers and changes of membership while there is
-     * no next one: with a full disk a leader can still be elected. */
+    /* Reserved in the last segment for barriers and membership changes, so that a leader can be
+     * elected on a full disk. */
     SMALL_ENTRIES_ROOM = 4096,
 };
 
@@ -63,9 +63,9 @@ static void free_write(struct log_write *write)
     free(write);
 }
 
-/* What is sent must not wait for what is written, or the replica would have
- * kept it back. So messages go first: waking the writer's thread can cost this
- * one its core, and the others have the longer way to their disks. */
+/* Sends messages before it queues writes. They do not depend on the writes, or the replica
+ * would have held them back. Waking the writer's thread can cost this one its core, and the
+ * followers have the longer way to their disks. */
 void cluster_perform(struct cluster *cluster)
 {
     struct replica_effect effect;
@@ -139,7 +139,7 @@ static bool give(struct cluster *cluster, const struct entry *entry)
     return !cluster->blocked;
 }
 
-/* The entry among those read back; NULL: it has to be read. */
+/* Returns the entry if it was read from disk, else NULL. */
 static const struct entry *find_fetched(struct cluster *cluster, uint64_t index)
 {
     struct log_read *fetched = cluster->fetched;
@@ -165,7 +165,7 @@ static void fetch(struct cluster *cluster, uint64_t index)
              CLUSTER_READ_BYTES);
 }
 
-/* One entry; false: none that could be handed over now. */
+/* Hands over one entry. Returns false if none is ready. */
 static bool hand_over_one(struct cluster *cluster)
 {
     struct entry entry;
@@ -189,7 +189,7 @@ static bool hand_over_one(struct cluster *cluster)
         replica_handed(cluster->replica);
         return true;
     }
-    /* All is handed over: what was read back is of no more use. */
+    /* Everything is handed over, so the entries from disk are no longer needed. */
     log_read_free(cluster->fetched);
     cluster->fetched = NULL;
     return false;
@@ -217,8 +217,8 @@ static void announce_leadership(struct cluster *cluster)
         cluster->in_flight = 0;
         cluster->callbacks.deposed(cluster->callbacks.context);
     }
-    /* Whoever hears of it must have been handed what was committed before, be
-     * it that this has to be read from the disk first. */
+    /* The caller must first get all earlier committed entries, even if they have to be read
+     * from disk. */
     if (term == 0 || cluster_is_idle(cluster) ||
         replica_peek(cluster->replica, &next) != REPLICA_NOTHING)
         return;
@@ -277,8 +277,9 @@ void cluster_on_wake(uv_async_t *wake)
     cluster_pump(wake->data);
 }
 
-/* Its heartbeats were late, or it may take a leader for dead that is well. */
-static void warn_when_late(const struct cluster *cluster, uint64_t now_ms)
+/* Warns after a pause: this node's heartbeats were late, or it may wrongly think that the
+ * leader is dead. */
+static void warn_if_paused(const struct cluster *cluster, uint64_t now_ms)
 {
     uint64_t due_ms = cluster->armed_ms;
     if (due_ms != 0 && cluster->members_count > 0 &&
@@ -292,7 +293,7 @@ void cluster_on_timer(uv_timer_t *timer)
 {
     struct cluster *cluster = timer->data;
     uint64_t now = clock_ms();
-    warn_when_late(cluster, now);
+    warn_if_paused(cluster, now);
     cluster->armed_ms = 0;
     if (!member_has_log(cluster->state) && !cluster->failed)
         initial_tick(cluster, now);
@@ -310,8 +311,8 @@ void cluster_on_timer(uv_timer_t *timer)
     cluster_pump(cluster);
 }
 
-/* Only ever earlier: a timer that fires too soon does no harm, and most
- * deadlines move away before they come. */
+/* Only moves the timer earlier. Firing too soon does no harm, and most deadlines are postponed
+ * before they come. */
 static void arm(struct cluster *cluster)
 {
     uint64_t deadline = replica_deadline_ms(cluster->replica);
@@ -357,7 +358,7 @@ static int may_submit(struct cluster *cluster, size_t length)
         return ERR_BUSY;
     if (log_has_room(cluster->log, length, SMALL_ENTRIES_ROOM))
         return 0;
-    /* The next segment is on its way, or there is no space for it. */
+    /* The next segment is being prepared, or there is no space for it. */
     return log_no_space(cluster->log) ? ERR_NO_SPACE : ERR_BUSY;
 }
 
@@ -386,8 +387,8 @@ void cluster_resume(struct cluster *cluster)
         cluster_wake(cluster);
 }
 
-/* What nodes lack begins behind it: members as far as the bound reaches, and who gets
- * the state just now. */
+/* Returns the index after which others need the log: lagging members within the bounds, and a
+ * node that is getting a snapshot. */
 static uint64_t kept_for_others(const struct cluster *cluster)
 {
     const struct positions *positions = log_positions(cluster->log);
@@ -409,9 +410,8 @@ static uint64_t kept_for_others(const struct cluster *cluster)
     return kept < cluster->snapshot_index ? kept : cluster->snapshot_index;
 }
 
-/* The newest point before which nothing need be kept: what the store holds, less what
- * others lack. The space for it goes to the next segment first, without which there
- * are no deliveries. */
+/* Returns the index up to which the log may be dropped: what the store holds, less what others
+ * need. On a full disk the next segment comes first, since deliveries need it. */
 static uint64_t trim_point(const struct cluster *cluster)
 {
     uint64_t durable = cluster->durable_index;
@@ -428,8 +428,8 @@ void cluster_trim(struct cluster *cluster)
     if (first == NULL)
         return;
     uint64_t number = first->number;
-    if (replica_forget(cluster->replica, clock_ms(), cluster->durable_index,
-                       first->base.index))
+    if (replica_compact(cluster->replica, clock_ms(), cluster->durable_index,
+                        first->base.index))
         log_trim(cluster->log, number);
     cluster_wake(cluster);
 }
@@ -443,8 +443,8 @@ void cluster_need_space(struct cluster *cluster, bool needed)
         return;
     if (kept_for_others(cluster) < cluster->durable_index)
         LOG_INFO("raft",
-                 "the disk is full: the log is no longer kept for members "
-                 "that lack it, which are rebuilt when they come");
+                 "the disk is full: the log is no longer kept for members that "
+                 "lack it, which are rebuilt when they return");
     cluster_trim(cluster);
 }
 
@@ -505,7 +505,7 @@ struct cluster_status cluster_status(const struct cluster *cluster)
                                                ? cluster->wait.reason.text
                                                : NULL};
     struct replica_status status = replica_status(cluster->replica);
-    struct log_figures figures = log_figures(cluster->log);
+    struct log_statistics statistics = log_statistics(cluster->log);
     return (struct cluster_status){
         .majority_lost = cluster->majority_lost.code != 0
                              ? cluster->majority_lost.text
@@ -521,10 +521,10 @@ struct cluster_status cluster_status(const struct cluster *cluster)
         .persisted_index = status.persisted_index,
         .handed_index = status.handed_index,
         .first_index = log_positions(cluster->log)->base_index + 1,
-        .log_bytes = figures.bytes,
-        .syncs = figures.writer.syncs,
-        .bytes_written = figures.writer.bytes_written,
-        .sync_us_total = figures.writer.sync_us_total,
+        .log_bytes = statistics.bytes,
+        .syncs = statistics.writer.syncs,
+        .bytes_written = statistics.writer.bytes_written,
+        .sync_us_total = statistics.writer.sync_us_total,
         .no_space = cluster_no_space(cluster),
     };
 }

@@ -1,4 +1,4 @@
-/* cluster.h - this node's share in the replicated log.
+/* cluster.h - this node's part of the replicated log.
  *
  * The shell around `replica` (libraft's step core behind `guard`): it owns the
  * log on disk with its writer and preparer threads, the vote file, the timer
@@ -9,10 +9,9 @@
  *              committed() <-------+   in index order, exactly once per run,
  *                                      from the index after `applied_index`
  *
- * One entry is in flight at a time: commands gather above while it is, and go
- * together as the next entry (group commit). Callbacks come on the loop and
- * never before the call that caused them has returned.
- * Thread: the loop. */
+ * One entry is in flight at a time. The caller gathers commands meanwhile, and submits them
+ * together as the next entry (group commit). Callbacks come on the loop, never before the call
+ * that caused them has returned. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_CLUSTER_H
 #define POSTOFFICE_RAFT_CLUSTER_H
 
@@ -44,25 +43,25 @@ struct cluster_options {
     const char *directory; /* Of the log and the vote file; created. */
     uint32_t node_id;      /* 1 .. 65535 */
     const char *address;   /* host:port that peers dial. */
-    /* Where to hear peers; port 0: any. NULL: this node stays alone. */
+    /* Where to listen for peers; port 0: any. NULL: this node stays alone. */
     const char *listen;
     struct slice secret; /* Empty: none, for loopback addresses, or with TLS. */
     struct slice secret_also; /* Accepted, too; empty: none. */
     enum secure_mode tls;
-    struct ssl_ctx_st *credentials; /* Borrowed: a share is taken. */
-    const char *data_dir;           /* Named in errors; NULL: `directory`. */
-    /* The first members, this node among them, the same on all of them. None
-     * or one: this node founds a cluster alone. Not used when the directory
-     * holds a log, which is refused when it never had other members. */
+    struct ssl_ctx_st
+        *credentials;     /* Borrowed; the cluster takes a reference. */
+    const char *data_dir; /* Named in errors; NULL: `directory`. */
+    /* The initial members, the same on all of them. With none, or only itself, this node starts
+     * a cluster alone. The list is ignored once there is a log, except for
+     * MEMBER_MISCONFIGURED. */
     const struct cluster_address *members;
     size_t members_count;
     enum cluster_start start;
     uint32_t election_timeout_ms;
     uint32_t heartbeat_ms;
     uint8_t level; /* Feature level that this program knows. */
-    /* What the store holds durably: entries up to here are not handed over
-     * again. A log that ends before it has lost acknowledged entries and is
-     * refused (ERR_CORRUPT, with words). */
+    /* The store holds the entries up to here durably, and they are not handed over again. A log
+     * that ends earlier has lost acknowledged entries, and is refused with ERR_CORRUPT. */
     uint64_t applied_index;
     /* 0: the defaults of bounds.h. Tests take small ones. */
     uint64_t segment_bytes; /* A multiple of 4096, at least 16384. */
@@ -79,7 +78,7 @@ struct cluster_entry {
     struct buffer *buffer; /* Borrowed: take a reference to keep it. */
 };
 
-/* Who has asked: a value to keep until the answer. */
+/* Identifies a call. Keep it until the answer. */
 struct cluster_caller {
     uint64_t raft_id;
     uint64_t id;
@@ -96,8 +95,8 @@ struct cluster_answer {
     struct slice body;
     struct buffer *buffer; /* As above. */
 };
-/* rc is 0 with an answer, else ERR_UNKNOWN_OUTCOME without: the connection has
- * broken, the time is over, or this node ends. Exactly once. */
+/* Is called exactly once. rc is 0 with an answer, or ERR_UNKNOWN_OUTCOME without one: the
+ * connection broke, the call timed out, or this node stops. */
 typedef void (*cluster_answered)(void *context, int rc,
                                  const struct cluster_answer *answer);
 
@@ -108,16 +107,16 @@ enum cluster_role { CLUSTER_FOLLOWER, CLUSTER_CANDIDATE, CLUSTER_LEADER };
 
 struct cluster_callbacks {
     void *context;
-    /* The next committed entry. False: not now; it comes again after
+    /* Delivers the next committed entry. If it returns false, the entry comes again after
      * cluster_resume(). */
     bool (*committed)(void *context, const struct cluster_entry *entry);
     /* This node leads: its own first entry (a barrier of this term) is
      * committed and everything before it was handed over. */
     void (*leading)(void *context, uint64_t term);
-    /* It leads no more (also on the way down). What was submitted and not
-     * seen in committed() has an unknown outcome. */
+    /* This node no longer leads, or is closing. Entries that were submitted and not seen in
+     * committed() have an unknown outcome. */
     void (*deposed)(void *context);
-    /* Another member asks; cluster_answer() now or later. May be NULL. */
+    /* Delivers another member's call. Use cluster_answer() now or later. May be NULL. */
     void (*requested)(void *context, const struct cluster_call *asked);
     /* A node needs a snapshot with at least what is committed now. The callee takes the wire,
      * and writes join_reply(JOIN_SNAPSHOT) and the snapshot to it. May be NULL. */
@@ -126,59 +125,48 @@ struct cluster_callbacks {
     /* Gives a node in MEMBER_JOINING or MEMBER_REMOVED the hint to ask at this address.
      * Returns false if the node cannot. May be NULL. */
     bool (*invited)(void *context, const char *address);
-    /* The node can no longer be trusted or go on (a failed sync, a corrupt
-     * log): log the words and exit. */
+    /* The node cannot continue (a failed sync, a corrupt log): log the error and exit. */
     void (*failed)(void *context, const struct error *error);
 };
 
-/* Recovers the log and the vote file, or founds a cluster when both are empty:
- * of this node alone, or, once all first members have answered that they are
- * empty too, of them (until then the node waits). Starts threads; does not
- * call back yet.
- * Errors, with words that tell a torn tail (repaired silently but logged), a
- * flipped bit, a missing or short log, and a log without its vote file apart:
- * ERR_CORRUPT, ERR_IO (also: cannot listen), ERR_NO_SPACE, ERR_VERSION,
- * ERR_CONFLICT (the directory is another node's), ERR_INVALID (options).
- * A log that never had other members than this node does not fit to a list of
- * several: failed() comes with words then, after the others were told. */
+/* Recovers the log and the vote file, or enters the state of an empty node (member_state.h).
+ * Starts threads, but does not call back yet. Truncates and logs a torn write. Errors:
+ * ERR_CORRUPT (the text says whether a bit has flipped, the log is missing or short, or the
+ * vote file is missing), ERR_IO (also: cannot listen), ERR_NO_SPACE, ERR_VERSION, ERR_CONFLICT
+ * (the directory is another node's), ERR_INVALID (options). */
 int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
                  const struct cluster_callbacks *callbacks,
                  struct cluster **ret_cluster, struct error *error);
 
-/* Stops the threads (what is queued is written first), then calls done. The
- * object is freed after that. */
+/* Writes what is queued, stops the threads, calls done() and frees the cluster. */
 void cluster_close(struct cluster *cluster, void (*done)(void *context),
                    void *context);
 
-/* Whether an entry would be taken now: this node leads and none is in
- * flight. */
+/* Returns whether an entry would be accepted now: this node leads and none is in flight. */
 bool cluster_can_submit(const struct cluster *cluster);
 
-/* Takes the reference of `entry` when it returns 0, and tells its index.
- * Errors: ERR_NOT_LEADER, ERR_BUSY (one is in flight, or the next segment is
- * just being made ready), ERR_NO_SPACE (no segment to write to could be made),
- * ERR_TOO_LARGE. The loop turns when that changes: ask again then. */
+/* On success, takes the reference to `entry` and sets its index. Errors: ERR_NOT_LEADER,
+ * ERR_BUSY (an entry is in flight, or the next segment is being prepared), ERR_NO_SPACE (there
+ * is no space for it), ERR_TOO_LARGE. The loop turns when that changes: try again then. */
 int cluster_submit(struct cluster *cluster, struct buffer *entry,
                    uint64_t *ret_index);
 
-/* The consumer has room again after committed() returned false. */
+/* Says that the consumer has room again, after committed() returned false. */
 void cluster_resume(struct cluster *cluster);
 
-/* The store holds everything up to here durably: older segments may be used
- * again, less a trailing margin. */
+/* Says that the store holds everything up to here durably, so that older segments may be
+ * recycled. */
 void cluster_durable(struct cluster *cluster, uint64_t index);
 
-/* Until when (clock_ms()) this node may act as leader without asking:
- * dispatch deliveries, answer linearizable reads. 0: it may not. A sole voter
- * may for ever (UINT64_MAX). */
+/* Returns until when (clock_ms()) this node may act as leader without asking: dispatch
+ * deliveries, answer linearizable reads. 0: it may not. UINT64_MAX for a sole voter. */
 uint64_t cluster_lease_until_ms(const struct cluster *cluster);
 
-/* Gives leadership to this member, or with 0 to whoever is there and has most
- * of the log. Until done() nothing is submitted any more (ERR_BUSY), and there
- * is no lease. It ends within three election timeouts. Errors, after which
- * done() does not come: ERR_NOT_LEADER, ERR_BUSY (one is under way),
- * ERR_NOT_FOUND (no such other voter), ERR_UNAVAILABLE (no other voter is
- * there). */
+/* Transfers leadership to this member, or with 0 to the connected voter that has most of the
+ * log. Until done(), submitting fails with ERR_BUSY and there is no lease. It ends within three
+ * election timeouts; after an error this node may still lead. Errors, without done():
+ * ERR_NOT_LEADER, ERR_BUSY (a transfer is in progress), ERR_NOT_FOUND (no such other voter),
+ * ERR_UNAVAILABLE (no other voter is connected). */
 int cluster_transfer(struct cluster *cluster, uint32_t node_id,
                      cluster_done done, void *context);
 
@@ -186,56 +174,52 @@ enum cluster_member_status {
     CLUSTER_MEMBER_LEADER,
     CLUSTER_MEMBER_FOLLOWER,
     CLUSTER_MEMBER_UNREACHABLE, /* From this node. */
-    CLUSTER_MEMBER_BEHIND,      /* Behind the oldest entry: to be rebuilt. */
+    CLUSTER_MEMBER_BEHIND,      /* It needs a snapshot. */
 };
 struct cluster_member {
     uint32_t node_id;
-    const char *address; /* Borrowed until the loop goes on. */
+    const char *address; /* Valid for this turn of the loop. */
     bool voter;
     enum cluster_member_status state;
-    /* Durable there, as this leader knows; 0 on a follower save for itself. */
+    /* Durable there, as this leader knows. A follower knows only its own. */
     uint64_t match_index;
     uint64_t lag;            /* Entries that it lacks, when known; else 0. */
     uint64_t contact_ago_ms; /* UINT64_MAX: never; 0 for this node. */
-    /* Feature level that it knows, as it said when it was connected last, since
-     * this process began; 0: it has not. */
+    /* The feature level from its last handshake with this process; 0: there was none. */
     uint8_t level;
-    /* Another process says that it is this member, too, and is refused: whence;
-     * for this node: this process is refused. Borrowed; NULL: there is none. */
-    const char *double_source;
+    /* Address of a second process that claims this member's id and is refused, or NULL. For
+     * this node: the others refuse this process. Borrowed. */
+    const char *duplicate_source;
 };
-/* By the newest configuration; at most `capacity`. Only the leader knows the
+/* Lists the members of the newest configuration, at most `capacity`. Only the leader knows the
  * progress of all. */
 unsigned cluster_members(const struct cluster *cluster,
                          struct cluster_member *ret, unsigned capacity);
 
-/* Asks another member, over a connection that delays nothing of Raft; the body
- * (up to BOUND_CALL_BYTES) is written from where it lies, by a reference of
- * its own. Bodies are for the floor above: nothing here looks at them. Errors,
- * after which nothing was sent and answered() does not come: ERR_UNAVAILABLE
- * (no such member, or not connected), ERR_BUSY (too much waits), ERR_TOO_LARGE.
- */
+/* Calls another member, over a channel that does not delay Raft. The body (up to
+ * BOUND_CALL_BYTES) is opaque, and is written in place under a new reference. Errors, after
+ * which nothing was sent and answered() is not called: ERR_UNAVAILABLE (no such member, or not
+ * connected), ERR_BUSY (the queue is full), ERR_TOO_LARGE. */
 int cluster_request(struct cluster *cluster, uint32_t node_id,
                     struct buffer *body, uint32_t timeout_ms,
                     cluster_answered answered, void *context);
-/* Answers at most once. Errors, after which the asker will hear of an unknown
- * outcome: as above. */
+/* Answers a call, at most once. Errors: as above; the caller then gets an unknown outcome. */
 int cluster_answer(struct cluster *cluster, const struct cluster_caller *caller,
                    struct buffer *body);
 
-/* From now on members are dialed with the first secret, and may dial with both.
- * Open connections stay. */
+/* Sets the secret that this node dials with, and a second one that it also accepts. Open
+ * connections stay. */
 void cluster_set_secrets(struct cluster *cluster, struct slice secret,
                          struct slice also);
 
-/* The same for this node's certificate; borrowed. */
+/* Does the same for this node's certificate, which is borrowed. */
 void cluster_set_credentials(struct cluster *cluster,
                              struct ssl_ctx_st *credentials);
 
-/* When it expires, in seconds since the epoch; 0: there is none. */
+/* Returns when the certificate expires, in seconds since the epoch; 0: there is none. */
 uint64_t cluster_certificate_expires_s(const struct cluster *cluster);
 
-/* Of the transport. 0: it does not listen. */
+/* Returns the transport's port; 0: it does not listen. */
 uint16_t cluster_port(const struct cluster *cluster);
 
 /* ---- Asking for a place in the cluster (member_state.h, join.h) ---- */
@@ -266,8 +250,8 @@ bool cluster_snapshot_meta(const struct cluster *cluster, uint64_t index,
  * long as there is space for new segments. UINT64_MAX ends that. */
 void cluster_keep_from(struct cluster *cluster, uint64_t index);
 
-/* The disk is full: the log is kept for no node that lacks it, until told otherwise.
- * They can be rebuilt; without log nothing can be delivered. */
+/* Says whether the disk is full. Then the log is not kept for lagging members: they can be
+ * rebuilt, but without space for the log nothing can be delivered. */
 void cluster_need_space(struct cluster *cluster, bool needed);
 
 /* ---- Changes that an operator asks for. done() comes once they are committed ---- */
@@ -288,12 +272,13 @@ struct cluster_status {
     enum member_state state;
     const char *
         waits_for; /* Which initial member is missing, or NULL. Valid for this turn. */
-    /* Which voters have lost their data, if the others are no majority, and what to do; else NULL. */
+    /* If the voters that still have data are no majority: which have lost it, and what to do.
+     * Else NULL. */
     const char *majority_lost;
     const char *own_address; /* Where the others dial it. */
     enum cluster_role role;
     bool leading;         /* Leader with its barrier committed. */
-    uint64_t leaderships; /* How often it has come to lead. */
+    uint64_t leaderships; /* How often it has become leader. */
     uint64_t term;
     uint32_t leader_id; /* 0: unknown. */
     uint64_t commit_index;
@@ -310,7 +295,7 @@ struct cluster_status {
 };
 struct cluster_status cluster_status(const struct cluster *cluster);
 
-/* Two of them alone, which each request needs. */
+/* Two values of the status, which every request needs. */
 uint32_t cluster_leader_id(const struct cluster *cluster);
 bool cluster_no_space(const struct cluster *cluster);
 

@@ -51,7 +51,7 @@ static void check_majority(struct cluster *cluster)
             encoder_text(&ids), cluster->options.node_id);
     encoder_close(&ids);
     if (found.code != 0 && strcmp(found.text, cluster->majority_lost.text) != 0)
-        LOG_ERROR("raft", "the cluster cannot go on by itself",
+        LOG_ERROR("raft", "the cluster cannot continue without an operator",
                   FIELD_TEXT("reason", found.text));
     cluster->majority_lost = found;
 }
@@ -136,11 +136,10 @@ static int decide(struct cluster *cluster, const struct admission *admission,
     struct member *member =
         members_find(cluster, handshake_node(request->raft_id));
     if (is_duplicate(cluster, member, request)) {
-        error_set(
-            error, ERR_LOCKED,
-            "node %u is heard at %.100s: do two processes run with copies of "
-            "one data directory? Stop one of them",
-            member->node_id, member->address);
+        error_set(error, ERR_LOCKED,
+                  "node %u is connected at %.100s: do two processes run with "
+                  "copies of one data directory? Stop one of them",
+                  member->node_id, member->address);
         return JOIN_RETRY;
     }
     return replica_status(cluster->replica).state == RAFT_LEADER
@@ -246,7 +245,7 @@ void admit_on_request(void *context, uint64_t from, struct slice bytes,
     } else if (request.type == JOIN_INVITE) {
         const char *refusal = take_invitation(cluster, request.address);
         answer(wire, refusal == NULL ? JOIN_RETRY : JOIN_REFUSED,
-               refusal == NULL ? "it asks to be taken in" : refusal);
+               refusal == NULL ? "it will ask to join" : refusal);
     } else if (!member_has_log(cluster->state)) {
         answer(wire, JOIN_RETRY, JOIN_TEXT_NO_LOG);
     } else if (request.type == JOIN_PROBE &&

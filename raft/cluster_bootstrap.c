@@ -207,7 +207,9 @@ static void answer_waiting(struct cluster *cluster, uint32_t from)
               "%u, stop this node, move %s away (its messages stay there) "
               "and start it with the same --initial-cluster",
               from, cluster->options.data_dir);
-    log_refusal(cluster, "a node waits in vain for this one", &error, from);
+    log_refusal(cluster,
+                "another node waits for this one, which will never join it",
+                &error, from);
 }
 
 void initial_receive(struct cluster *cluster, uint32_t from,

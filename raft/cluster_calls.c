@@ -1,22 +1,20 @@
-/* Requests of the floor above to other members, and their answers.
+/* The caller's requests to other members, and their answers.
  *
- *     asker                                    the other member
- *       cluster_request() --lane for calls-->  requested()
- *       answered()        <-lane for calls---  cluster_answer()
+ *     caller                                    the other member
+ *       cluster_request() --calls channel-->  requested()
+ *       answered()        <-calls channel---  cluster_answer()
  *
- * Whoever asks hears exactly once: the answer, or that it was lost, that the
- * connection broke or the time is over, and then nobody knows whether the
- * request was served. */
+ * answered() is called exactly once. If the answer was lost, the connection broke or the call
+ * timed out, nobody knows whether the request was served. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/codec.h"
 
 enum {
-    /* A member that stands still keeps its connections, for the kernel goes on
-     * acknowledging: it is known by its silence. Two looks in a row, since
-     * after one this node itself may have stood still and not yet read what
-     * has come. */
+    /* A paused member keeps its connections, because its kernel still acknowledges, so it is
+     * recognised by its silence. That takes two checks in a row: at the first, this node itself
+     * may have been paused and not read its input yet. */
     CHECK_MS = 500,
     SILENT_CHECKS = 2,
     SILENT_MS = 3000,

@@ -103,9 +103,9 @@ static int create_vote(struct cluster_dir *dir,
     if (options->members_count == 0 && options->start == CLUSTER_START_LISTED)
         return error_set(
             error, ERR_INVALID,
-            "%s is empty, and in Kubernetes a node founds no cluster "
-            "unasked: name all first members with --initial-cluster, "
-            "or for a single node itself: --initial-cluster %u=%.60s",
+            "%s is empty, and in Kubernetes a node founds no cluster by "
+            "default: name all first members with --initial-cluster, or for a "
+            "single node itself: --initial-cluster %u=%.60s",
             options->data_dir, options->node_id, options->address);
     dir->vote = (struct vote){
         .stage = VOTE_EMPTY,
@@ -326,11 +326,11 @@ int cluster_dir_create(const char *directory,
         rc = disk_open_directory(dir.directory, log_name, true,
                                  &dir.log_directory, error);
     if (rc == 0)
-        rc = log_create_behind(dir.log_directory, vote.log_id,
-                               seed->segment_bytes != 0
-                                   ? seed->segment_bytes
-                                   : (uint64_t)BOUND_SEGMENT_BYTES,
-                               &seed->base, error);
+        rc = log_create_after(dir.log_directory, vote.log_id,
+                              seed->segment_bytes != 0
+                                  ? seed->segment_bytes
+                                  : (uint64_t)BOUND_SEGMENT_BYTES,
+                              &seed->base, error);
     if (rc == 0)
         rc = vote_create(dir.directory, &vote, &dir.vote_file, error);
     cluster_dir_close(&dir);

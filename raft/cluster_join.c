@@ -24,12 +24,11 @@ void cluster_join(struct cluster *cluster, const char *reason)
         return;
     }
     if (was_bootstrapping)
-        LOG_WARN(
-            "raft",
-            "the first members have a cluster that this node's directory does "
-            "not belong to: it asks to be taken in as an empty member",
-            FIELD_U64("node", cluster->options.node_id),
-            FIELD_TEXT("reason", reason));
+        LOG_WARN("raft",
+                 "the first members have a cluster that this node's directory "
+                 "does not belong to: it asks to join as an empty member",
+                 FIELD_U64("node", cluster->options.node_id),
+                 FIELD_TEXT("reason", reason));
     cluster->state = MEMBER_JOINING;
     cluster->wait.reason = (struct error){0};
     members_clear(cluster);

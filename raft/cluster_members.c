@@ -130,8 +130,8 @@ static void describe(const struct cluster *cluster, uint64_t now_ms,
     if (itself) {
         ret->level = cluster->options.level;
         if (cluster->transport != NULL &&
-            transport_is_double(cluster->transport))
-            ret->double_source = cluster->options.address;
+            transport_is_duplicate(cluster->transport))
+            ret->duplicate_source = cluster->options.address;
         return;
     }
     ret->contact_ago_ms = member != NULL && member->contact_ms != 0
@@ -139,8 +139,8 @@ static void describe(const struct cluster *cluster, uint64_t now_ms,
                               : UINT64_MAX;
     if (cluster->transport != NULL) {
         ret->level = transport_level_of(cluster->transport, ret->node_id);
-        ret->double_source =
-            transport_double_of(cluster->transport, ret->node_id);
+        ret->duplicate_source =
+            transport_duplicate_of(cluster->transport, ret->node_id);
     }
 }
 
@@ -218,7 +218,7 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
         calls_receive(cluster, from, frame);
     else if (frame->type != FRAME_PING && cluster->replica != NULL &&
              is_acceptable(member, from, frame->type) &&
-             !transport_gives_way(cluster->transport))
+             !transport_may_be_duplicate(cluster->transport))
         receive_raft(cluster, from, frame);
 }
 

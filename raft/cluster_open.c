@@ -54,8 +54,8 @@ static int check_member(const struct cluster_options *options, size_t number,
         if (options->members[i].node_id == member->node_id ||
             strcmp(options->members[i].address, member->address) == 0)
             return error_set(error, ERR_INVALID,
-                             "node %u or its address %.100s is twice among "
-                             "the first members",
+                             "node %u or its address %.100s appears twice "
+                             "among the first members",
                              member->node_id, member->address);
     return endpoint_parse(member->address, &endpoint, error);
 }
@@ -88,11 +88,12 @@ static int check_reach(const struct log_found *found, uint64_t applied_index,
                          ": acknowledged entries are lost; rebuild this node",
                          last, applied_index);
     if (found->base.index > applied_index)
-        return error_set(error, ERR_CORRUPT,
-                         "the log begins after entry %" PRIu64
-                         ", but the store holds only up to %" PRIu64
-                         ": entries are missing between; rebuild this node",
-                         found->base.index, applied_index);
+        return error_set(
+            error, ERR_CORRUPT,
+            "the log begins after entry %" PRIu64
+            ", but the store holds only up to %" PRIu64
+            ": the entries in between are missing; rebuild this node",
+            found->base.index, applied_index);
     return 0;
 }
 

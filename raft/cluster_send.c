@@ -1,32 +1,32 @@
-/* What goes to the other members: sender.h decides, and here are its connection and its
- * log. */
+/* Connects sender.h, which decides what goes to a member, to the transport and the log. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
 #include "base/logger.h"
 
-/* --- The sender's surroundings ------------------------------------------ */
+/* --- The sender's environment --- */
 
-struct line {
+struct destination {
     struct cluster *cluster;
     uint32_t node_id;
 };
 
 static int send_frame(void *context, const struct frame *frame)
 {
-    const struct line *line = context;
-    return transport_send(line->cluster->transport, line->node_id, frame);
+    const struct destination *destination = context;
+    return transport_send(destination->cluster->transport, destination->node_id,
+                          frame);
 }
 
-static struct sender_scene scene_of(const struct cluster *cluster,
-                                    struct line *line)
+static struct sender_context context_of(const struct cluster *cluster,
+                                        struct destination *destination)
 {
-    return (struct sender_scene){
+    return (struct sender_context){
         .replica = cluster->replica,
         .heartbeat_ms = cluster->options.heartbeat_ms,
         .election_timeout_ms = cluster->options.election_timeout_ms,
         .send = send_frame,
-        .context = line,
+        .context = destination,
     };
 }
 
@@ -39,8 +39,8 @@ static void notify_behind(struct cluster *cluster, struct member *member,
         return;
     if (!was_behind)
         LOG_WARN("raft",
-                 "a member lacks entries that are no longer in the log: it is "
-                 "to be rebuilt",
+                 "a member lacks entries that are no longer in the log: it "
+                 "will be rebuilt",
                  FIELD_U64("node", member->node_id));
     if (clock_ms() - member->behind_sent_ms < REPEAT_MS)
         return;
@@ -50,34 +50,34 @@ static void notify_behind(struct cluster *cluster, struct member *member,
 
 /* --- Messages ----------------------------------------------------------- */
 
-static void send_small(struct cluster *cluster, const struct member *member,
-                       const struct replica_effect *effect)
+static void send_control(struct cluster *cluster, const struct member *member,
+                         const struct replica_effect *effect)
 {
     const struct frame frame = {
         .type = (enum frame_type)effect->send.message.type,
         .stamp = effect->send.stamp,
         .message = effect->send.message,
     };
-    /* What is refused is lost; Raft sends it again. */
+    /* A refused frame is lost; Raft sends it again. */
     (void)transport_send(cluster->transport, member->node_id, &frame);
 }
 
 static void send_log(struct cluster *cluster, struct member *member,
                      struct replica_effect *effect)
 {
-    struct line line = {.cluster = cluster, .node_id = member->node_id};
-    struct sender_scene scene = scene_of(cluster, &line);
+    struct destination destination = {.cluster = cluster,
+                                      .node_id = member->node_id};
+    struct sender_context context = context_of(cluster, &destination);
     bool was_behind = member->sender.too_far;
     if (effect->send.message.type == RAFT_INSTALL_SNAPSHOT)
         effect->send.stamp.time_ms = clock_ms();
     member->sender.raft_id = member->raft_id;
-    sender_send(&member->sender, &scene, &effect->send.message,
+    sender_send(&member->sender, &context, &effect->send.message,
                 &effect->send.stamp);
     notify_behind(cluster, member, was_behind);
 }
 
-/* Another life of the node must not take for its own what was promised to the
- * one before. */
+/* A new incarnation must not receive messages that were meant for the previous one. */
 static bool is_reached(const struct member *member, uint64_t raft_id)
 {
     return member != NULL && member->proved_id == raft_id;
@@ -91,11 +91,11 @@ void members_send(struct cluster *cluster, struct replica_effect *effect)
     struct member *member =
         members_find(cluster, handshake_node(effect->send.to));
     if (cluster->transport != NULL && is_reached(member, effect->send.to) &&
-        !transport_gives_way(cluster->transport)) {
+        !transport_may_be_duplicate(cluster->transport)) {
         if (is_log)
             send_log(cluster, member, effect);
         else
-            send_small(cluster, member, effect);
+            send_control(cluster, member, effect);
     } else if (member != NULL && message->type == RAFT_APPEND_ENTRIES &&
                message->append_entries.n_entries > 0) {
         sender_lost(&member->sender);
@@ -103,14 +103,15 @@ void members_send(struct cluster *cluster, struct replica_effect *effect)
     replica_effect_close(effect);
 }
 
-/* --- Reading back ------------------------------------------------------- */
+/* --- Reading from disk --- */
 
-/* For members that lack it the log begins behind it, as soon as the store has it. */
-static void pass_unreadable(struct cluster *cluster, uint64_t index,
+/* Moves the log's beginning past the entry once the store has it, so that members which lack it
+ * get a snapshot. */
+static void skip_unreadable(struct cluster *cluster, uint64_t index,
                             const struct error *error)
 {
-    if (!replica_pass(cluster->replica, clock_ms(), cluster->durable_index,
-                      index))
+    if (!replica_skip_unreadable(cluster->replica, clock_ms(),
+                                 cluster->durable_index, index))
         return;
     LOG_ERROR(
         "raft",
@@ -127,15 +128,15 @@ void members_take_read(struct cluster *cluster, uint32_t node_id,
         log_read_free(read);
         return;
     }
-    struct line line = {.cluster = cluster, .node_id = node_id};
-    struct sender_scene scene = scene_of(cluster, &line);
+    struct destination destination = {.cluster = cluster, .node_id = node_id};
+    struct sender_context context = context_of(cluster, &destination);
     struct error error = read->error;
     uint64_t first = read->first_index;
-    if (!sender_take_read(&member->sender, &scene, read))
-        pass_unreadable(cluster, first, &error);
+    if (!sender_take_read(&member->sender, &context, read))
+        skip_unreadable(cluster, first, &error);
 }
 
-/* From there on, as far as there is: the next sends will want it. */
+/* Reads ahead from the wanted entry, since the next sends will need the following ones. */
 static bool read_for(struct cluster *cluster, struct member *member)
 {
     const struct positions *positions = log_positions(cluster->log);

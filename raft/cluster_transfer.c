@@ -1,8 +1,8 @@
-/* Giving leadership away: asked for, or since this node's disk stalls.
+/* Leadership transfer, on request or because this node's disk stalls.
  *
- *     cluster_transfer() --> no more entries are taken --> somebody has
- *       everything --> it is asked to take over --> it leads: done
- *                             `--> it does not in time: this node goes on */
+ *     cluster_transfer() --> no more entries are accepted --> a voter has the
+ *       whole log --> it is asked to take over --> it leads: done
+ *                              `--> it does not in time: this node continues */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -12,21 +12,20 @@
 #include <inttypes.h>
 
 enum {
-    /* In election timeouts: for a transfer as a whole; before a write that
-     * does not end costs the leadership, and before it ends the node. A slow
-     * disk is no reason to exit, one that hangs while others wait is. */
+    /* In election timeouts: the limit of a transfer, and how long a write may hang before this
+     * node steps down, or exits. A slow disk is no reason to exit, but one that hangs while
+     * others wait is. */
     TRANSFER_TIMEOUTS = 3,
     STALL_TIMEOUTS = 2,
     STALL_TIMEOUTS_MAX = 10,
-    /* And the latter in any case: a disk that all members share may hang for
-     * seconds, however short the timeout is. */
+    /* The node never exits sooner: a disk that all members share may hang for seconds. */
     STALL_MS_MAX = 10 * 1000,
 };
 
-/* --- Whom --------------------------------------------------------------- */
+/* --- Choosing the target --- */
 
-static bool is_there(const struct cluster *cluster, uint64_t raft_id,
-                     uint64_t now_ms)
+static bool is_up(const struct cluster *cluster, uint64_t raft_id,
+                  uint64_t now_ms)
 {
     const struct member *member =
         members_find(cluster, handshake_node(raft_id));
@@ -35,8 +34,7 @@ static bool is_there(const struct cluster *cluster, uint64_t raft_id,
            now_ms - member->contact_ms < cluster->options.election_timeout_ms;
 }
 
-/* The voter that was meant, or any that is there, the one with most of the log
- * first. 0: none. */
+/* Returns the named voter, or else the connected voter with most of the log; 0: none. */
 static uint64_t choose(const struct cluster *cluster, uint32_t node_id,
                        uint64_t now_ms)
 {
@@ -44,7 +42,7 @@ static uint64_t choose(const struct cluster *cluster, uint32_t node_id,
     uint64_t most = 0;
     for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
         struct replica_member member = replica_member(cluster->replica, i);
-        bool meant = node_id == 0 ? is_there(cluster, member.id, now_ms)
+        bool meant = node_id == 0 ? is_up(cluster, member.id, now_ms)
                                   : handshake_node(member.id) == node_id;
         if (!member.voter || !meant ||
             handshake_node(member.id) == cluster->options.node_id)
@@ -64,8 +62,8 @@ int cluster_transfer(struct cluster *cluster, uint32_t node_id,
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     uint64_t now = clock_ms();
-    /* One that was elected and does not yet lead may be one that never will:
-     * its disk or its store hangs. */
+    /* An elected leader may transfer before its barrier is committed: its disk or its store may
+     * hang. */
     if (cluster_is_idle(cluster) ||
         replica_status(cluster->replica).state != RAFT_LEADER)
         return ERR_NOT_LEADER;
@@ -93,20 +91,20 @@ static void conclude(struct cluster *cluster, const struct error *error)
     transfer.done(transfer.context, error);
 }
 
-static void give_up(struct cluster *cluster, const char *words)
+static void give_up(struct cluster *cluster, const char *text)
 {
     struct error error = {0};
     error_set(&error, ERR_UNAVAILABLE, "leadership was not handed over: %s",
-              words);
+              text);
     conclude(cluster, &error);
 }
 
-/* Asks whom it may be, as soon as one has everything. */
-static void try_to_ask(struct cluster *cluster, uint64_t now_ms)
+/* Starts the transfer once an allowed member has the whole log. */
+static void ask_target(struct cluster *cluster, uint64_t now_ms)
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     uint64_t to = choose(cluster, transfer->node_id, now_ms);
-    if (to == 0 || !is_there(cluster, to, now_ms) ||
+    if (to == 0 || !is_up(cluster, to, now_ms) ||
         replica_transfer(cluster->replica, now_ms, to) != 0)
         return;
     transfer->asked = true;
@@ -115,7 +113,7 @@ static void try_to_ask(struct cluster *cluster, uint64_t now_ms)
              FIELD_U64("term", transfer->term));
 }
 
-static void transfer_step(struct cluster *cluster, uint64_t now_ms)
+static void advance(struct cluster *cluster, uint64_t now_ms)
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     struct replica_status status = replica_status(cluster->replica);
@@ -126,12 +124,15 @@ static void transfer_step(struct cluster *cluster, uint64_t now_ms)
         return;
     }
     if (leads && !transfer->asked)
-        try_to_ask(cluster, now_ms);
+        ask_target(cluster, now_ms);
     else if (leads && !status.transferring)
-        give_up(cluster, "the other member has not taken it");
+        give_up(cluster, "the other member did not take over");
     if (transfer->active && now_ms >= transfer->due_ms)
-        give_up(cluster, leads ? "no other member has all entries"
-                               : "this node leads no more, but no other yet");
+        give_up(
+            cluster,
+            leads
+                ? "no other member has all entries"
+                : "this node has stepped down, but there is no new leader yet");
 }
 
 /* --- A disk that stalls ------------------------------------------------- */
@@ -157,14 +158,15 @@ static void watch_disk(struct cluster *cluster, uint64_t now_ms)
         return;
     if (stalled >= STALL_MS_MAX && stalled >= STALL_TIMEOUTS_MAX * timeout) {
         error_set(&error, ERR_IO,
-                  "a write to the log has not ended for %" PRIu64
+                  "a write to the log has hung for %" PRIu64
                   " ms, and no other member can lead",
                   stalled);
         cluster_fail(cluster, &error);
         return;
     }
     if (cluster_transfer(cluster, 0, on_stall_transferred, cluster) == 0)
-        LOG_WARN("raft", "a write to the log does not end: another is to lead",
+        LOG_WARN("raft",
+                 "a write to the log hangs: this node hands over leadership",
                  FIELD_U64("ms", stalled));
 }
 
@@ -172,7 +174,7 @@ void transfer_run(struct cluster *cluster)
 {
     uint64_t now = clock_ms();
     if (cluster->transfer.active)
-        transfer_step(cluster, now);
+        advance(cluster, now);
     if (cluster_is_idle(cluster))
         return;
     watch_disk(cluster, now);
@@ -181,5 +183,5 @@ void transfer_run(struct cluster *cluster)
 void transfer_end(struct cluster *cluster)
 {
     if (cluster->transfer.active)
-        give_up(cluster, "this node ends");
+        give_up(cluster, "this node is stopping");
 }

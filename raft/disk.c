@@ -59,8 +59,7 @@ int disk_sync_directory(int directory, struct error *error)
     return 0;
 }
 
-/* The name of a directory lives in its parent, which is opened through
- * "..": the path may be relative. */
+/* Opens the parent through "..", because the path may be relative. */
 static int sync_parent(int directory, const char *path, struct error *error)
 {
     int parent = openat(directory, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -79,8 +78,7 @@ int disk_open_directory(int parent, const char *path, bool create,
     int directory = openat(parent, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0)
         return error_system(error, errno, "open %s", path);
-    /* Also when it exists: whoever made it may have been killed before its own
-     * sync. */
+    /* Sync an existing one, too: its creator may have been killed before its own sync. */
     int rc = create ? sync_parent(directory, path, error) : 0;
     if (rc != 0) {
         close(directory);

@@ -1,5 +1,5 @@
-/* Frames: headers, and around the fields of each type (frame_fields) what all
- * types have in common: lengths and their bounds, checksums, lanes. */
+/* What all frame types share: the header, lengths and their bounds, checksums and channels.
+ * frame_fields.c has the fields of each type. */
 #include "raft/frame.h"
 
 #include "base/bounds.h"
@@ -28,7 +28,7 @@ const char *frame_type_name(enum frame_type type)
     return format == NULL ? "unknown frame" : format->name;
 }
 
-static enum frame_channel lane_of(enum frame_type type, size_t fields_bytes)
+static enum frame_channel channel_of(enum frame_type type, size_t fields_bytes)
 {
     bool heartbeat = type == FRAME_APPEND_ENTRIES &&
                      fields_bytes == frame_formats[type].fields_min;
@@ -51,17 +51,6 @@ unsigned frame_fit(const struct entry *entries, unsigned count)
     return fit;
 }
 
-static size_t measure_fields(const struct frame *frame)
-{
-    size_t length = frame_formats[frame->type].fields_min;
-    if (frame->type == FRAME_APPEND_ENTRIES)
-        length += (size_t)frame->message.append_entries.n_entries *
-                  FRAME_ENTRY_FIELDS;
-    if (frame->type == FRAME_INSTALL_SNAPSHOT)
-        length += frame->configuration.length + frame->description.length;
-    return length;
-}
-
 static size_t measure_payload(const struct frame *frame)
 {
     size_t length = 0;
@@ -77,13 +66,15 @@ int frame_measure(const struct frame *frame, struct frame_size *ret)
 {
     const struct frame_format *format = format_of(frame->type);
     assert(format != NULL);
-    size_t fields = measure_fields(frame);
+    struct serializer measure = {0};
+    format->serialize(&measure, serialize_const(frame));
+    size_t fields = measure.size;
     size_t payload = measure_payload(frame);
     if (fields > format->fields_max || payload > format->payload_max)
         return ERR_TOO_LARGE;
     ret->head = FRAME_HEADER + fields;
     ret->payload = payload;
-    ret->channel = lane_of(frame->type, fields);
+    ret->channel = channel_of(frame->type, fields);
     return 0;
 }
 
@@ -91,9 +82,10 @@ void frame_encode(const struct frame *frame, const struct frame_size *size,
                   uint8_t *head)
 {
     size_t fields = size->head - FRAME_HEADER;
-    /* As large as the fields: it never grows. */
+    /* The encoder has exactly the measured size, so it never grows. */
     struct encoder to = {.data = head + FRAME_HEADER, .capacity = fields};
-    frame_formats[frame->type].encode(frame, &to);
+    frame_formats[frame->type].serialize(&(struct serializer){.out = &to},
+                                         serialize_const(frame));
     assert(to.length == fields);
     put_u64(head + 8, XXH3_64bits(head + FRAME_HEADER, fields));
     put_u64(head + 16, frame->stamp.promise_ms);
@@ -139,7 +131,7 @@ int frame_header_decode(const uint8_t bytes[FRAME_HEADER],
         .fields_checksum = get_u64(bytes + 8),
         .stamp = {get_u64(bytes + 16), get_u64(bytes + 24)},
     };
-    ret->channel = lane_of(ret->type, fields);
+    ret->channel = channel_of(ret->type, fields);
     return 0;
 }
 
@@ -166,10 +158,11 @@ int frame_decode(const struct frame_header *header, struct buffer *body,
         ret->message.type = (enum raft_message_type)header->type;
     ret->message.server_id = from;
     struct decoder decoder = decoder_of(fields);
-    if (!format->decode(&decoder, ret, error))
-        return error_wrap(error, ERR_CORRUPT, "%s", format->name);
-    if (!decoder_done(&decoder))
-        return error_set(error, ERR_CORRUPT, "%s: its fields do not add up",
-                         format->name);
-    return 0;
+    struct serializer s = {.in = &decoder};
+    const char *fault = format->serialize(&s, ret);
+    if (fault == NULL && serializer_end(&s) != 0)
+        fault = "its fields are malformed";
+    return fault == NULL
+               ? 0
+               : error_set(error, ERR_CORRUPT, "%s: %s", format->name, fault);
 }

@@ -1,9 +1,7 @@
-/* Each type's fields, written and read beside each other, and the table of
- * all types at the end.
+/* The fields of each frame type, described once for writing, reading and measuring.
  *
- * Everything that arrives is checked for form here, so that what is handed on
- * can only be wrong in meaning: flags, types of entries, the order of their
- * terms, lengths that add up, the checksum of each payload. */
+ * Reading checks the form of everything that arrives, so that it can only be wrong in meaning:
+ * flags, entry types, the order of terms, lengths, and the checksum of each payload. */
 #include "raft/frame_fields.h"
 
 #include "base/bounds.h"
@@ -14,301 +12,186 @@ enum {
     APPEND_FIELDS_MAX = APPEND_FIELDS + BOUND_APPEND_ENTRIES * ENTRY_FIELDS,
     INSTALL_FIELDS = 41,
     CALL_FIELDS = 20,
-
-    VOTE_DISRUPTS = 1,
-    VOTE_GRANTED = 1,
-    VOTE_IS_PRE_VOTE = 2,
-    VOTE_FLAGS = 3,
 };
 
-static bool refuse(struct error *error, const char *words)
+static const char impossible[] = "its term or index is not possible";
+
+/* libraft's terms, indexes and ids have 64 bits, but another type than uint64_t. */
+static void serialize_raft(struct serializer *s, unsigned long long *number)
 {
-    error_set(error, ERR_CORRUPT, "%s", words);
-    return false;
+    uint64_t value = *number;
+    serialize_u64(s, &value);
+    if (s->in != NULL)
+        *number = value;
 }
 
-static bool decode_flags(struct decoder *from, uint8_t *ret,
-                         struct error *error)
+/* --- AppendEntries --- */
+
+/* Reading takes the entry's payload from `payloads`. */
+static void serialize_entry(struct serializer *s, struct entry *entry,
+                            struct decoder *payloads)
 {
-    *ret = decoder_u8(from);
-    return (*ret & ~VOTE_FLAGS) == 0 || refuse(error, "unknown flags");
+    uint32_t length = (uint32_t)entry->payload.length;
+    serialize_u64(s, &entry->term);
+    serialize_u64(s, &entry->checksum);
+    serialize_u32(s, &length);
+    serialize_enum(s, &entry->type, ENTRY_CHANGE);
+    if (s->in != NULL)
+        entry->payload = decoder_bytes(payloads, length);
 }
 
-/* --- AppendEntries ------------------------------------------------------ */
-
-static void encode_append(const struct frame *frame, struct encoder *to)
+static const char *read_entries(struct serializer *s, struct frame *frame)
 {
-    const struct raft_append_entries *append = &frame->message.append_entries;
-    encoder_u64(to, append->term);
-    encoder_u64(to, append->prev_log_index);
-    encoder_u64(to, append->prev_log_term);
-    encoder_u64(to, append->leader_commit);
-    encoder_u8(to, append->version);
-    for (unsigned i = 0; i < append->n_entries; i++) {
-        const struct entry *entry = &frame->entries[i];
-        encoder_u64(to, entry->term);
-        encoder_u64(to, entry->checksum);
-        encoder_u32(to, (uint32_t)entry->payload.length);
-        encoder_u8(to, (uint8_t)entry->type);
-    }
-}
-
-/* Terms never fall along a log, nor rise above that of its leader. */
-static bool entry_follows(const struct raft_append_entries *append,
-                          uint64_t term_before, const struct entry *entry)
-{
-    return entry->term != 0 && entry->term >= term_before &&
-           entry->term <= append->term && entry->type >= ENTRY_COMMAND &&
-           entry->type <= ENTRY_CHANGE;
-}
-
-static bool decode_entries(struct decoder *from, struct frame *ret,
-                           struct error *error)
-{
-    const struct raft_append_entries *append = &ret->message.append_entries;
-    struct decoder payloads = decoder_of(ret->payload);
+    struct raft_append_entries *append = &frame->message.append_entries;
+    struct decoder payloads = decoder_of(frame->payload);
     uint64_t term = append->prev_log_term;
+    append->n_entries = (unsigned)(decoder_left(s->in) / ENTRY_FIELDS);
     for (unsigned i = 0; i < append->n_entries; i++) {
-        struct entry *entry = &ret->entries[i];
-        entry->index = append->prev_log_index + 1 + i;
-        entry->term = decoder_u64(from);
-        entry->checksum = decoder_u64(from);
-        entry->buffer = ret->buffer;
-        entry->payload = decoder_bytes(&payloads, decoder_u32(from));
-        entry->type = (enum entry_type)decoder_u8(from);
+        struct entry *entry = &frame->entries[i];
+        *entry = (struct entry){.index = append->prev_log_index + 1 + i,
+                                .buffer = frame->buffer};
+        serialize_entry(s, entry, &payloads);
         if (payloads.failed)
-            return refuse(error, "an entry exceeds the payload");
-        if (!entry_follows(append, term, entry))
-            return refuse(error, "an entry's term or type is not possible");
+            return "an entry exceeds the payload";
+        /* Terms never fall along a log, nor rise above that of its leader. */
+        if (entry->term == 0 || entry->term < term ||
+            entry->term > append->term || entry->type < ENTRY_COMMAND)
+            return "an entry's term or type is not possible";
         if (entry_checksum(entry->payload) != entry->checksum)
-            return refuse(error, "an entry's payload is damaged");
+            return "an entry's payload is damaged";
         term = entry->term;
     }
-    return decoder_done(&payloads) ||
-           refuse(error, "the payload exceeds the entries");
+    return decoder_done(&payloads) ? NULL : "the payload exceeds the entries";
 }
 
-static bool decode_append(struct decoder *from, struct frame *ret,
-                          struct error *error)
+static const char *append_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_append_entries *append = &ret->message.append_entries;
-    append->term = decoder_u64(from);
-    append->prev_log_index = decoder_u64(from);
-    append->prev_log_term = decoder_u64(from);
-    append->leader_commit = decoder_u64(from);
-    append->version = decoder_u8(from);
-    size_t left = decoder_left(from);
-    append->n_entries = (unsigned)(left / ENTRY_FIELDS);
-    if (left % ENTRY_FIELDS != 0)
-        return refuse(error, "the fields end within an entry");
+    struct raft_append_entries *append = &frame->message.append_entries;
+    serialize_raft(s, &append->term);
+    serialize_raft(s, &append->prev_log_index);
+    serialize_raft(s, &append->prev_log_term);
+    serialize_raft(s, &append->leader_commit);
+    serialize_u8(s, &append->version);
+    for (unsigned i = 0; s->in == NULL && i < append->n_entries; i++)
+        serialize_entry(s, &frame->entries[i], NULL);
     if (append->term == 0 || append->prev_log_term > append->term ||
         append->prev_log_index > UINT64_MAX - BOUND_APPEND_ENTRIES)
-        return refuse(error, "its term or index is not possible");
-    return decode_entries(from, ret, error);
+        return impossible;
+    return s->in != NULL ? read_entries(s, frame) : NULL;
 }
 
-static void encode_append_result(const struct frame *frame, struct encoder *to)
-{
-    const struct raft_append_entries_result *result =
-        &frame->message.append_entries_result;
-    encoder_u64(to, result->term);
-    encoder_u64(to, result->rejected);
-    encoder_u64(to, result->last_log_index);
-    encoder_u16(to, result->features);
-    encoder_u16(to, result->capacity);
-    encoder_u8(to, result->version);
-}
-
-static bool decode_append_result(struct decoder *from, struct frame *ret,
-                                 struct error *error)
+static const char *append_result_fields(struct serializer *s,
+                                        struct frame *frame)
 {
     struct raft_append_entries_result *result =
-        &ret->message.append_entries_result;
-    (void)error;
-    result->term = decoder_u64(from);
-    result->rejected = decoder_u64(from);
-    result->last_log_index = decoder_u64(from);
-    result->features = decoder_u16(from);
-    result->capacity = decoder_u16(from);
-    result->version = decoder_u8(from);
-    return true;
+        &frame->message.append_entries_result;
+    serialize_raft(s, &result->term);
+    serialize_raft(s, &result->rejected);
+    serialize_raft(s, &result->last_log_index);
+    serialize_u16(s, &result->features);
+    serialize_u16(s, &result->capacity);
+    serialize_u8(s, &result->version);
+    return NULL;
 }
 
-/* --- Votes -------------------------------------------------------------- */
+/* --- Votes --- */
 
-static void encode_vote(const struct frame *frame, struct encoder *to)
+static const char *vote_fields(struct serializer *s, struct frame *frame)
 {
-    const struct raft_request_vote *vote = &frame->message.request_vote;
-    int flags = (vote->disrupt_leader ? VOTE_DISRUPTS : 0) |
-                (vote->pre_vote ? VOTE_IS_PRE_VOTE : 0);
-    encoder_u64(to, vote->term);
-    encoder_u64(to, vote->candidate_id);
-    encoder_u64(to, vote->last_log_index);
-    encoder_u64(to, vote->last_log_term);
-    encoder_u8(to, vote->version);
-    encoder_u8(to, (uint8_t)flags);
+    struct raft_request_vote *vote = &frame->message.request_vote;
+    serialize_raft(s, &vote->term);
+    serialize_raft(s, &vote->candidate_id);
+    serialize_raft(s, &vote->last_log_index);
+    serialize_raft(s, &vote->last_log_term);
+    serialize_u8(s, &vote->version);
+    SERIALIZE_FLAGS(s, &vote->disrupt_leader, &vote->pre_vote);
+    if (vote->candidate_id != frame->message.server_id)
+        return "the candidate is not the sender";
+    return vote->term != 0 && vote->last_log_term <= vote->term ? NULL
+                                                                : impossible;
 }
 
-static bool decode_vote(struct decoder *from, struct frame *ret,
-                        struct error *error)
+static const char *vote_result_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_request_vote *vote = &ret->message.request_vote;
-    uint8_t flags;
-    vote->term = decoder_u64(from);
-    vote->candidate_id = decoder_u64(from);
-    vote->last_log_index = decoder_u64(from);
-    vote->last_log_term = decoder_u64(from);
-    vote->version = decoder_u8(from);
-    if (!decode_flags(from, &flags, error))
-        return false;
-    vote->disrupt_leader = (flags & VOTE_DISRUPTS) != 0;
-    vote->pre_vote = (flags & VOTE_IS_PRE_VOTE) != 0;
-    if (vote->candidate_id != ret->message.server_id)
-        return refuse(error, "the candidate is not the sender");
-    return (vote->term != 0 && vote->last_log_term <= vote->term) ||
-           refuse(error, "its term is not possible");
-}
-
-static void encode_vote_result(const struct frame *frame, struct encoder *to)
-{
-    const struct raft_request_vote_result *result =
+    struct raft_request_vote_result *result =
         &frame->message.request_vote_result;
-    int flags = (result->vote_granted ? VOTE_GRANTED : 0) |
-                (result->pre_vote ? VOTE_IS_PRE_VOTE : 0);
-    encoder_u64(to, result->term);
-    encoder_u16(to, result->features);
-    encoder_u16(to, result->capacity);
-    encoder_u8(to, result->version);
-    encoder_u8(to, (uint8_t)flags);
+    serialize_raft(s, &result->term);
+    serialize_u16(s, &result->features);
+    serialize_u16(s, &result->capacity);
+    serialize_u8(s, &result->version);
+    SERIALIZE_FLAGS(s, &result->vote_granted, &result->pre_vote);
+    return NULL;
 }
 
-static bool decode_vote_result(struct decoder *from, struct frame *ret,
-                               struct error *error)
+/* --- InstallSnapshot, TimeoutNow --- */
+
+static const char *install_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_request_vote_result *result = &ret->message.request_vote_result;
-    uint8_t flags;
-    result->term = decoder_u64(from);
-    result->features = decoder_u16(from);
-    result->capacity = decoder_u16(from);
-    result->version = decoder_u8(from);
-    if (!decode_flags(from, &flags, error))
-        return false;
-    result->vote_granted = (flags & VOTE_GRANTED) != 0;
-    result->pre_vote = (flags & VOTE_IS_PRE_VOTE) != 0;
-    return true;
+    struct raft_install_snapshot *install = &frame->message.install_snapshot;
+    serialize_raft(s, &install->term);
+    serialize_raft(s, &install->last_index);
+    serialize_raft(s, &install->last_term);
+    serialize_raft(s, &install->conf_index);
+    serialize_u8(s, &install->version);
+    serialize_string(s, &frame->configuration);
+    serialize_string(s, &frame->description);
+    bool possible = install->last_index != 0 && install->last_term != 0 &&
+                    install->last_term <= install->term &&
+                    install->conf_index <= install->last_index;
+    return possible ? NULL : impossible;
 }
 
-/* --- InstallSnapshot, TimeoutNow ---------------------------------------- */
-
-static void encode_install(const struct frame *frame, struct encoder *to)
+static const char *timeout_fields(struct serializer *s, struct frame *frame)
 {
-    const struct raft_install_snapshot *install =
-        &frame->message.install_snapshot;
-    encoder_u64(to, install->term);
-    encoder_u64(to, install->last_index);
-    encoder_u64(to, install->last_term);
-    encoder_u64(to, install->conf_index);
-    encoder_u8(to, install->version);
-    encoder_string(to, frame->configuration);
-    encoder_string(to, frame->description);
+    struct raft_timeout_now *timeout = &frame->message.timeout_now;
+    serialize_raft(s, &timeout->term);
+    serialize_raft(s, &timeout->last_log_index);
+    serialize_raft(s, &timeout->last_log_term);
+    serialize_u8(s, &timeout->version);
+    return timeout->term != 0 && timeout->last_log_term <= timeout->term
+               ? NULL
+               : impossible;
 }
 
-static bool decode_install(struct decoder *from, struct frame *ret,
-                           struct error *error)
+/* --- Calls and pings --- */
+
+static const char *call_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_install_snapshot *install = &ret->message.install_snapshot;
-    install->term = decoder_u64(from);
-    install->last_index = decoder_u64(from);
-    install->last_term = decoder_u64(from);
-    install->conf_index = decoder_u64(from);
-    install->version = decoder_u8(from);
-    ret->configuration = decoder_string(from);
-    ret->description = decoder_string(from);
-    return (install->term != 0 && install->last_index != 0 &&
-            install->last_term != 0 && install->last_term <= install->term &&
-            install->conf_index <= install->last_index) ||
-           refuse(error, "its term or index is not possible");
+    bool measures = s->in == NULL && s->out == NULL;
+    uint64_t actual = measures ? 0 : entry_checksum(frame->payload);
+    uint64_t checksum = actual;
+    serialize_u64(s, &frame->call.id);
+    serialize_u64(s, &checksum);
+    serialize_u32(s, &frame->call.kind);
+    return checksum == actual ? NULL : "its body is damaged";
 }
 
-static void encode_timeout(const struct frame *frame, struct encoder *to)
+static const char *no_fields(struct serializer *s, struct frame *frame)
 {
-    const struct raft_timeout_now *timeout = &frame->message.timeout_now;
-    encoder_u64(to, timeout->term);
-    encoder_u64(to, timeout->last_log_index);
-    encoder_u64(to, timeout->last_log_term);
-    encoder_u8(to, timeout->version);
-}
-
-static bool decode_timeout(struct decoder *from, struct frame *ret,
-                           struct error *error)
-{
-    struct raft_timeout_now *timeout = &ret->message.timeout_now;
-    timeout->term = decoder_u64(from);
-    timeout->last_log_index = decoder_u64(from);
-    timeout->last_log_term = decoder_u64(from);
-    timeout->version = decoder_u8(from);
-    return (timeout->term != 0 && timeout->last_log_term <= timeout->term) ||
-           refuse(error, "its term is not possible");
-}
-
-/* --- Calls -------------------------------------------------------------- */
-
-static void encode_call(const struct frame *frame, struct encoder *to)
-{
-    encoder_u64(to, frame->call.id);
-    encoder_u64(to, entry_checksum(frame->payload));
-    encoder_u32(to, frame->call.kind);
-}
-
-static bool decode_call(struct decoder *from, struct frame *ret,
-                        struct error *error)
-{
-    ret->call.id = decoder_u64(from);
-    uint64_t checksum = decoder_u64(from);
-    ret->call.kind = decoder_u32(from);
-    return entry_checksum(ret->payload) == checksum ||
-           refuse(error, "its body is damaged");
-}
-
-static void encode_ping(const struct frame *frame, struct encoder *to)
-{
+    (void)s;
     (void)frame;
-    (void)to;
+    return NULL;
 }
-
-static bool decode_ping(struct decoder *from, struct frame *ret,
-                        struct error *error)
-{
-    (void)from;
-    (void)ret;
-    (void)error;
-    return true;
-}
-
-/* --- The table ---------------------------------------------------------- */
 
 const struct frame_format frame_formats[FRAME_TYPES] = {
     [FRAME_APPEND_ENTRIES] = {"AppendEntries", APPEND_FIELDS, APPEND_FIELDS_MAX,
                               BOUND_ENTRY_BYTES_MAX, CHANNEL_ENTRIES,
-                              encode_append, decode_append},
+                              append_fields},
     [FRAME_APPEND_ENTRIES_RESULT] = {"AppendEntries result", 29, 29, 0,
-                                     CHANNEL_CONTROL, encode_append_result,
-                                     decode_append_result},
+                                     CHANNEL_CONTROL, append_result_fields},
     [FRAME_REQUEST_VOTE] = {"RequestVote", 34, 34, 0, CHANNEL_CONTROL,
-                            encode_vote, decode_vote},
+                            vote_fields},
     [FRAME_REQUEST_VOTE_RESULT] = {"RequestVote result", 14, 14, 0,
-                                   CHANNEL_CONTROL, encode_vote_result,
-                                   decode_vote_result},
+                                   CHANNEL_CONTROL, vote_result_fields},
     [FRAME_INSTALL_SNAPSHOT] = {"InstallSnapshot", INSTALL_FIELDS,
                                 BOUND_SMALL_FRAME_BYTES - FRAME_HEADER, 0,
-                                CHANNEL_CONTROL, encode_install,
-                                decode_install},
+                                CHANNEL_CONTROL, install_fields},
     [FRAME_TIMEOUT_NOW] = {"TimeoutNow", 25, 25, 0, CHANNEL_CONTROL,
-                           encode_timeout, decode_timeout},
+                           timeout_fields},
     [FRAME_REQUEST] = {"request", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES,
-                       CHANNEL_CALLS, encode_call, decode_call},
+                       CHANNEL_CALLS, call_fields},
     [FRAME_ANSWER] = {"answer", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES,
-                      CHANNEL_CALLS, encode_call, decode_call},
-    /* Goes on any lane. */
-    [FRAME_PING] = {"ping", 0, 0, 0, CHANNEL_CONTROL, encode_ping, decode_ping},
+                      CHANNEL_CALLS, call_fields},
+    /* A ping may use any channel. */
+    [FRAME_PING] = {"ping", 0, 0, 0, CHANNEL_CONTROL, no_fields},
 };

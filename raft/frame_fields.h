@@ -3,10 +3,10 @@
 #ifndef POSTOFFICE_RAFT_FRAME_FIELDS_H
 #define POSTOFFICE_RAFT_FRAME_FIELDS_H
 
-#include "base/codec.h"
+#include "base/serialize.h"
 #include "raft/frame.h"
 
-/* An entry's term, checksum, length and type. */
+/* Bytes of an entry's term, checksum, length and type. */
 enum { FRAME_ENTRY_FIELDS = 21 };
 
 struct frame_format {
@@ -14,15 +14,11 @@ struct frame_format {
     uint32_t fields_min;
     uint32_t fields_max;
     uint32_t payload_max;
-    enum frame_channel
-        channel; /* AppendEntries without entries: CHANNEL_CONTROL. */
-    /* Writes the fields. */
-    void (*encode)(const struct frame *frame, struct encoder *to);
-    /* Reads them; payload, buffer, room for entries and the sender's id are
-     * there. False: a field is out of its form, with words. That nothing is
-     * missing or left over is for the caller to see. */
-    bool (*decode)(struct decoder *from, struct frame *ret,
-                   struct error *error);
+    /* An AppendEntries without entries takes CHANNEL_CONTROL instead. */
+    enum frame_channel channel;
+    /* Describes the fields. For reading, the frame already has its payload, buffer, space for
+     * entries and sender; then it returns why the values are impossible, or NULL. */
+    const char *(*serialize)(struct serializer *s, struct frame *frame);
 };
 
 extern const struct frame_format frame_formats[FRAME_TYPES];

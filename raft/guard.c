@@ -124,8 +124,8 @@ bool guard_takes_rejection(uint64_t current_term, uint64_t match_index,
         return true;
     if (result->rejected <= match_index)
         return false;
-    /* The follower has installed a snapshot since: what matched still does.
-     * Dropping this one would lose the fast retry. */
+    /* The follower has installed a snapshot since, so what matched still does. Dropping the
+     * result would lose the fast retry. */
     if (result->last_log_index < match_index)
         result->last_log_index = match_index;
     return true;
@@ -171,7 +171,7 @@ uint64_t guard_writes_end(struct guard_writes *writes, uint64_t generation)
     writes->count--;
     memmove(writes->items, writes->items + 1,
             writes->count * sizeof *writes->items);
-    /* A later write that begins at or below an index has cut it off. */
+    /* A later write truncates the log at its first index. */
     uint64_t durable = ended.last_index;
     for (size_t i = 0; i < writes->count; i++)
         if (writes->items[i].first_index <= durable)

@@ -1,6 +1,5 @@
-/* The handshake: both sides wait for a hello, then for a proof; they differ in
- * who speaks first. The first bytes are judged as they come, so that a port
- * scanner is cut at once. */
+/* Both sides wait for a hello and then for a proof; they differ in who sends first. The first
+ * bytes are checked as they arrive, so that a port scanner is disconnected at once. */
 #include "raft/handshake.h"
 
 #include "base/codec.h"
@@ -32,7 +31,7 @@ static const char *const labels[] = {
 };
 enum { LABEL_SIZE = 64 };
 
-bool handshake_means(uint64_t wanted, uint64_t raft_id)
+bool handshake_matches(uint64_t wanted, uint64_t raft_id)
 {
     return wanted == raft_id || wanted == handshake_node(raft_id);
 }
@@ -48,17 +47,17 @@ static uint8_t *hello_of(struct handshake *handshake, enum handshake_role role)
            (role == HANDSHAKE_DIALER ? 0 : HANDSHAKE_HELLO);
 }
 
-/* --- What is sent ------------------------------------------------------- */
+/* --- Sending --- */
 
-static void say(struct handshake *handshake, const uint8_t *bytes,
-                size_t length)
+static void queue_output(struct handshake *handshake, const uint8_t *bytes,
+                         size_t length)
 {
     assert(length <= sizeof handshake->output);
     memcpy(handshake->output, bytes, length);
     handshake->output_length = length;
 }
 
-static void say_hello(struct handshake *handshake)
+static void send_hello(struct handshake *handshake)
 {
     const struct handshake_options *options = &handshake->options;
     uint8_t *hello = hello_of(handshake, options->role);
@@ -77,7 +76,7 @@ static void say_hello(struct handshake *handshake)
     put_u64(hello + HELLO_NONCE, options->instance);
     hello[HELLO_NONCE + 8] = options->level;
     put_u64(hello + HELLO_CHECKSUM, XXH3_64bits(hello, HELLO_CHECKSUM));
-    say(handshake, hello, HANDSHAKE_HELLO);
+    queue_output(handshake, hello, HANDSHAKE_HELLO);
 }
 
 static void prove(const struct handshake *handshake, enum handshake_role role,
@@ -97,16 +96,16 @@ static void prove(const struct handshake *handshake, enum handshake_role role,
     assert(made != NULL && length == HANDSHAKE_PROOF);
 }
 
-static void say_proof(struct handshake *handshake)
+static void send_proof(struct handshake *handshake)
 {
     uint8_t proof[HANDSHAKE_PROOF];
     prove(handshake, handshake->options.role, proof);
-    say(handshake, proof, sizeof proof);
+    queue_output(handshake, proof, sizeof proof);
 }
 
-/* --- What is heard ------------------------------------------------------ */
+/* --- Receiving --- */
 
-/* Form: magic, checksum, version, side, numbers within their ranges. */
+/* Checks checksum, version, role and ranges. */
 static int check_form(const struct handshake *handshake, const uint8_t *hello,
                       struct error *error)
 {
@@ -119,9 +118,10 @@ static int check_form(const struct handshake *handshake, const uint8_t *hello,
                          hello[HELLO_VERSION], HANDSHAKE_VERSION_OLDEST,
                          HANDSHAKE_VERSION);
     if (hello[HELLO_ROLE] != other_role(handshake->options.role))
-        return error_set(error, ERR_INVALID,
-                         "it plays this side's part: a reflection?");
-    if ((hello[HELLO_PURPOSE] >= LANES &&
+        return error_set(
+            error, ERR_INVALID,
+            "its hello has the same role as ours: is it a reflection?");
+    if ((hello[HELLO_PURPOSE] >= CHANNELS &&
          hello[HELLO_PURPOSE] != HANDSHAKE_JOIN) ||
         hello[HELLO_SECURED] > 1 ||
         handshake_node(get_u64(hello + HELLO_RAFT_ID)) == 0)
@@ -165,7 +165,7 @@ static int check_cluster(const struct handshake *handshake, struct error *error)
         memcmp(its, none, sizeof none) == 0 ||
         memcmp(own, its, sizeof none) == 0)
         return 0;
-    /* At the door of a recovered cluster its former members learn that they are none. */
+    /* Former members may ask a recovered cluster, and learn that they are no longer members. */
     if ((int)handshake->peer.purpose == HANDSHAKE_JOIN &&
         (handshake_succeeds(its, own) || handshake_succeeds(own, its)))
         return 0;
@@ -180,9 +180,9 @@ static int check_cluster(const struct handshake *handshake, struct error *error)
                      own[3]);
 }
 
-/* The id that the dialer wanted is not the listener's. */
-static int mistaken(struct error *error, bool dials, uint64_t wanted,
-                    uint64_t found)
+/* Reports that the listener does not have the id that the dialer expected. */
+static int wrong_node(struct error *error, bool dials, uint64_t wanted,
+                      uint64_t found)
 {
     const char *hint = handshake_node(wanted) == handshake_node(found)
                            ? ": its state was lost in between"
@@ -211,15 +211,16 @@ static int check_identity(const struct handshake *handshake,
     if ((int)handshake->peer.purpose == HANDSHAKE_JOIN)
         return 0;
     if (options->role == HANDSHAKE_DIALER) {
-        if (!handshake_means(options->wanted_id, its))
-            return mistaken(error, true, options->wanted_id, its);
+        if (!handshake_matches(options->wanted_id, its))
+            return wrong_node(error, true, options->wanted_id, its);
         if (handshake->peer.purpose != options->purpose)
-            return error_set(error, ERR_INVALID, "it mistook the purpose");
+            return error_set(error, ERR_INVALID,
+                             "it answers for another channel");
         return 0;
     }
     uint64_t wanted = get_u64(hello + HELLO_WANTED);
-    if (!handshake_means(wanted, options->raft_id))
-        return mistaken(error, false, wanted, options->raft_id);
+    if (!handshake_matches(wanted, options->raft_id))
+        return wrong_node(error, false, wanted, options->raft_id);
     return 0;
 }
 
@@ -237,7 +238,7 @@ static void note_process(struct handshake *handshake, const uint8_t *hello)
             options->context, handshake->peer.raft_id, instance);
 }
 
-static int hear_hello(struct handshake *handshake, struct error *error)
+static int receive_hello(struct handshake *handshake, struct error *error)
 {
     const uint8_t *hello = handshake->input;
     bool listens = handshake->options.role == HANDSHAKE_LISTENER;
@@ -257,20 +258,20 @@ static int hear_hello(struct handshake *handshake, struct error *error)
     if (handshake->peer.version >= VERSION_WITH_INSTANCE)
         note_process(handshake, hello);
     if (listens)
-        say_hello(handshake);
+        send_hello(handshake);
     rc = check_secured(handshake, hello, error);
     if (rc == 0)
         rc = check_cluster(handshake, error);
     if (rc == 0)
         rc = check_identity(handshake, hello, error);
     if (rc == 0 && !listens)
-        say_proof(handshake);
+        send_proof(handshake);
     if (rc == 0)
         handshake->state = HANDSHAKE_AWAITS_PROOF;
     return rc;
 }
 
-/* What is proved cannot be said by a stranger, to keep a member out. */
+/* This comes after the proof, so that an attacker cannot lock a member out with a false claim. */
 static int check_holder(const struct handshake *handshake, struct error *error)
 {
     if (handshake->holder == 0)
@@ -294,7 +295,7 @@ static bool is_proved(const struct handshake *handshake)
     return CRYPTO_memcmp(expected, handshake->input, sizeof expected) == 0;
 }
 
-static int hear_proof(struct handshake *handshake, struct error *error)
+static int receive_proof(struct handshake *handshake, struct error *error)
 {
     bool proved = is_proved(handshake);
     if (!proved && handshake->key_also.length > 0) {
@@ -305,7 +306,7 @@ static int hear_proof(struct handshake *handshake, struct error *error)
         return error_set(error, ERR_CONFLICT,
                          "it does not know the cluster's secret");
     if (handshake->options.role == HANDSHAKE_LISTENER)
-        say_proof(handshake);
+        send_proof(handshake);
     int rc = check_holder(handshake, error);
     if (rc == 0)
         handshake->state = HANDSHAKE_DONE;
@@ -346,11 +347,11 @@ int handshake_init(struct handshake *handshake,
     if (options->role == HANDSHAKE_LISTENER && options->secret.length > 0)
         handshake_key_set(&handshake->key_also, options->secret_also);
     if (options->role == HANDSHAKE_DIALER)
-        say_hello(handshake);
+        send_hello(handshake);
     return 0;
 }
 
-static bool begins_well(const struct handshake *handshake)
+static bool has_magic(const struct handshake *handshake)
 {
     uint8_t magic[4];
     put_u32(magic, HELLO_MAGIC);
@@ -359,22 +360,23 @@ static bool begins_well(const struct handshake *handshake)
                   length < sizeof magic ? length : sizeof magic) == 0;
 }
 
-/* One message, or a part of it. */
+/* Consumes one message, or a part of it. */
 static int receive_some(struct handshake *handshake, struct slice bytes,
                         size_t *ret_used, struct error *error)
 {
-    bool greets = handshake->state == HANDSHAKE_AWAITS_HELLO;
-    size_t whole = greets ? HANDSHAKE_HELLO : HANDSHAKE_PROOF;
+    bool is_hello = handshake->state == HANDSHAKE_AWAITS_HELLO;
+    size_t whole = is_hello ? HANDSHAKE_HELLO : HANDSHAKE_PROOF;
     size_t missing = whole - handshake->input_length;
     *ret_used = bytes.length < missing ? bytes.length : missing;
     memcpy(handshake->input + handshake->input_length, bytes.data, *ret_used);
     handshake->input_length += *ret_used;
-    if (greets && !begins_well(handshake))
+    if (is_hello && !has_magic(handshake))
         return error_set(error, ERR_INVALID, "it does not speak this protocol");
     if (handshake->input_length < whole)
         return 0;
     handshake->input_length = 0;
-    return greets ? hear_hello(handshake, error) : hear_proof(handshake, error);
+    return is_hello ? receive_hello(handshake, error)
+                    : receive_proof(handshake, error);
 }
 
 int handshake_receive(struct handshake *handshake, struct slice bytes,
@@ -406,17 +408,17 @@ struct slice handshake_output(struct handshake *handshake)
 int handshake_interrupted(const struct handshake *handshake,
                           struct error *error)
 {
-    const char *words = "it went away in the midst of the handshake";
+    const char *text = "it disconnected during the handshake";
     bool dialer = handshake->options.role == HANDSHAKE_DIALER;
     if (handshake->state == HANDSHAKE_AWAITS_HELLO &&
         handshake->input_length > 0)
-        words = "it went away in the midst of its hello";
+        text = "it disconnected during its hello";
     else if (handshake->state == HANDSHAKE_AWAITS_HELLO)
-        words = dialer ? "it went away without a word, as a node of an older "
-                         "version does"
-                       : "it went away without a word";
+        text = dialer ? "it disconnected without a hello, as a node of an "
+                        "older version does"
+                      : "it disconnected without a hello";
     else if (dialer)
-        words = "it went away instead of proving itself: its log says why; "
-                "do both nodes have the same cluster secret?";
-    return error_set(error, ERR_UNAVAILABLE, "%s", words);
+        text = "it disconnected instead of authenticating: its log says why; "
+               "do both nodes have the same cluster secret?";
+    return error_set(error, ERR_UNAVAILABLE, "%s", text);
 }

@@ -1,5 +1,4 @@
-/* handshake.h - how two members make sure of each other before the first
- * frame. No I/O.
+/* handshake.h - how two nodes authenticate each other before the first frame. No I/O.
  *
  *     dialer                               listener
  *        | hello: id, cluster, nonce  ------> |  who is it, and does it fit?
@@ -7,26 +6,22 @@
  *        | proof --------------------------> |  does it know the secret?
  *        | <-------------------------- proof |
  *
- * A proof is HMAC-SHA256 (RFC 2104) under the cluster's secret over a label of
- * the side that proves and both hellos. The nonces make each one good for this
- * connection alone, so that nothing recorded can be replayed; the label and
- * the side in the hello, that nothing can be sent back to whom it came from.
- * The dialer proves first: a stranger who dials gets nothing to try guessed
- * secrets on. Without a secret, which only two loopback addresses and ends
- * that require TLS may do, the proof is made under an empty one and guards
- * against damage. While one secret replaces another, a listener accepts both,
- * and answers under the one that the dialer has.
+ * A proof is an HMAC-SHA256 (RFC 2104), keyed with the cluster secret, of a label for the
+ * proving side and both hellos. The nonces prevent replay; the label and the role in the hello
+ * prevent reflection. The dialer proves first, so an attacker who dials gets nothing to test
+ * guessed secrets against. Only loopback connections, and nodes that require TLS, may have no
+ * secret: then the key is empty and the proof only detects corruption. During a rotation a
+ * listener accepts two secrets, and answers with the one that the dialer used.
  *
- * What follows the handshake is neither secret nor protected against somebody
- * who can change packets on their way: that is for TLS (secure.h), inside which
- * all of this happens unchanged.
+ * The frames that follow are neither encrypted nor authenticated. That is the job of TLS
+ * (secure.h), inside which the handshake is the same.
  *
- * A hello is 80 bytes, and stays so in all versions, numbers little-endian; of
- * two versions both sides speak the lower one:
+ * A hello has 80 bytes in all versions. Numbers are little-endian. Both sides speak the lower
+ * of their two versions.
  *
- *     0 magic u32     "POSH"             16 wanted u64    listener: holder
- *     4 version u8                       24 cluster id    16 bytes
- *     5 role u8       enum               40 nonce         32 bytes
+ *     0 magic u32     "POSH"                16 wanted u64    listener: holder
+ *     4 version u8                          24 cluster id    16 bytes
+ *     5 role u8       enum                  40 nonce         32 bytes
  *     6 purpose u8    enum frame_channel    72 checksum u64  XXH3 of the rest
  *     7 secured u8    1: has a secret
  *     8 raft id u64
@@ -35,13 +30,11 @@
  * incarnation yet (0); a dialer may want any incarnation of a node (0), or
  * exactly one.
  *
- * Since version 2 the nonce begins with the instance of the process, a random
- * u64 for as long as it runs (identity.h), and with the feature level that its
- * program knows, a u8; the other 23 bytes are new for each connection. And a listener that knows another process under the dialer's Raft
- * id names its instance as the holder, else 0: both prove themselves all the
- * same, and then both refuse, so that each can say for certain why. To a
- * program of version 1 these are random bytes, and a field that it does not
- * look at. Thread: any. */
+ * Since version 2 the nonce begins with the process's instance, a u64 (identity.h), and its
+ * feature level, a u8; the other 23 bytes are new for each connection. A listener that knows
+ * another process under the dialer's Raft id names that instance as the holder. Both sides
+ * then still prove themselves, and refuse afterwards, so that each can trust the reason.
+ * Version 1 sees only random bytes and a field that it ignores. Thread: any. */
 #ifndef POSTOFFICE_RAFT_HANDSHAKE_H
 #define POSTOFFICE_RAFT_HANDSHAKE_H
 
@@ -50,13 +43,13 @@
 #include "raft/frame.h"
 
 enum {
-    HANDSHAKE_VERSION = 2, /* The newest that this program speaks, */
+    HANDSHAKE_VERSION = 2, /* The newest that this program speaks. */
     HANDSHAKE_VERSION_OLDEST = 1,
     HANDSHAKE_HELLO = 80,
     HANDSHAKE_PROOF = 32,
     HANDSHAKE_NONCE = 32,
     HANDSHAKE_CLUSTER_ID = 16,
-    /* A purpose that is no lane: a visitor of any member (join.h). */
+    /* The purpose of a join request (join.h), which is not a channel. */
     HANDSHAKE_JOIN = 16,
 };
 
@@ -66,16 +59,16 @@ struct handshake_options {
     enum handshake_role role;
     struct slice secret; /* Borrowed until init has returned; empty: none. */
     struct slice secret_also; /* Listener: the dialer may have this one. */
-    bool is_safe;             /* Without a secret: on loopback, or in TLS. */
+    bool is_safe; /* No secret is needed: loopback, or TLS is required. */
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]; /* Zero: not known yet. */
     uint64_t raft_id;
-    uint64_t wanted_id;             /* Dialer: whom it looks for. */
-    enum frame_channel purpose;     /* Dialer: of the connection. */
+    uint64_t wanted_id;             /* Dialer: the id that it expects. */
+    enum frame_channel purpose;     /* Dialer: what the connection is for. */
     uint8_t nonce[HANDSHAKE_NONCE]; /* Random, never used before. */
-    uint64_t instance; /* Of this process; takes its place in it. */
-    uint8_t level;     /* Feature level that this program knows; as well. */
-    /* Listener: which other process has the dialer's Raft id, or 0. NULL: it is
-     * not asked for. */
+    uint64_t instance; /* Of this process; sent inside the nonce. */
+    uint8_t level;     /* Feature level of this program; also sent there. */
+    /* Listener: returns the instance of another process that has the dialer's Raft id, or 0.
+     * May be NULL. */
     uint64_t (*find_holder)(void *context, uint64_t raft_id, uint64_t instance);
     void *context;
 };
@@ -87,18 +80,17 @@ enum handshake_state {
     HANDSHAKE_REFUSED,
 };
 
-/* Who the other side is; true only once the handshake is done. */
+/* The other side. Trust it only once the handshake is done. */
 struct handshake_peer {
     uint64_t raft_id;
-    uint8_t version;   /* Which both speak. */
-    uint64_t instance; /* 0: of version 1. */
-    uint8_t level;     /* Feature level that it knows; 1 in version 1. */
+    uint8_t version;   /* The version that both speak. */
+    uint64_t instance; /* 0 in version 1. */
+    uint8_t level;     /* Its feature level; 1 in version 1. */
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
     enum frame_channel purpose;
 };
 
-/* A secret as HMAC takes it: the hash of one that is longer than a block means
- * the same (RFC 2104). */
+/* A secret as an HMAC key: one that is longer than a block is replaced by its hash (RFC 2104). */
 struct handshake_key {
     uint8_t bytes[64];
     size_t length;
@@ -112,8 +104,8 @@ struct handshake {
     struct handshake_key key_also;
     enum handshake_state state;
     struct handshake_peer peer;
-    uint64_t holder; /* As the listener has said. */
-    /* Both hellos, the dialer's first: what is proved. */
+    uint64_t holder; /* From the listener's hello. */
+    /* Both hellos, the dialer's first. The proofs cover them. */
     uint8_t transcript[2 * HANDSHAKE_HELLO];
     uint8_t input[HANDSHAKE_HELLO];
     size_t input_length;
@@ -121,22 +113,20 @@ struct handshake {
     size_t output_length;
 };
 
-/* Errors: ERR_INVALID, with words: no secret, and not on loopback. */
+/* Errors: ERR_INVALID (no secret, and not on loopback). */
 int handshake_init(struct handshake *handshake,
                    const struct handshake_options *options,
                    struct error *error);
 
-/* Takes what belongs to the handshake from `bytes` and tells how much that
- * was; what is behind it was not looked at. After an error the connection is
- * to be closed, once what handshake_output() has was sent: it lets the other
- * side say for itself what does not fit. Errors, with words: ERR_INVALID (not
- * of this protocol), ERR_CORRUPT (damaged), ERR_VERSION, ERR_CONFLICT (another
- * cluster, the wrong node, oneself, a wrong secret), ERR_LOCKED (the dialer's
- * identity is another process's; both have proved themselves). */
+/* Consumes the bytes that belong to the handshake, and says how many. After an error, send
+ * handshake_output(), so that the other side can log the reason, and close the connection.
+ * Errors: ERR_INVALID (another protocol), ERR_CORRUPT, ERR_VERSION, ERR_CONFLICT (another
+ * cluster, the wrong node, this node itself, a wrong secret), ERR_LOCKED (another process has
+ * the dialer's identity; both sides are authenticated). */
 int handshake_receive(struct handshake *handshake, struct slice bytes,
                       size_t *ret_used, struct error *error);
 
-/* What is to be sent now, once; may be empty. Valid until the next call. */
+/* Returns the bytes to send now, once; may be empty. They are valid until the next call. */
 struct slice handshake_output(struct handshake *handshake);
 
 static inline bool handshake_done(const struct handshake *handshake)
@@ -144,7 +134,7 @@ static inline bool handshake_done(const struct handshake *handshake)
     return handshake->state == HANDSHAKE_DONE;
 }
 
-/* The words for a connection that ended in the midst of it. */
+/* Sets the error for a connection that closed during the handshake. */
 int handshake_interrupted(const struct handshake *handshake,
                           struct error *error);
 
@@ -156,12 +146,12 @@ uint64_t handshake_successor(uint64_t log_id, uint64_t random);
 bool handshake_succeeds(const uint8_t id[HANDSHAKE_CLUSTER_ID],
                         const uint8_t of[HANDSHAKE_CLUSTER_ID]);
 
-/* The node behind a Raft id, and whether an id that is `wanted` (perhaps
- * without incarnation) means this one. */
+/* Returns the node id in a Raft id. handshake_matches() says whether `wanted`, which may lack
+ * the incarnation, matches one. */
 static inline uint32_t handshake_node(uint64_t raft_id)
 {
     return (uint32_t)(raft_id & 0xffff);
 }
-bool handshake_means(uint64_t wanted, uint64_t raft_id);
+bool handshake_matches(uint64_t wanted, uint64_t raft_id);
 
 #endif

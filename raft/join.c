@@ -1,6 +1,7 @@
 #include "raft/join.h"
 
 #include "base/memory.h"
+#include "base/serialize.h"
 #include "raft/disk.h"
 #include "raft/frame.h"
 
@@ -13,45 +14,48 @@ enum {
     FLAG_EMPTY = 1,
     FLAG_DAMAGED = 2,
     DIAL_MS = 2000,
-    /* The kind of call that a request is; answers have their verdict there. */
+    /* The call kind of a request. An answer has its verdict there. */
     KIND_REQUEST = 1,
     ANSWER_BYTES_MAX = 4096,
 };
 
 /* ---- Request ---- */
 
-void join_request_encode(struct encoder *out,
-                         const struct join_request *request)
+/* Newer versions may add flags, and fields at the end. */
+static void request_serialize(struct serializer *s,
+                              struct join_request *request)
 {
-    encoder_u8(out, VERSION);
-    encoder_u8(out, (uint8_t)request->type);
-    encoder_u8(out, (uint8_t)((request->empty ? FLAG_EMPTY : 0) |
-                              (request->damaged ? FLAG_DAMAGED : 0)));
-    encoder_u64(out, request->raft_id);
-    encoder_u64(out, request->last_index);
-    encoder_string(out, slice_text(request->address));
+    uint8_t version = VERSION;
+    uint8_t flags = (uint8_t)((request->empty ? FLAG_EMPTY : 0) |
+                              (request->damaged ? FLAG_DAMAGED : 0));
+    struct slice address = slice_text(request->address);
+    serialize_u8(s, &version);
+    serialize_enum(s, &request->type, JOIN_PROBE);
+    serialize_u8(s, &flags);
+    serialize_u64(s, &request->raft_id);
+    serialize_u64(s, &request->last_index);
+    serialize_string(s, &address);
+    serialize_check(s, version >= VERSION && address.length > 0 &&
+                           address.length < sizeof request->address);
+    if (s->in == NULL || serializer_result(s) != 0)
+        return;
+    request->empty = (flags & FLAG_EMPTY) != 0;
+    request->damaged = (flags & FLAG_DAMAGED) != 0;
+    memcpy(request->address, address.data, address.length);
 }
 
-/* Newer versions may add fields at the end. */
+DEFINE_ENCODER(join_request_encode, struct join_request, request_serialize)
+
 bool join_request_decode(struct slice bytes, struct join_request *ret)
 {
-    struct decoder from = decoder_of(bytes);
+    struct decoder in = decoder_of(bytes);
+    struct serializer s = {.in = &in};
     struct endpoint endpoint;
-    uint8_t version = decoder_u8(&from);
-    *ret = (struct join_request){.type = decoder_u8(&from)};
-    uint8_t flags = decoder_u8(&from);
-    ret->empty = (flags & FLAG_EMPTY) != 0;
-    ret->damaged = (flags & FLAG_DAMAGED) != 0;
-    ret->raft_id = decoder_u64(&from);
-    ret->last_index = decoder_u64(&from);
-    struct slice address = decoder_string(&from);
-    if (from.failed || version < VERSION ||
-        address.length >= MEMBER_ADDRESS_SIZE ||
-        handshake_node(ret->raft_id) == 0 || ret->type < JOIN_ADMIT ||
-        ret->type > JOIN_PROBE)
-        return false;
-    memcpy(ret->address, address.data, address.length);
-    return endpoint_parse(ret->address, &endpoint, NULL) == 0;
+    *ret = (struct join_request){0};
+    request_serialize(&s, ret);
+    return serializer_result(&s) == 0 && ret->type >= JOIN_ADMIT &&
+           handshake_node(ret->raft_id) != 0 &&
+           endpoint_parse(ret->address, &endpoint, NULL) == 0;
 }
 
 /* ---- Frames on a wire ---- */
@@ -117,7 +121,7 @@ static int read_answer(struct wire *wire, struct join_answer *ret,
     return rc;
 }
 
-/* ---- Visiting ---- */
+/* ---- Asking ---- */
 
 static int begin_handshake(const struct join_client *client,
                            const struct join_request *request,

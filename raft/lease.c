@@ -1,8 +1,8 @@
 #include "raft/lease.h"
 
 enum {
-    /* Clocks differ in rate by far less; it also covers the moment between
-     * looking at the lease and acting on it. */
+    /* The margin is a tenth. Clocks drift far less; it also covers the moment between checking
+     * the lease and acting on it. */
     MARGIN_PART = 10,
 };
 
@@ -11,8 +11,8 @@ static uint64_t end_of(uint64_t since_ms, uint64_t promise_ms)
     return since_ms + promise_ms - promise_ms / MARGIN_PART;
 }
 
-/* When all places are taken, that of the oldest answer, whose promise is over:
- * members come and go while a leader leads. */
+/* Reuses the slot of the oldest answer if all are taken: members come and go during a
+ * leadership. */
 static unsigned place_for(struct lease *lease, uint64_t id)
 {
     unsigned at = 0;
@@ -64,7 +64,7 @@ static void add_time(struct times *times, uint64_t time)
     times->items[at] = time;
 }
 
-/* The latest time that a majority has reached. */
+/* Returns the latest time that a majority has reached. */
 static uint64_t majority_time(const struct times *times)
 {
     return times->count == 0 ? 0 : times->items[times->count / 2];

@@ -17,18 +17,18 @@ struct log {
     struct preparer *preparer;
     struct log_writer *writer;
     struct log_reader *reader;
-    uint64_t reading_first; /* The oldest entry of the read under way; 0. */
+    uint64_t reading_first; /* First entry of the running read; 0: none. */
     bool ended;
 };
 
-/* --- Making one --------------------------------------------------------- */
+/* --- Creating --- */
 
 static void ignore_wake(void *context)
 {
     (void)context;
 }
 
-/* Waits until the writer has done the one request it was given. */
+/* Writes one request and waits for it. */
 static int write_first(struct log_writer *writer, const struct log_base *base,
                        struct entry *entries, size_t count, struct error *error)
 {
@@ -61,7 +61,7 @@ static int create(int directory, uint64_t log_id, uint64_t segment_bytes,
         return rc;
     struct segment_header header = {
         .number = 1, .log_id = log_id, .bytes = segment_bytes};
-    rc = segment_file_make(directory, &header, 0, NULL, error);
+    rc = segment_file_create(directory, &header, 0, NULL, error);
     if (rc != 0)
         return rc;
     struct preparer_options preparer_options = {
@@ -76,7 +76,7 @@ static int create(int directory, uint64_t log_id, uint64_t segment_bytes,
     rc = preparer_open(&preparer_options, &preparer, error);
     if (rc != 0)
         return rc;
-    /* Not to make a second one now: log_open() will. */
+    /* Do not prepare a second segment now: log_open() will. */
     preparer_stop(preparer);
     struct log_writer_options writer_options = {
         .directory = directory,
@@ -100,8 +100,8 @@ int log_create(int directory, uint64_t log_id, uint64_t segment_bytes,
                   error);
 }
 
-int log_create_behind(int directory, uint64_t log_id, uint64_t segment_bytes,
-                      const struct log_base *base, struct error *error)
+int log_create_after(int directory, uint64_t log_id, uint64_t segment_bytes,
+                     const struct log_base *base, struct error *error)
 {
     return create(directory, log_id, segment_bytes, base, NULL, 0, error);
 }
@@ -191,7 +191,7 @@ void log_end(struct log *log)
     if (log->ended)
         return;
     log->ended = true;
-    /* The writer then waits no more for a segment that does not come. */
+    /* This keeps the writer from waiting for a segment that never comes. */
     if (log->preparer != NULL)
         preparer_stop(log->preparer);
     if (log->writer != NULL)
@@ -202,14 +202,14 @@ void log_end(struct log *log)
     log->preparer = NULL;
 }
 
-static void hand_back(struct log *log);
+static void return_finished(struct log *log);
 
 void log_close(struct log *log)
 {
     if (log == NULL)
         return;
     log_end(log);
-    hand_back(log);
+    return_finished(log);
     log_writer_free(log->writer);
     log_reader_free(log->reader);
     log_recovery_close(&log->recovery);
@@ -224,7 +224,7 @@ void log_append(struct log *log, struct log_write *write)
     log_writer_push(log->writer, write);
 }
 
-/* Mirrors what the writer did, a new segment included. */
+/* Records where the writer has put the entries, including any new segment. */
 static void note_places(struct log *log, const struct log_write *write)
 {
     struct positions *positions = &log->positions;
@@ -273,7 +273,7 @@ void log_read(struct log *log, uint64_t first_index, uint64_t last_index,
     log_reader_push(log->reader, read);
 }
 
-static void hand_back(struct log *log)
+static void return_finished(struct log *log)
 {
     struct queue_items done = STAILQ_HEAD_INITIALIZER(done);
     struct queue_item *item;
@@ -295,7 +295,7 @@ static void hand_back(struct log *log)
 
 int log_poll(struct log *log, struct error *error)
 {
-    hand_back(log);
+    return_finished(log);
     int rc = log_writer_failure(log->writer, error);
     return rc != 0 ? rc : preparer_failure(log->preparer, error);
 }
@@ -319,8 +319,7 @@ bool log_no_space(struct log *log)
 
 size_t log_entry_bytes_max(const struct log *log)
 {
-    /* Behind the header block stand a base, whose configuration names a few
-     * members, the entry, and a MARK. */
+    /* The segment also needs its header block, a base with a small configuration, and a MARK. */
     enum { ROOM = 2 * SEGMENT_BLOCK + 2 * RECORD_HEADER };
     return (size_t)log->options.segment_bytes - ROOM;
 }
@@ -339,12 +338,12 @@ void log_trim(struct log *log, uint64_t number)
     positions_drop(&log->positions, number);
 }
 
-struct log_figures log_figures(struct log *log)
+struct log_statistics log_statistics(struct log *log)
 {
-    return (struct log_figures){
+    return (struct log_statistics){
         .bytes =
             (log->positions.segments_count + preparer_extra(log->preparer)) *
             log->options.segment_bytes,
-        .writer = log_writer_figures(log->writer),
+        .writer = log_writer_statistics(log->writer),
     };
 }

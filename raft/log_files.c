@@ -48,7 +48,7 @@ int log_list(int directory, struct log_numbers *segments,
         case NAME_SPARE:
             log_numbers_add(spares, number);
             break;
-        case NAME_UNMADE:
+        case NAME_UNFINISHED:
         case NAME_OTHER:
             break;
         }
@@ -83,7 +83,7 @@ int log_remove(int directory, struct error *error)
         rc = segment_file_retire(directory, segments.items[i], false, error);
     for (size_t i = 0; i < spares.count && rc == 0; i++)
         segment_file_remove_spare(directory, spares.items[i]);
-    segment_file_remove_unmade(directory);
+    segment_file_remove_unfinished(directory);
     free(segments.items);
     free(spares.items);
     return rc;

@@ -1,4 +1,4 @@
-/* log_files.h - which files of a log there are in a directory.
+/* log_files.h - lists and removes the files of a log.
  *
  * Thread: the opener; it waits for the disk. */
 #ifndef POSTOFFICE_RAFT_LOG_FILES_H
@@ -17,11 +17,11 @@ struct log_numbers {
 
 void log_numbers_add(struct log_numbers *numbers, uint64_t number);
 
-/* Adds to both, which begin empty; the segments in order. Errors: ERR_IO. */
+/* Fills two empty lists, and sorts the segments. Errors: ERR_IO. */
 int log_list(int directory, struct log_numbers *segments,
              struct log_numbers *spares, struct error *error);
 
-/* Removes all that belongs to a log. */
+/* Removes all files of the log. */
 int log_remove(int directory, struct error *error);
 
 #endif

@@ -19,7 +19,7 @@ struct log_reader {
     pthread_t thread;
 };
 
-/* The segment that the last entry came from; the next is mostly there too. */
+/* The segment of the last entry. The next one is usually there, too. */
 struct opened {
     uint64_t segment; /* 0: none. */
     int file;
@@ -152,7 +152,7 @@ void log_read_now(int directory, struct log_read *read)
                             &read->entries[i], &read->error);
         read->error.code = rc;
     }
-    /* The file may be recycled as soon as this request is back. */
+    /* The file may be recycled as soon as this request is returned. */
     opened_close(&opened);
 }
 

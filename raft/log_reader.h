@@ -1,8 +1,7 @@
-/* log_reader.h - a thread that reads old entries back from segments.
+/* log_reader.h - a thread that reads old entries from segments.
  *
- * Every record is checked again: by its header's own checksum, by the index
- * and term that it should have, and by its payload's checksum.
- * Thread: the loop; `wake` is called on the reader's own. */
+ * It checks every record again: the header's checksum, the expected index and term, and the
+ * payload's checksum. Thread: the loop; `wake` is called on the reader's thread. */
 #ifndef POSTOFFICE_RAFT_LOG_READER_H
 #define POSTOFFICE_RAFT_LOG_READER_H
 
@@ -10,20 +9,19 @@
 #include "base/queue.h"
 #include "raft/positions.h"
 
-/* One request; the asker makes it and gets it back. */
+/* A request. The caller allocates it and gets it back. */
 struct log_read {
     struct queue_item item;
     uint64_t first_index;
     size_t count;
     struct position *positions; /* Copies. */
-    struct entry *entries;      /* Result: whoever takes it owns the buffers. */
+    struct entry *entries;      /* The result. The receiver owns the buffers. */
     struct error error;         /* Code 0: all were read. */
 };
 
 struct log_read *log_read_new(uint64_t first_index, size_t count);
 void log_read_free(struct log_read *read); /* NULL is fine. */
-/* After an error: keeps what was read before the entry that cannot be. Returns false when
- * that is the first one. */
+/* After an error, keeps the entries before the unreadable one. Returns false if there are none. */
 bool log_read_keep(struct log_read *read);
 
 /* Reads on this thread, which waits for the disk. */
@@ -37,7 +35,7 @@ int log_reader_open(int directory, void (*wake)(void *context), void *context,
 void log_reader_push(struct log_reader *reader, struct log_read *read);
 /* Returns the next finished request, or NULL. */
 struct log_read *log_reader_take(struct log_reader *reader);
-/* No more pushes come: ends what is queued, and joins the thread. */
+/* Finishes the queued requests and joins the thread. */
 void log_reader_end(struct log_reader *reader);
 void log_reader_free(struct log_reader *reader); /* NULL is fine. */
 

@@ -15,7 +15,9 @@
 struct walk {
     struct log_recovery *recovery;
     const struct log_options *options;
-    uint64_t number; /* Of the segment at hand. */
+    struct log_numbers segments;
+    struct log_numbers spares;
+    uint64_t number; /* Of the current segment. */
     char name[SEGMENT_NAME_SIZE];
     struct segment_content content;
     struct segment_cursor cursor;
@@ -23,14 +25,18 @@ struct walk {
     struct entry *changes;
     size_t changes_count;
     size_t changes_capacity;
-    uint64_t torn_segment; /* Where an unfinished write was cut; 0: none. */
+    uint64_t torn_segment; /* Where a torn write was found; 0: none. */
     uint64_t torn_offset;
-    bool skipping;  /* The segment's base is void; go on in the next one. */
-    bool strict;    /* All damage is told. */
-    size_t damaged; /* Records that were passed all the same. */
+    bool
+        skipping; /* The segment's base is obsolete: skip to the next segment. */
+    bool strict;  /* All damage is an error. */
+    size_t damaged; /* Damaged records that were repaired or skipped. */
     struct error
-        lost; /* Why nothing counts of what was read; code 0: it does. */
+        lost; /* Why all that was read so far is unusable; code 0: it is usable. */
 };
+
+static const char torn_earlier[] =
+    "a segment before this one ends in a damaged record";
 
 static int corrupt(const struct walk *walk, struct error *error,
                    const char *reason)
@@ -68,20 +74,20 @@ static int keep_change(struct walk *walk, const struct record *record,
     return 0;
 }
 
-/* The log begins with this segment or a later one. */
+/* Restarts the walk: the log begins with this segment or a later one. */
 static void begin_at(struct walk *walk, uint64_t number)
 {
     positions_close(&walk->recovery->positions);
     drop_changes(walk, 0);
-    walk->recovery->void_segment = number - 1;
+    walk->recovery->obsolete_segment = number - 1;
     walk->torn_segment = 0;
     walk->lost = (struct error){0};
 }
 
-/* Returns why a segment that begins with this does not continue what was before;
- * NULL: it does. Entries lost from the end of the one before show here. */
-static const char *find_misfit(const struct walk *walk,
-                               const struct record *record)
+/* Returns why a segment with this base does not continue the log, or NULL. This detects entries
+ * that were lost from the end of the previous segment. */
+static const char *find_mismatch(const struct walk *walk,
+                                 const struct record *record)
 {
     const struct positions *positions = &walk->recovery->positions;
     if (positions->segments_count == 0)
@@ -92,21 +98,20 @@ static const char *find_misfit(const struct walk *walk,
     if (record->index < positions->base_index)
         return "the segment begins before the log";
     if (walk->torn_segment != 0)
-        return "a segment before this one ends in a damaged record";
+        return torn_earlier;
     return NULL;
 }
 
-/* What the store holds durably needs no log: up to there it may begin with any
- * segment, and so behind damage. */
+/* The log is not needed up to the store's applied index, so it may begin at any earlier
+ * segment, also after damage. */
 static bool begins_here(const struct walk *walk, const struct record *record,
-                        const char *misfit)
+                        const char *mismatch)
 {
     return !walk->strict && record->index <= walk->options->applied_index &&
-           (misfit != NULL || walk->lost.code != 0);
+           (mismatch != NULL || walk->lost.code != 0);
 }
 
-/* Leaves out the oldest segments while the log has more entries than it is to keep:
- * what is found takes memory, whatever the files hold. */
+/* Drops the oldest segments while the log has too many entries, since each takes memory. */
 static void shorten(struct walk *walk)
 {
     struct positions *positions = &walk->recovery->positions;
@@ -119,7 +124,7 @@ static void shorten(struct walk *walk)
         positions, unneeded < applied ? unneeded : applied, true);
     if (first == NULL)
         return;
-    walk->recovery->void_segment = first->number - 1;
+    walk->recovery->obsolete_segment = first->number - 1;
     positions_drop(positions, first->number);
     size_t gone = 0;
     while (gone < walk->changes_count &&
@@ -137,17 +142,17 @@ static int walk_base(struct walk *walk, const struct record *record,
     struct log_base base;
     if (record->type != RECORD_BASE)
         return corrupt(walk, error, "the segment does not begin with its base");
-    const char *misfit = find_misfit(walk, record);
-    if (begins_here(walk, record, misfit))
+    const char *mismatch = find_mismatch(walk, record);
+    if (begins_here(walk, record, mismatch))
         begin_at(walk, walk->number);
-    else if (misfit != NULL)
-        return corrupt(walk, error, misfit);
+    else if (mismatch != NULL)
+        return corrupt(walk, error, mismatch);
     else if (walk->lost.code != 0 &&
              walk->recovery->positions.segments_count == 0)
         return error_set(error, walk->lost.code, "%s", walk->lost.text);
     int rc = base_decode(record, payload, &base);
     if (rc == ERR_CORRUPT)
-        return corrupt(walk, error, "the segment's base makes no sense");
+        return corrupt(walk, error, "the segment's base is malformed");
     if (rc != 0)
         return error_set(error, rc, "no memory to read %s", walk->name);
     walk->lost = (struct error){0};
@@ -165,8 +170,8 @@ static int walk_entry(struct walk *walk, const struct record *record,
     uint64_t last = positions_last(positions);
     if (record->index > last + 1)
         return corrupt(walk, error, "an entry is out of order");
-    /* The first segment's base was cut off by this record, so the log must begin
-     * in a later one: a crash came while older ones were being retired. */
+    /* This record truncates the first segment's base, so the log must begin in a later segment:
+     * a crash came while old segments were being retired. */
     if (record->index <= positions->base_index) {
         begin_at(walk, walk->number + 1);
         walk->skipping = true;
@@ -213,31 +218,31 @@ static int walk_record(struct walk *walk, const struct record *record,
                      walk->name, offset);
 }
 
-/* In the file, too: it will be read again. */
-static bool mend(struct walk *walk)
+/* Repairs a single wrong byte, also in the file, which will be read again. */
+static bool repair(struct walk *walk)
 {
     const struct segment_cursor *cursor = &walk->cursor;
     uint64_t length = cursor->bytes - cursor->offset;
-    if (length > RECORD_HEADER + SEGMENT_MEND_BYTES)
-        length = RECORD_HEADER + SEGMENT_MEND_BYTES;
-    return segment_mend(cursor, walk->content.bytes) &&
-           segment_file_mend(
+    if (length > RECORD_HEADER + SEGMENT_REPAIR_BYTES)
+        length = RECORD_HEADER + SEGMENT_REPAIR_BYTES;
+    return segment_repair(cursor, walk->content.bytes) &&
+           segment_file_repair(
                walk->options->directory, walk->number,
                slice_of(walk->content.bytes + cursor->offset, length),
                cursor->offset, NULL) == 0;
 }
 
-/* A record is bad that was good once. Returns whether the walk can go on with it: its
- * bytes are right again, or only its payload is lost, which the store has. */
-static bool pass_damage(struct walk *walk, struct slice bytes,
-                        struct error *error)
+/* Handles a record that was once durable and is damaged. Returns whether the walk can continue:
+ * the record is repaired, or only its payload is lost and the store has that. */
+static bool tolerate_damage(struct walk *walk, struct slice bytes,
+                            struct error *error)
 {
     struct record record;
     struct segment_cursor behind = walk->cursor;
     uint64_t offset = behind.offset;
     if (walk->strict)
         return false;
-    if (mend(walk)) {
+    if (repair(walk)) {
         walk->damaged++;
         return true;
     }
@@ -264,17 +269,15 @@ static int walk_segment(struct walk *walk, struct error *error)
         uint64_t offset = walk->cursor.offset;
         enum segment_verdict verdict =
             segment_next(&walk->cursor, bytes, &record, &payload);
-        if (verdict == SEGMENT_DAMAGED && pass_damage(walk, bytes, error))
+        if (verdict == SEGMENT_DAMAGED && tolerate_damage(walk, bytes, error))
             continue;
         if (verdict == SEGMENT_DAMAGED)
             return corrupt(walk, error,
-                           "this record is damaged, for later ones were "
+                           "this record is damaged, since later ones were "
                            "written: flipped bits or lost writes");
         /* A segment is synced before anything goes to the next one. */
         if (verdict == SEGMENT_TORN && walk->torn_segment != 0)
-            return corrupt(walk, error,
-                           "a segment before this one ends in a damaged "
-                           "record");
+            return corrupt(walk, error, torn_earlier);
         if (verdict == SEGMENT_TORN) {
             walk->torn_segment = walk->number;
             walk->torn_offset = offset;
@@ -289,7 +292,7 @@ static int walk_segment(struct walk *walk, struct error *error)
 
 /* --- The result --------------------------------------------------------- */
 
-/* All entries as the core wants them. */
+/* Lists all entries for the core. */
 static void collect(struct walk *walk)
 {
     struct log_recovery *recovery = walk->recovery;
@@ -318,8 +321,8 @@ static void collect(struct walk *walk)
     walk->changes_count = 0;
 }
 
-/* The newest segment with records is written on; behind it there may be the
- * one that the writer had just changed to, and the one made ready next. */
+/* Writing continues in the newest segment with records. Two empty ones may follow: the one that
+ * the writer had just taken, and the one prepared next. */
 static int note_segment(struct walk *walk, struct error *error)
 {
     struct log_recovery *recovery = walk->recovery;
@@ -356,16 +359,16 @@ static int walk_next(struct walk *walk, uint64_t before, struct error *error)
     return rc == 0 ? note_segment(walk, error) : rc;
 }
 
-static int walk_all(struct walk *walk, const struct log_numbers *segments,
-                    struct error *error)
+static int walk_all(struct walk *walk, struct error *error)
 {
+    const struct log_numbers *segments = &walk->segments;
     struct log_recovery *recovery = walk->recovery;
     for (size_t i = 0; i < segments->count; i++) {
         struct error lost = {0};
         walk->number = segments->items[i];
         segment_name(walk->number, walk->name);
         int rc = walk_next(walk, i == 0 ? 0 : segments->items[i - 1], &lost);
-        /* The log may begin behind it. */
+        /* The log may still begin after the damage. */
         if (rc == ERR_CORRUPT && !walk->strict && walk->lost.code == 0)
             walk->lost = lost;
         if (rc != 0 && walk->lost.code == 0)
@@ -380,19 +383,16 @@ static int walk_all(struct walk *walk, const struct log_numbers *segments,
     return 0;
 }
 
-/* At most one empty segment stays ahead, of the present size: those with
- * records may be of another one, from other settings. Nor does one in which a
- * write has left parts without its beginning: should the next crash tear a
- * write in the segment before it, they would look like proof that this one was
- * durable. It becomes a spare, since there may be no space for another. The
- * newest goes first, so that no number is ever missing. */
-static int drop_empty(const struct walk *walk, int directory,
-                      uint64_t segment_bytes, struct log_numbers *spares,
-                      struct error *error)
+/* Keeps at most one empty segment, and only of the configured size. Also drops one that holds
+ * fragments of a torn write: if the next crash tore a write in the previous segment, they would
+ * seem to prove that it was durable. That one becomes a spare, since there may be no space for
+ * another. The newest goes first, so that no number is ever missing. */
+static int drop_empty(struct walk *walk, struct error *error)
 {
+    int directory = walk->options->directory;
     struct log_recovery *recovery = walk->recovery;
     uint64_t next = recovery->next.number;
-    bool fits = recovery->next.bytes == segment_bytes;
+    bool fits = recovery->next.bytes == walk->options->segment_bytes;
     int rc = 0;
     if (recovery->extra_segment != 0)
         rc = segment_file_retire(directory, recovery->extra_segment, false,
@@ -401,26 +401,26 @@ static int drop_empty(const struct walk *walk, int directory,
         rc = segment_file_retire(directory, next, fits, error);
         recovery->next = (struct segment_header){0};
         if (fits)
-            log_numbers_add(spares, next);
+            log_numbers_add(&walk->spares, next);
     }
     return rc;
 }
 
-/* Finishes what the crash has left; in order, so that another one finds the
- * same. */
-static int retire_void(const struct log_recovery *recovery, int directory,
-                       const struct log_numbers *segments, struct error *error)
+/* Finishes retiring obsolete segments, in order, so that another crash leaves the same log. */
+static int retire_obsolete(const struct walk *walk, struct error *error)
 {
+    const struct log_numbers *segments = &walk->segments;
     int rc = 0;
     for (size_t i = 0; i < segments->count && rc == 0 &&
-                       segments->items[i] <= recovery->void_segment;
+                       segments->items[i] <= walk->recovery->obsolete_segment;
          i++)
-        rc = segment_file_retire(directory, segments->items[i], false, error);
+        rc = segment_file_retire(walk->options->directory, segments->items[i],
+                                 false, error);
     return rc;
 }
 
-/* What is damaged and not needed is told, but no more. */
-static void tell_damage(const struct walk *walk)
+/* Logs the damage that recovery could tolerate. */
+static void log_damage(const struct walk *walk)
 {
     const struct log_recovery *recovery = walk->recovery;
     if (walk->torn_segment != 0)
@@ -429,101 +429,95 @@ static void tell_damage(const struct walk *walk)
                  FIELD_U64("offset", walk->torn_offset),
                  FIELD_U64("last_index", positions_last(&recovery->positions)));
     if (walk->damaged != 0)
-        LOG_WARN(
-            "raft",
-            "records of the log were damaged: they are right again, or not "
-            "needed, since the store has them; check this disk",
-            FIELD_U64("records", walk->damaged),
-            FIELD_U64("applied", walk->options->applied_index));
+        LOG_WARN("raft",
+                 "records of the log were damaged: they were repaired, or are "
+                 "not needed because the store has them; check this disk",
+                 FIELD_U64("records", walk->damaged),
+                 FIELD_U64("applied", walk->options->applied_index));
+}
+
+static int walk_directory(struct walk *walk, struct error *error)
+{
+    int rc = log_list(walk->options->directory, &walk->segments, &walk->spares,
+                      error);
+    return rc == 0 ? walk_all(walk, error) : rc;
+}
+
+static void walk_close(struct walk *walk)
+{
+    drop_changes(walk, 0);
+    free(walk->changes);
+    free(walk->segments.items);
+    free(walk->spares.items);
 }
 
 int log_recover(const struct log_options *options, struct log_recovery *ret,
                 struct error *error)
 {
-    int directory = options->directory;
-    struct log_numbers segments = {0};
-    struct log_numbers spares = {0};
     struct log_recovery recovery = {0};
     struct walk walk = {.recovery = &recovery, .options = options};
-    int rc = log_list(directory, &segments, &spares, error);
+    int rc = walk_directory(&walk, error);
     if (rc == 0)
-        rc = walk_all(&walk, &segments, error);
+        rc = retire_obsolete(&walk, error);
     if (rc == 0)
-        rc = retire_void(&recovery, directory, &segments, error);
-    if (rc == 0)
-        rc = drop_empty(&walk, directory, options->segment_bytes, &spares,
-                        error);
-    if (rc != 0)
-        goto out;
-    tell_damage(&walk);
-    collect(&walk);
-    segment_file_remove_unmade(directory);
-    recovery.spares = spares.items;
-    recovery.spares_count = spares.count;
-    spares.items = NULL;
-    *ret = recovery;
-out:
-    if (rc != 0)
+        rc = drop_empty(&walk, error);
+    if (rc == 0) {
+        log_damage(&walk);
+        collect(&walk);
+        segment_file_remove_unfinished(options->directory);
+        recovery.spares = walk.spares.items;
+        recovery.spares_count = walk.spares.count;
+        walk.spares.items = NULL;
+        *ret = recovery;
+    } else {
         log_recovery_close(&recovery);
-    drop_changes(&walk, 0);
-    free(walk.changes);
-    free(segments.items);
-    free(spares.items);
+    }
+    walk_close(&walk);
+    return rc;
+}
+
+/* Reads the log without retiring anything. Unless `strict`, a partial log is a success. */
+static int read_only(int directory, uint64_t log_id, uint64_t applied_index,
+                     bool strict, struct log_recovery *ret, struct error *error)
+{
+    const struct log_options options = {.directory = directory,
+                                        .log_id = log_id,
+                                        .applied_index = applied_index,
+                                        .entries_max = BOUND_KEPT_ENTRIES};
+    struct log_recovery recovery = {0};
+    struct walk walk = {
+        .recovery = &recovery, .options = &options, .strict = strict};
+    int rc = walk_directory(&walk, error);
+    if (!strict && recovery.positions.segments_count > 0)
+        rc = 0;
+    if (rc == 0) {
+        collect(&walk);
+        *ret = recovery;
+    } else {
+        log_recovery_close(&recovery);
+    }
+    walk_close(&walk);
     return rc;
 }
 
 int log_salvage(int directory, uint64_t log_id, uint64_t applied_index,
                 struct log_recovery *ret, struct error *ret_fault)
 {
-    const struct log_options options = {.directory = directory,
-                                        .log_id = log_id,
-                                        .applied_index = applied_index,
-                                        .entries_max = BOUND_KEPT_ENTRIES};
-    struct log_numbers segments = {0};
-    struct log_numbers spares = {0};
-    struct log_recovery recovery = {0};
-    struct walk walk = {.recovery = &recovery, .options = &options};
-    int rc = log_list(directory, &segments, &spares, ret_fault);
-    if (rc == 0)
-        rc = walk_all(&walk, &segments, ret_fault);
-    if (recovery.positions.segments_count > 0) {
-        collect(&walk);
-        *ret = recovery;
-        rc = 0;
-    }
-    drop_changes(&walk, 0);
-    free(walk.changes);
-    free(segments.items);
-    free(spares.items);
-    return rc;
+    return read_only(directory, log_id, applied_index, false, ret, ret_fault);
 }
 
 int log_inspect(int directory, uint64_t log_id, uint64_t applied_index,
                 struct log_found *ret, struct error *error)
 {
-    const struct log_options options = {.directory = directory,
-                                        .log_id = log_id,
-                                        .applied_index = applied_index,
-                                        .entries_max = BOUND_KEPT_ENTRIES};
-    struct log_numbers segments = {0};
-    struct log_numbers spares = {0};
-    struct log_recovery recovery = {0};
-    struct walk walk = {
-        .recovery = &recovery, .options = &options, .strict = true};
-    int rc = log_list(directory, &segments, &spares, error);
-    if (rc == 0)
-        rc = walk_all(&walk, &segments, error);
-    if (rc == 0) {
-        collect(&walk);
-        *ret = recovery.found;
-        recovery.found = (struct log_found){0};
-    }
+    struct log_recovery recovery;
+    int rc =
+        read_only(directory, log_id, applied_index, true, &recovery, error);
+    if (rc != 0)
+        return rc;
+    *ret = recovery.found;
+    recovery.found = (struct log_found){0};
     log_recovery_close(&recovery);
-    drop_changes(&walk, 0);
-    free(walk.changes);
-    free(segments.items);
-    free(spares.items);
-    return rc;
+    return 0;
 }
 
 void log_found_close(struct log_found *found)

@@ -15,7 +15,7 @@ struct log_writer {
     struct queue done;
     pthread_t thread;
 
-    /* The writer's own. */
+    /* Only the writer's thread uses these. */
     int file; /* -1: none yet. */
     bool direct;
     uint64_t segment;
@@ -28,18 +28,18 @@ struct log_writer {
     bool unmarked; /* Records since the last MARK. */
     uint64_t last_index;
     uint64_t last_term;
-    int result; /* Not 0: it has given up. */
+    int result; /* Not 0: it has failed. */
 
     /* Shared; under the mutex. */
     pthread_mutex_t mutex;
-    struct segment_cursor shown; /* The cursor as others may see it. */
-    struct log_writer_figures figures;
+    struct segment_cursor shown; /* A copy of the cursor for other threads. */
+    struct log_writer_statistics statistics;
     struct error failure;
 };
 
 /* --- Staging ------------------------------------------------------------ */
 
-/* Writes what is staged, in whole blocks, and keeps the last part of one. */
+/* Writes the staged bytes in whole blocks, and keeps a partial last block. */
 static int flush(struct log_writer *writer, struct error *error)
 {
     size_t part = writer->staged % SEGMENT_BLOCK;
@@ -55,7 +55,7 @@ static int flush(struct log_writer *writer, struct error *error)
     writer->staged_offset += whole;
     preparer_note_used(writer->options.preparer, writer->staged_offset);
     pthread_mutex_lock(&writer->mutex);
-    writer->figures.bytes_written += length;
+    writer->statistics.bytes_written += length;
     pthread_mutex_unlock(&writer->mutex);
     return 0;
 }
@@ -92,9 +92,9 @@ static int sync_batch(struct log_writer *writer, struct error *error)
         return rc;
     writer->unsynced = false;
     pthread_mutex_lock(&writer->mutex);
-    writer->figures.syncs++;
-    writer->figures.direct = writer->direct;
-    writer->figures.sync_us_total += clock_us() - began;
+    writer->statistics.syncs++;
+    writer->statistics.direct = writer->direct;
+    writer->statistics.sync_us_total += clock_us() - began;
     writer->shown = writer->cursor;
     pthread_mutex_unlock(&writer->mutex);
     return 0;
@@ -155,8 +155,8 @@ static int put_base(struct log_writer *writer, const struct log_base *base,
     return rc;
 }
 
-/* Goes on in the next segment; the one before is synced first, since any
- * record here is the proof that it was. */
+/* Continues in the next segment. Syncs the previous one first, because any record here counts
+ * as proof of that. */
 static int change_segment(struct log_writer *writer,
                           const struct log_base *base, struct error *error)
 {
@@ -181,8 +181,8 @@ static int change_segment(struct log_writer *writer,
     return put_base(writer, base, error);
 }
 
-/* Whether this entry's record is its batch's last: nothing follows, or what
- * follows goes to another segment. */
+/* Returns whether this entry ends its batch: nothing follows, or the next entry goes to another
+ * segment. */
 static bool ends_batch(const struct log_writer *writer,
                        const struct entry *entry, const struct entry *next)
 {
@@ -222,7 +222,7 @@ static int put_entry(struct log_writer *writer, const struct log_base *base,
 
 /* --- Requests ----------------------------------------------------------- */
 
-/* The entry behind entries[i] in the same batch; a vote ends it. */
+/* Returns the entry after entries[i] in the same batch. A vote ends a batch. */
 static const struct entry *next_entry(const struct log_write *write, size_t i)
 {
     if (i + 1 < write->count)
@@ -232,8 +232,8 @@ static const struct entry *next_entry(const struct log_write *write, size_t i)
     return next == NULL || next->count == 0 ? NULL : &next->entries[0];
 }
 
-/* The log goes on behind `base`, without an entry yet. A mark follows, by which
- * the base is known to be whole. */
+/* Starts a log after `base`, without an entry. The MARK that follows proves that the base is
+ * whole. */
 static int put_beginning(struct log_writer *writer, const struct log_base *base,
                          struct error *error)
 {
@@ -287,9 +287,9 @@ static void note_failure(struct log_writer *writer, const struct error *error)
     pthread_mutex_unlock(&writer->mutex);
 }
 
-/* Hands the requests back. All of them share the batch's fate. */
-static void give_back(struct log_writer *writer, struct queue_items *batch,
-                      int result)
+/* Returns the requests, all with the batch's result. */
+static void return_batch(struct log_writer *writer, struct queue_items *batch,
+                         int result)
 {
     struct queue_item *item;
     while ((item = queue_items_pop(batch)) != NULL) {
@@ -299,7 +299,6 @@ static void give_back(struct log_writer *writer, struct queue_items *batch,
     writer->options.wake(writer->options.context);
 }
 
-/* Writes what was pushed, or a MARK when nothing was. */
 void log_writer_work(struct log_writer *writer)
 {
     struct queue_items batch = STAILQ_HEAD_INITIALIZER(batch);
@@ -313,7 +312,7 @@ void log_writer_work(struct log_writer *writer)
     if (whole && writer->result != 0)
         note_failure(writer, &error);
     if (!STAILQ_EMPTY(&batch))
-        give_back(writer, &batch, writer->result);
+        return_batch(writer, &batch, writer->result);
     else if (whole && writer->result != 0)
         writer->options.wake(writer->options.context);
 }
@@ -321,12 +320,12 @@ void log_writer_work(struct log_writer *writer)
 static void *writer_main(void *argument)
 {
     struct log_writer *writer = argument;
-    bool goes_on = true;
-    while (goes_on) {
+    bool running = true;
+    while (running) {
         bool marks = writer->unmarked && writer->result == 0;
         uint64_t deadline =
             marks ? clock_wait_ns() + LOG_MARK_MS * UINT64_C(1000000) : 0;
-        goes_on = queue_wait(&writer->pending, deadline);
+        running = queue_wait(&writer->pending, deadline);
         log_writer_work(writer);
     }
     return NULL;
@@ -364,20 +363,19 @@ int log_writer_failure(struct log_writer *writer, struct error *error)
     return rc;
 }
 
-struct log_writer_figures log_writer_figures(struct log_writer *writer)
+struct log_writer_statistics log_writer_statistics(struct log_writer *writer)
 {
     pthread_mutex_lock(&writer->mutex);
-    struct log_writer_figures figures = writer->figures;
+    struct log_writer_statistics statistics = writer->statistics;
     pthread_mutex_unlock(&writer->mutex);
-    return figures;
+    return statistics;
 }
 
-/* --- Beginning and end -------------------------------------------------- */
+/* --- Starting and stopping --- */
 
-/* The block in which the next record begins, so that its start is written
- * again unchanged; and all before it made durable: it may only be in the page
- * cache, yet it is relied upon from now on. */
-static int go_on_in_segment(struct log_writer *writer, struct error *error)
+/* Loads the block in which the next record begins, so that its start is rewritten unchanged.
+ * Syncs the file first: its contents may be only in the page cache, and are relied on from now. */
+static int resume_segment(struct log_writer *writer, struct error *error)
 {
     size_t length;
     size_t part = (size_t)(writer->cursor.offset % SEGMENT_BLOCK);
@@ -397,9 +395,8 @@ static int go_on_in_segment(struct log_writer *writer, struct error *error)
     if (rc == 0 && length != SEGMENT_BLOCK)
         rc = error_set(error, ERR_CORRUPT, "%s is cut short", writer->name);
     writer->staged = part;
-    /* What was found may be the last batch that a crash left unmarked. And
-     * behind it there may be what is left of a torn write: the mark takes its
-     * number, before the log can go on in another segment. */
+    /* A crash may have left the last batch unmarked, and the remains of a torn write after it.
+     * The MARK takes that write's batch number before the log can continue in another segment. */
     return rc == 0 ? put_mark(writer, error) : rc;
 }
 
@@ -422,7 +419,7 @@ int log_writer_open(const struct log_writer_options *options,
     if (writer->staging == NULL)
         rc = error_set(error, ERR_NO_MEMORY, "no memory for the log writer");
     if (rc == 0 && options->segment != 0)
-        rc = go_on_in_segment(writer, error);
+        rc = resume_segment(writer, error);
     if (rc == 0 && !options->threadless) {
         int number = pthread_create(&writer->thread, NULL, writer_main, writer);
         if (number != 0)

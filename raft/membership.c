@@ -6,9 +6,9 @@
 #include <string.h>
 
 enum {
-    /* In election timeouts: who says nothing for so long is not there. */
+    /* A member that is silent for this many election timeouts counts as down. */
     SILENT_TIMEOUTS = 2,
-    /* A host name has at most 253 letters. */
+    /* A host name has at most 253 characters. */
     ADDRESS_MAX = 253 + 6,
 };
 
@@ -17,14 +17,14 @@ static uint32_t node_of(uint64_t raft_id)
     return (uint32_t)(raft_id & 0xffff);
 }
 
-/* --- Who is there ------------------------------------------------------- */
+/* --- Liveness --- */
 
 static uint64_t silence_ms(const struct membership *now)
 {
     return (uint64_t)SILENT_TIMEOUTS * now->election_timeout_ms;
 }
 
-/* Nobody is taken for absent because this leader has just begun to listen. */
+/* Counts silence only from the start of this leadership. */
 static bool is_silent(const struct membership *now,
                       const struct replica_member *member)
 {
@@ -33,23 +33,23 @@ static bool is_silent(const struct membership *now,
     return member->id != now->self && now->now_ms >= last + silence_ms(now);
 }
 
-static bool is_there(const struct membership *now,
-                     const struct replica_member *member)
+static bool is_up(const struct membership *now,
+                  const struct replica_member *member)
 {
     return member->id == now->self ||
            (member->heard_ms != 0 &&
             now->now_ms < member->heard_ms + silence_ms(now));
 }
 
-/* Puts "last heard 12 s ago" into `words`. */
+/* Formats "last heard 12 s ago" into `text`. */
 static const char *heard(const struct membership *now,
-                         const struct replica_member *member, char words[40])
+                         const struct replica_member *member, char text[40])
 {
     if (member->heard_ms == 0)
-        return "not heard of late";
-    snprintf(words, 40, "last heard %" PRIu64 " s ago",
+        return "not heard recently";
+    snprintf(text, 40, "last heard %" PRIu64 " s ago",
              (now->now_ms - member->heard_ms) / 1000);
-    return words;
+    return text;
 }
 
 static const struct replica_member *find_node(const struct membership *now,
@@ -80,7 +80,7 @@ static bool has_log(const struct membership *now,
 
 struct voters {
     unsigned count;
-    unsigned there; /* Those that can commit something now. */
+    unsigned up; /* Those that can commit something now. */
 };
 
 static struct voters voters_without(const struct membership *now,
@@ -92,13 +92,13 @@ static struct voters voters_without(const struct membership *now,
         if (!member->voter || member == leaving)
             continue;
         voters.count++;
-        voters.there += is_there(now, member) && has_log(now, member);
+        voters.up += is_up(now, member) && has_log(now, member);
     }
     return voters;
 }
 
-/* Whether the voters that are there without this one could still decide: else
- * its removal could not be committed, nor anything after it. */
+/* Checks that the remaining voters that are up are a majority. Otherwise neither the removal
+ * nor anything after it could be committed. */
 static int check_majority(const struct membership *now,
                           const struct replica_member *leaving,
                           struct error *error)
@@ -109,16 +109,16 @@ static int check_majority(const struct membership *now,
                          "node %u is the last voter: without it there is no "
                          "cluster",
                          node_of(leaving->id));
-    if (!leaving->voter || voters.there > voters.count / 2)
+    if (!leaving->voter || voters.up > voters.count / 2)
         return 0;
     if (now->now_ms < now->since_ms + silence_ms(now))
         return error_set(error, ERR_BUSY,
-                         "the leader does not know yet who is there");
+                         "the leader does not know yet which members are up");
     return error_set(error, ERR_CONFLICT,
-                     "without node %u only %u of %u voters would be there with "
-                     "the log, too few to decide anything: first start the "
+                     "without node %u only %u of %u voters would be up and "
+                     "have the log, too few for a majority: first start the "
                      "others and let them catch up, or remove one that is down",
-                     node_of(leaving->id), voters.there, voters.count);
+                     node_of(leaving->id), voters.up, voters.count);
 }
 
 int membership_release(const struct membership *now, uint64_t raft_id,
@@ -131,11 +131,11 @@ int membership_release(const struct membership *now, uint64_t raft_id,
                          "node %u was removed from the cluster, or replaced",
                          node_of(raft_id));
     struct voters others = voters_without(now, member);
-    if (member->voter && others.there <= (others.count + 1) / 2)
+    if (member->voter && others.up <= (others.count + 1) / 2)
         return error_set(error, ERR_BUSY,
                          "node %u is still needed: only %u of %u other voters "
-                         "are there with the log",
-                         node_of(raft_id), others.there, others.count);
+                         "are up and have the log",
+                         node_of(raft_id), others.up, others.count);
     *ret = (struct membership_change){.kind = MEMBERSHIP_REMOVE, .id = raft_id};
     return 0;
 }
@@ -146,7 +146,8 @@ int membership_remove(const struct membership *now, uint32_t node_id,
     const struct replica_member *member = find_node(now, node_id);
     *ret = (struct membership_change){.kind = MEMBERSHIP_KEEP};
     if (member == NULL)
-        return error_set(error, ERR_NOT_FOUND, "node %u is no member", node_id);
+        return error_set(error, ERR_NOT_FOUND, "node %u is not a member",
+                         node_id);
     int rc = check_majority(now, member, error);
     if (rc != 0)
         return rc;
@@ -165,37 +166,36 @@ static int check_newcomer(const struct replica_newcomer *newcomer,
 {
     size_t length = strlen(newcomer->address);
     if (node_of(newcomer->id) == 0 || newcomer->id >> 16 == 0)
-        return error_set(error, ERR_INVALID, "%" PRIu64 " is no Raft id",
+        return error_set(error, ERR_INVALID, "%" PRIu64 " is not a Raft id",
                          newcomer->id);
     if (length == 0 || length > ADDRESS_MAX)
-        return error_set(error, ERR_INVALID,
-                         "the address of node %u has %zu letters, not 1 to %d",
-                         node_of(newcomer->id), length, ADDRESS_MAX);
+        return error_set(
+            error, ERR_INVALID,
+            "the address of node %u has %zu characters, not 1 to %d",
+            node_of(newcomer->id), length, ADDRESS_MAX);
     return 0;
 }
 
-/* An empty node says that it is one that is known in another life. It is only
- * believed where that one was, and when that one is gone: an id that was
- * mistyped must never cost a member its place. */
+/* Handles an empty node with the id of a member. It replaces that member only at the same
+ * address, and once the member is silent: a mistyped id must never cost a member its place. */
 static int replace(const struct membership *now,
                    const struct replica_member *former,
                    const struct replica_newcomer *newcomer,
                    struct membership_change *ret, struct error *error)
 {
-    char words[40];
+    char text[40];
     uint32_t node_id = node_of(former->id);
     if (strcmp(former->address, newcomer->address) != 0)
         return error_set(error, ERR_CONFLICT,
                          "node %u is a member at %.60s, %s, and this one at "
                          "%.60s is empty: give it an id of its own, or remove "
                          "that one first (postoffice cluster remove %u)",
-                         node_id, former->address, heard(now, former, words),
+                         node_id, former->address, heard(now, former, text),
                          newcomer->address, node_id);
     if (!is_silent(now, former))
         return error_set(error, ERR_BUSY,
-                         "node %u may still be there with what it had stored, "
-                         "%s",
-                         node_id, heard(now, former, words));
+                         "node %u may still be running with its data, %s",
+                         node_id, heard(now, former, text));
     return membership_remove(now, node_id, ret, error);
 }
 
@@ -203,14 +203,14 @@ static int add(const struct membership *now,
                const struct replica_newcomer *newcomer,
                struct membership_change *ret, struct error *error)
 {
-    char words[40];
-    const struct replica_member *there = find_address(now, newcomer->address);
-    if (there != NULL)
+    char text[40];
+    const struct replica_member *holder = find_address(now, newcomer->address);
+    if (holder != NULL)
         return error_set(error, ERR_CONFLICT,
                          "%.80s is the address of node %u, %s: node %u needs "
                          "one of its own",
-                         newcomer->address, node_of(there->id),
-                         heard(now, there, words), node_of(newcomer->id));
+                         newcomer->address, node_of(holder->id),
+                         heard(now, holder, text), node_of(newcomer->id));
     if (now->count >= BOUND_MEMBERS)
         return error_set(error, ERR_CONFLICT,
                          "the cluster has %u members, and there can be no more",
@@ -225,13 +225,13 @@ static int move(const struct membership *now,
                 const struct replica_newcomer *newcomer,
                 struct membership_change *ret, struct error *error)
 {
-    const struct replica_member *there = find_address(now, newcomer->address);
-    if (there != NULL)
+    const struct replica_member *holder = find_address(now, newcomer->address);
+    if (holder != NULL)
         return error_set(error, ERR_CONFLICT,
                          "node %u says that it is at %.80s now, which is the "
                          "address of node %u",
                          node_of(newcomer->id), newcomer->address,
-                         node_of(there->id));
+                         node_of(holder->id));
     *ret = (struct membership_change){.kind = MEMBERSHIP_MOVE,
                                       .id = newcomer->id,
                                       .address = newcomer->address};
@@ -251,12 +251,12 @@ int membership_admit(const struct membership *now,
         return membership_release(now, newcomer->id, ret, error);
     const struct replica_member *known = find_node(now, node_id);
     if (known != NULL && known->id == newcomer->id) {
-        /* It has had entries, or a vote, which it has no more. */
+        /* This incarnation had entries or a vote, and has lost them. */
         if (newcomer->empty && (known->voter || known->match_index > 0))
-            return error_set(error, ERR_NOT_FOUND,
-                             "node %u has lost what it had stored: it needs "
-                             "another life",
-                             node_id);
+            return error_set(
+                error, ERR_NOT_FOUND,
+                "node %u has lost its data: it must join as a new incarnation",
+                node_id);
         if (strcmp(known->address, newcomer->address) == 0)
             return 0;
         return move(now, newcomer, ret, error);

@@ -1,28 +1,26 @@
-/* membership.h - which change of the members comes next.
+/* membership.h - decides which membership change comes next.
  *
- *     an empty node, unknown so far        --> ADD, as a learner
- *     a learner that has everything        --> PROMOTE
- *     a member found at another address    --> MOVE
+ *     an unknown empty node                --> ADD, as a learner
+ *     a learner that has caught up         --> PROMOTE
+ *     a member at a new address            --> MOVE
  *     an empty node at the address of its
- *     former life, which is silent         --> REMOVE that, then ADD
- *     a member whose state is damaged      --> REMOVE, so that it begins anew
- *     somebody asks for it                 --> REMOVE
+ *     silent former incarnation            --> REMOVE that, then ADD
+ *     a member whose state is damaged      --> REMOVE, so that it joins again
+ *     an operator asks for it              --> REMOVE
  *
- * A Raft id is one life of a node: incarnation << 16 | node id. Who lost what
- * it had stored comes back with another one, since its former life has votes
- * and entries behind it that it knows nothing of.
+ * A Raft id is one incarnation of a node: incarnation << 16 | node id. A node that has lost
+ * its data returns with a new one, because it does not know the votes and entries of the old.
  *
- * Each change adds, moves, promotes or removes one member, so that a majority
- * of before and one of after always have a voter in common. Nor are two
- * exchanged in one change: as long as their number stays, libraft keeps what it
- * knows of each by its place, and would take the newcomer to have all that its
- * predecessor had.
+ * Each change adds, moves, promotes or removes one member, so that the old and the new
+ * majority always share a voter. Nor is one member swapped for another in one change: while
+ * the number of members stays the same, libraft tracks their progress by position, and would
+ * credit the new member with its predecessor's log.
  *
- * Nobody is removed unless a majority is there without it that has the log. This is
- * the one place where a member's copy is given up, and the log says when: one at a
- * time, by a leader that others follow.
+ * A member is removed only if a majority that has the log is up without it. This is the only
+ * place where a member's copy is given up: one at a time, through the log, by a confirmed
+ * leader.
  *
- * All is pure: what is known in, one change out. Thread: any. */
+ * All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_RAFT_MEMBERSHIP_H
 #define POSTOFFICE_RAFT_MEMBERSHIP_H
 
@@ -30,18 +28,18 @@
 
 /* What the leader knows. */
 struct membership {
-    const struct replica_member *members; /* By the newest configuration. */
+    const struct replica_member *members; /* Of the newest configuration. */
     unsigned count;
     uint64_t self;
     uint64_t now_ms;
-    uint64_t since_ms; /* It leads since then, and others answer it. */
+    uint64_t since_ms; /* When it became leader. */
     uint32_t election_timeout_ms;
-    /* Of the log: who has less needs a copy of the state, and commits nothing before. */
+    /* Of the log. A member below it needs a snapshot before it can commit anything. */
     uint64_t base_index;
 };
 
 enum membership_kind {
-    MEMBERSHIP_KEEP, /* It is as it should be. */
+    MEMBERSHIP_KEEP, /* No change is needed. */
     MEMBERSHIP_ADD,
     MEMBERSHIP_MOVE,
     MEMBERSHIP_PROMOTE,
@@ -54,23 +52,22 @@ struct membership_change {
     const char *address; /* Of ADD and MOVE; borrowed from the newcomer. */
 };
 
-/* A node asks to be a member, or to be found at its address. Errors, with
- * words: as replica_admit(). */
+/* Decides on a node that asks to be a member at its address. Errors: as replica_admit(). */
 int membership_admit(const struct membership *now,
                      const struct replica_newcomer *newcomer,
                      struct membership_change *ret, struct error *error);
 
-/* Somebody wants a node to leave. Errors, with words: as replica_remove(). */
+/* Decides on an operator's removal. Errors: as replica_remove(). */
 int membership_remove(const struct membership *now, uint32_t node_id,
                       struct membership_change *ret, struct error *error);
 
-/* A member whose state is damaged wants to leave. A majority of the present voters must
- * be there without it. Errors, with words: ERR_NOT_FOUND, ERR_BUSY (too few are). */
+/* Decides on a damaged member that asks to be removed. A majority of the current voters must be
+ * up without it. Errors: ERR_NOT_FOUND, ERR_BUSY (too few are up). */
 int membership_release(const struct membership *now, uint64_t raft_id,
                        struct membership_change *ret, struct error *error);
 
-/* The configuration after a change; members keep their order. The holder of
- * *ret closes it. Returns 0 or libraft's code. */
+/* Makes the configuration after a change; members keep their order. The caller closes *ret.
+ * Returns 0 or libraft's code. */
 int membership_apply(const struct raft_configuration *before,
                      const struct membership_change *change,
                      struct raft_configuration *ret);

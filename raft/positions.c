@@ -19,7 +19,7 @@ uint64_t positions_last(const struct positions *positions)
     return positions->base_index + positions->count;
 }
 
-/* The log ends before this index from now on. */
+/* Truncates the log before this index. */
 static void cut(struct positions *positions, uint64_t index)
 {
     assert(index > positions->base_index);
@@ -44,8 +44,7 @@ void positions_add_segment(struct positions *positions, uint64_t number,
             .number = number, .base = base, .least_index = UINT64_MAX};
 }
 
-/* Room for one more behind the last; what was dropped in front is used again
- * once it is half of all. */
+/* Makes room for one more position. Reuses the dropped front once that is half of the array. */
 static void make_room(struct positions *positions)
 {
     if (positions->start + positions->count < positions->capacity)

@@ -1,6 +1,5 @@
-/* positions.h - where each entry of the log is on disk, and which segments
- * there are. It mirrors the disk exactly: an entry that cuts takes away the
- * positions of what it cuts.
+/* positions.h - the segments of the log, and where each entry is on disk. It mirrors the disk
+ * exactly: an entry that truncates the log removes the later positions.
  *
  *     segments   [ 7 | 8 | 9 ]      each with its base and its least index
  *     entries    base+1 .. last     segment, offset, length, term, type
@@ -21,9 +20,9 @@ struct position {
 
 struct position_segment {
     uint64_t number;
-    struct log_base base; /* Holds a reference of the configuration. */
-    /* Of all its records. When it is not above the base of a later segment,
-     * that base was cut off again and says nothing about the log. */
+    struct log_base base; /* Holds a reference to the configuration. */
+    /* The least index of its records. If that is not above the base of a segment from here on,
+     * that base was truncated and is obsolete. */
     uint64_t least_index;
 };
 
@@ -39,35 +38,35 @@ struct positions {
     size_t segments_capacity;
 };
 
-/* Zero-initialised is an empty log without segments. */
+/* A zeroed struct is an empty log without segments. */
 void positions_close(struct positions *positions);
 
-/* A further segment; takes the reference. The first one sets the log's base;
- * a later one's base lies in the log, which ends there from now on. */
+/* Adds a segment, and takes the base's reference. The first segment sets the log's base; a
+ * later one truncates the log after its base. */
 void positions_add_segment(struct positions *positions, uint64_t number,
                            struct log_base base);
 
-/* An entry in the newest segment: `index` is at most one above the last, and
- * cuts everything from there on. */
+/* Adds an entry to the newest segment. `index` is at most one above the last, and replaces
+ * everything from there on. */
 void positions_put(struct positions *positions, uint64_t index,
                    const struct position *position);
 
 uint64_t positions_last(const struct positions *positions);
-/* NULL: not in the log. Borrowed until the next change. */
+/* Returns NULL if the entry is not in the log. The result is valid until the next change. */
 const struct position *positions_find(const struct positions *positions,
                                       uint64_t index);
-/* Of an entry or the base; 0: not in the log. */
+/* Returns the term of an entry or of the base; 0: not in the log. */
 uint64_t positions_term(const struct positions *positions, uint64_t index);
 
-/* Which segment may become the first one: its base is at or below
- * durable_index and still part of the log. `tight`: that which holds durable_index
- * may, else the one before it: a member that is a little behind is spared a copy of
- * the state. NULL: none but the present first. */
+/* Returns the newest segment that may become the first, or NULL if none can be dropped. Its
+ * base is at or below durable_index and still part of the log. Only with `tight` may that be
+ * the segment that holds durable_index; otherwise one more is kept, to spare a slightly lagging
+ * member a snapshot. */
 const struct position_segment *positions_plan(const struct positions *positions,
                                               uint64_t durable_index,
                                               bool tight);
 
-/* Forgets the segments before `number`, which positions_plan() has named. */
+/* Forgets the segments before `number`, which positions_plan() has returned. */
 void positions_drop(struct positions *positions, uint64_t number);
 
 #endif

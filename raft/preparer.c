@@ -15,7 +15,7 @@
 enum {
     /* Enough to bridge a burst between two durable commits of the store. */
     SPARES_MAX = 2,
-    /* As many as a new one must leave room for, to the store. */
+    /* The space that a new segment must leave to the store. */
     ROOM_SEGMENTS = BOUND_DISK_ROOM_BYTES / BOUND_SEGMENT_BYTES,
     RETRY_MS = 1000,
 };
@@ -31,7 +31,7 @@ struct preparer {
     bool ready;
     bool stopped;
     bool no_space;
-    bool wanted;          /* The log cannot go on without the next one. */
+    bool wanted; /* The log cannot continue without the next segment. */
     struct error failure; /* Code 0: none. */
     uint64_t spares[SPARES_MAX];
     size_t spares_count;
@@ -46,7 +46,7 @@ static void fail(struct preparer *preparer, const struct error *error)
     pthread_cond_broadcast(&preparer->changed);
 }
 
-/* What the log takes in is to be stored, too. */
+/* The store needs space for whatever the log accepts. */
 static bool has_room(const struct preparer *preparer)
 {
     struct statvfs disk;
@@ -55,8 +55,7 @@ static bool has_room(const struct preparer *preparer)
            (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize >= wanted;
 }
 
-/* Where the disk is short the store needs the room, for what the log holds:
- * then only what is to be the next segment is kept. */
+/* On a nearly full disk the store needs the space, so only the next segment is kept. */
 static bool keeps_spare(const struct preparer *preparer, bool ready,
                         size_t spares_count)
 {
@@ -65,7 +64,7 @@ static bool keeps_spare(const struct preparer *preparer, bool ready,
     return spares_count < SPARES_MAX && has_room(preparer);
 }
 
-/* Called and returns with the mutex held; the disk is waited for without. */
+/* Called with the mutex held; releases it while it waits for the disk. */
 static void retire_one(struct preparer *preparer)
 {
     struct error error = {0};
@@ -107,14 +106,14 @@ static void make_next(struct preparer *preparer)
         .log_id = preparer->options.log_id,
         .bytes = preparer->options.segment_bytes,
     };
-    /* A leader takes nothing in without it. A follower must take what it is sent, or
+    /* A leader accepts nothing without the segment. A follower must write what it is sent, or
      * it is missing when the others need its vote. */
     bool wanted = preparer->wanted;
     pthread_mutex_unlock(&preparer->mutex);
     int rc = ERR_NO_SPACE;
     if (spare != 0 || wanted || has_room(preparer))
-        rc = segment_file_make(preparer->options.directory, &header, spare,
-                               &preparer->used, &error);
+        rc = segment_file_create(preparer->options.directory, &header, spare,
+                                 &preparer->used, &error);
     pthread_mutex_lock(&preparer->mutex);
     if (rc == 0) {
         preparer->next = header;
@@ -135,8 +134,7 @@ static void wait_for_space(struct preparer *preparer)
     pthread_cond_timedwait(&preparer->changed, &preparer->mutex, &deadline);
 }
 
-/* One thing that is to be done; called and returns with the mutex held. Returns false:
- * there is none. */
+/* Does one piece of work, with the mutex held. Returns false if there is none. */
 static bool step(struct preparer *preparer)
 {
     if (preparer->failure.code != 0)
@@ -276,7 +274,8 @@ int preparer_take(struct preparer *preparer, struct segment_header *ret,
         rc = preparer->failure.code;
         *error = preparer->failure;
     } else {
-        rc = error_set(error, ERR_CANCELLED, "no next segment before the end");
+        rc = error_set(error, ERR_CANCELLED,
+                       "the log was stopped while it waited for a segment");
     }
     pthread_mutex_unlock(&preparer->mutex);
     return rc;

@@ -5,11 +5,10 @@
  *            |                              and synced
  *            +-----------> the others are removed
  *
- * No space for the next segment is no failure: it is tried again every second
- * and whenever one retires; meanwhile preparer_no_space() says so. Too little
- * is none, BOUND_DISK_ROOM_BYTES are left to the store, unless the log writer
- * waits for the segment. Thread: the functions
- * from any; `wake` is called on the preparer's own. */
+ * A full disk is not a failure: the preparer retries every second and whenever a segment
+ * retires, and preparer_no_space() says so meanwhile. BOUND_DISK_ROOM_BYTES stay free for the
+ * store, unless the log writer waits for the segment. Thread: any; `wake` is called on the
+ * preparer's thread. */
 #ifndef POSTOFFICE_RAFT_PREPARER_H
 #define POSTOFFICE_RAFT_PREPARER_H
 
@@ -21,14 +20,14 @@ struct preparer_options {
     int directory; /* Borrowed until close. */
     uint64_t log_id;
     uint64_t segment_bytes;
-    /* Number of the next segment, and its header when it is ready already. */
+    /* The next segment's number, and its header if it is already prepared. */
     uint64_t next_number;
     const struct segment_header *next_ready; /* NULL: to be made. */
-    /* Spares found; the list is copied. */
+    /* Existing spares; the list is copied. */
     const uint64_t *spares;
     size_t spares_count;
     bool threadless; /* The owner calls preparer_work(). */
-    /* Readiness, space or trouble has changed. */
+    /* Says that readiness, space or failure has changed. */
     void (*wake)(void *context);
     void *context;
 };
@@ -36,32 +35,32 @@ struct preparer_options {
 /* Errors: ERR_IO (no thread). */
 int preparer_open(const struct preparer_options *options, struct preparer **ret,
                   struct error *error);
-/* Ends the thread; a segment that is ready stays for the next start. NULL is
- * fine. Nobody may be in preparer_take(). */
+/* Joins the thread. A prepared segment stays for the next start. No thread may be in
+ * preparer_take(). NULL is fine. */
 void preparer_close(struct preparer *preparer);
 
-/* Does what there is to do, and waits for no space. `wanted`: the log cannot go on without
+/* Does the pending work, without waiting for space. `wanted`: the log cannot continue without
  * the next segment. */
 void preparer_work(struct preparer *preparer, bool wanted);
 
-/* The next segment; waits until there is one, if there is a thread that makes it. Errors: ERR_CANCELLED (after
- * preparer_stop()), and what made the preparer fail. */
+/* Takes the next segment, and waits for it unless the preparer is threadless. Errors:
+ * ERR_CANCELLED (after preparer_stop()), or the preparer's failure. */
 int preparer_take(struct preparer *preparer, struct segment_header *ret,
                   struct error *error);
-/* Tells how much of the segment that was taken last is written, so that the next one is ready
- * in time and its making disturbs no more than it must. */
+/* Reports how much of the current segment is written, so that the next one is ready in time
+ * with the least disturbance. */
 void preparer_note_used(struct preparer *preparer, uint64_t bytes);
-/* preparer_take() waits no more; what has retired still leaves. */
+/* Ends the waiting in preparer_take(). Retired segments are still processed. */
 void preparer_stop(struct preparer *preparer);
 
-/* The segment has left the log. */
+/* Takes a segment that has left the log. */
 void preparer_retire(struct preparer *preparer, uint64_t number);
 
 bool preparer_ready(struct preparer *preparer);
 bool preparer_no_space(struct preparer *preparer);
-/* 0, or why the preparer has given up (not for lack of space). */
+/* Returns 0, or why the preparer has failed. A full disk is not a failure. */
 int preparer_failure(struct preparer *preparer, struct error *error);
-/* Segments that exist beside those of the log: the next one and spares. */
+/* Counts the segments besides those of the log: the next one and the spares. */
 size_t preparer_extra(struct preparer *preparer);
 
 #endif

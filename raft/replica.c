@@ -1,4 +1,4 @@
-/* Events on their way into the core, and committed entries on their way out. */
+/* Passes events to the core, and offers committed entries. */
 #include "raft/replica_core.h"
 
 #include "base/memory.h"
@@ -32,8 +32,8 @@ void replica_fail(struct replica *replica, int code, const char *event)
                   event, raft_strerror(code));
 }
 
-/* A new leader first commits an entry of its own term. The core's barrier will
- * do, when it wrote one. */
+/* A new leader first commits an entry of its own term. The core's barrier serves, if it wrote
+ * one. */
 static void note_leadership(struct replica *replica)
 {
     uint64_t term = raft_current_term(&replica->raft);
@@ -145,8 +145,8 @@ static uint64_t core_deadline_ms(const struct replica *replica)
                           replica->options.heartbeat_ms);
 }
 
-/* B4: whoever is left alone as a follower, after a message of a higher term,
- * would lead without a term of its own. */
+/* B4: a sole voter that is a follower, after a message of a higher term, would lead without
+ * starting a new term. */
 static void begin_term_alone(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
@@ -167,8 +167,8 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
     if (now_ms < core_deadline_ms(replica))
         return;
     replica->last_fired_ms = now_ms;
-    /* Nor does it vote for itself: its own timeout may be shorter than what it
-     * promised before it was started again. */
+    /* The promise also forbids a vote for itself. Its timeout may be shorter than what it
+     * promised before a restart. */
     if (raft_state(&replica->raft) == RAFT_FOLLOWER &&
         now_ms < replica->promise_until_ms)
         return;
@@ -208,7 +208,7 @@ void replica_persisted(struct replica *replica, uint64_t now_ms,
     tail_evict(&replica->tail, replica->raft.last_stored);
 }
 
-/* Returns up to where both the store and the log have everything. */
+/* Returns the index up to which both the store and the log are durable. */
 static uint64_t stored_index(const struct replica *replica,
                              uint64_t durable_index)
 {
@@ -218,7 +218,7 @@ static uint64_t stored_index(const struct replica *replica,
     return index < replica->handed_index ? index : replica->handed_index;
 }
 
-/* Tells the core of a snapshot at `index`, and of a log behind base_index. */
+/* Tells the core that there is a snapshot at `index`, and that the log begins after base_index. */
 static bool take_snapshot(struct replica *replica, uint64_t now_ms,
                           uint64_t index, uint64_t base_index)
 {
@@ -228,7 +228,7 @@ static bool take_snapshot(struct replica *replica, uint64_t now_ms,
     if (index <= replica->tail.base_index || change == NULL ||
         replica->raft.snapshot.installing)
         return false;
-    /* The core asserts that its last snapshot was at another index, and replaces it. */
+    /* The core asserts that its previous snapshot has another index. */
     if (replica->raft.trail.snapshot.index == index)
         replica->raft.trail.snapshot.index--;
     metadata->index = index;
@@ -247,16 +247,16 @@ static bool take_snapshot(struct replica *replica, uint64_t now_ms,
     return true;
 }
 
-bool replica_forget(struct replica *replica, uint64_t now_ms,
-                    uint64_t durable_index, uint64_t base_index)
+bool replica_compact(struct replica *replica, uint64_t now_ms,
+                     uint64_t durable_index, uint64_t base_index)
 {
     uint64_t index = stored_index(replica, durable_index);
     return base_index < index &&
            take_snapshot(replica, now_ms, index, base_index);
 }
 
-bool replica_pass(struct replica *replica, uint64_t now_ms,
-                  uint64_t durable_index, uint64_t unreadable_index)
+bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms,
+                             uint64_t durable_index, uint64_t unreadable_index)
 {
     uint64_t index = stored_index(replica, durable_index);
     return unreadable_index <= index &&
@@ -268,9 +268,8 @@ bool replica_pass(struct replica *replica, uint64_t now_ms,
 enum replica_offer replica_peek(struct replica *replica,
                                 struct entry *ret_entry)
 {
-    /* Others may commit what is not yet durable here. The store must not get
-     * ahead of the own log: after a crash the log would seem to have lost
-     * entries. */
+    /* Others may commit what is not yet durable here. The store must not get ahead of the local
+     * log, or after a crash the log would seem to have lost entries. */
     uint64_t limit = replica->commit_index < replica->raft.last_stored
                          ? replica->commit_index
                          : replica->raft.last_stored;

@@ -1,5 +1,5 @@
-/* replica.h - one member of the cluster: libraft's step core, driven by its
- * rules and behind the guard. No I/O, no clock.
+/* replica.h - one member of the cluster: libraft's step core, driven through the guard. No
+ * I/O, no clock.
  *
  *      events                                    effects, in order
  *      tick, submit, receive,    +---------+    PERSIST_VOTE  (holds the rest)
@@ -8,16 +8,14 @@
  *                                     |
  *                                     +-------> committed entries, in order
  *
- * After an event take the effects, one by one, and perform them in this order.
- * A PERSIST_VOTE holds back everything behind it until the vote is reported
- * durable: no message of a term leaves, and no entry of it is written, before
- * the term is on disk; so a crash never forgets a vote that others saw. The
- * core itself goes on meanwhile.
+ * After an event, take the effects and perform them in order. A PERSIST_VOTE holds back all
+ * later effects until the vote is reported durable. No message of a term is sent, and no entry
+ * of it is written, before the term is on disk, so a crash never forgets a vote that others
+ * saw. The core itself continues meanwhile.
  *
- * An entry counts for the commit only once it was reported durable. Committed
- * entries are offered by replica_peek(): from memory, or by index when they
- * have to be read back first.
- * Thread: the loop. Times are clock_ms() and never run back. */
+ * An entry counts towards the commit only once it is reported durable. replica_peek() offers
+ * the committed entries: from memory, or by index if they must be read from disk. Thread: the
+ * loop. Times are clock_ms() and never go back. */
 #ifndef POSTOFFICE_RAFT_REPLICA_H
 #define POSTOFFICE_RAFT_REPLICA_H
 
@@ -37,16 +35,18 @@ struct replica_options {
     size_t tail_bytes;
 };
 
-/* What is durable. */
+/* The state on disk. */
 struct replica_start {
     uint64_t now_ms;
     uint64_t term;
     uint64_t vote;
-    uint32_t promise_ms;   /* Of vote.h; a shorter one than now is no matter. */
-    struct log_base base;  /* Before the oldest entry; borrowed. */
-    struct entry *entries; /* All behind it; borrowed; payloads of CHANGEs. */
+    uint32_t
+        promise_ms; /* From vote.h. It matters only if it exceeds the election timeout. */
+    struct log_base base; /* Before the oldest entry; borrowed. */
+    struct entry *
+        entries; /* All after the base; borrowed. Only CHANGEs need payloads. */
     size_t count;
-    /* Held by the store: committed, and not offered again. */
+    /* The store has the entries up to here. They are not offered again. */
     uint64_t applied_index;
 };
 
@@ -60,7 +60,7 @@ void replica_free(struct replica *replica); /* NULL is fine. */
 /* --- Effects ------------------------------------------------------------ */
 
 enum {
-    /* Entries on their way to one member; ours hold up to 256 KiB each. */
+    /* Entries in flight to one member. Ours hold up to 256 KiB each. */
     REPLICA_WINDOW_ENTRIES = 16,
 };
 
@@ -69,23 +69,22 @@ enum replica_effect_type { REPLICA_PERSIST_VOTE, REPLICA_APPEND, REPLICA_SEND };
 struct replica_effect {
     enum replica_effect_type type;
     union {
-        /* Then replica_vote_persisted(). */
+        /* Report it with replica_vote_persisted(). */
         struct {
             uint64_t term;
             uint64_t vote;
         } vote;
-        /* Then replica_persisted(); in order. Cuts the log at the first
-         * entry's index. */
+        /* Truncates the log at the first entry's index, and appends. Report these in order with
+         * replica_persisted(). */
         struct {
             uint64_t generation;
             struct log_base base;  /* Before the first entry; a reference. */
             struct entry *entries; /* A heap array with its own references. */
             size_t count;
         } append;
-        /* May be lost. AppendEntries: the entries themselves are loaded by
-         * whoever sends; the pointers in here are not valid. The stamp goes
-         * with it: an AppendEntries has its own time, a result that of the
-         * newest one that its receiver had of that leader. */
+        /* A message, which may be lost. The sender loads the entries of an AppendEntries: the
+         * pointers in here are not valid. An AppendEntries is stamped with its own time, a
+         * result with that of the leader's newest request. */
         struct {
             uint64_t to;
             struct raft_message message;
@@ -94,13 +93,13 @@ struct replica_effect {
     };
 };
 
-/* The next one that may be performed now; the caller owns what is in it. */
+/* Returns the next effect that may be performed now. The caller owns its contents. */
 bool replica_next_effect(struct replica *replica, struct replica_effect *ret);
 void replica_effect_close(struct replica_effect *effect);
 
 /* --- Events ------------------------------------------------------------- */
 
-/* At replica_deadline_ms(), or later. */
+/* Call it at replica_deadline_ms(), or later. */
 void replica_tick(struct replica *replica, uint64_t now_ms);
 uint64_t replica_deadline_ms(const struct replica *replica);
 
@@ -108,139 +107,131 @@ uint64_t replica_deadline_ms(const struct replica *replica);
 int replica_submit(struct replica *replica, uint64_t now_ms,
                    struct buffer *command, uint64_t *ret_index);
 
-/* The vote taken last is durable. */
+/* Reports that the last PERSIST_VOTE is durable. */
 void replica_vote_persisted(struct replica *replica, uint64_t now_ms);
-/* The oldest append that was taken and not reported is durable. */
+/* Reports that the oldest outstanding APPEND is durable. */
 void replica_persisted(struct replica *replica, uint64_t now_ms,
                        uint64_t generation);
 
-/* A message of another member; every field was checked for form. `entries`
- * belong to an AppendEntries, whose own pointers are ignored; their references
- * are taken. Installing a snapshot is not for this function: its state is
- * staged first. */
+/* Takes a well-formed message of another member. `entries` belong to an AppendEntries, whose
+ * own pointers are ignored; their references are taken. InstallSnapshot is ignored: snapshots
+ * come through join.h. */
 void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
                      const struct raft_message *message,
                      const struct frame_stamp *stamp, struct entry *entries);
 
-/* Asks this voter, which must have everything that this leader has, to take
- * over at once. From now on this leader takes no commands and has no lease; if
- * it still leads after an election timeout it does again, the lease once an
- * entry of after is committed. Errors: ERR_NOT_LEADER, ERR_BUSY (it has not
- * everything), ERR_NOT_FOUND (no such voter). */
+/* Asks this voter, which must have the whole log, to take over at once. From now on this leader
+ * accepts no commands and has no lease. If it still leads after an election timeout it accepts
+ * commands again, and regains the lease once a later entry is committed. Errors:
+ * ERR_NOT_LEADER, ERR_BUSY (the voter lacks entries), ERR_NOT_FOUND (no such voter). */
 int replica_transfer(struct replica *replica, uint64_t now_ms, uint64_t to);
 
 /* --- Members ------------------------------------------------------------ */
 
 struct replica_newcomer {
-    uint64_t id; /* Of this life: incarnation << 16 | node id. */
+    uint64_t id; /* Its Raft id: incarnation << 16 | node id. */
     const char *address;
-    bool empty;        /* It waits for a copy of the state. */
-    bool damaged;      /* What it has is damaged: it is to be removed. */
-    uint64_t asked_ms; /* When it came with this question. */
+    bool empty;        /* It waits for a snapshot. */
+    bool damaged;      /* It asks to be removed. */
+    uint64_t asked_ms; /* When its request arrived. */
 };
 
-/* Every member knows how members change. False at first. */
+/* Says whether all members support membership changes. False at first. */
 void replica_allow_changes(struct replica *replica, bool allowed);
 
-/* A node asks to be a member, or to be found at this address. 0: it is one, by
- * a committed configuration, at this address; a learner at first, which
- * becomes a voter by itself once it has everything. A member that is not empty
- * hears 0 even while nothing can be committed, not even its new address (it asks
- * again): others may be able to go on only once it has got a copy of the state.
- * Errors, with words:
- * ERR_NOT_LEADER; ERR_BUSY (a change is under way, or it is not known yet
- * whether its former life is gone, or whether this node still leads: ask again);
- * ERR_NOT_FOUND (this life was removed, as it may have wished, or replaced, or has
- * lost what it had;
- * a majority has followed this leader since it was asked); ERR_CONFLICT (refused);
- * ERR_VERSION (changes are not allowed); ERR_INVALID. */
+/* Handles a node that asks to be a member at this address. Returns 0 once a committed
+ * configuration says so. A new member is a learner, and becomes a voter when it has caught up.
+ * A member that is not empty gets 0 even while nothing can be committed, not even its new
+ * address: the others may need it to get a snapshot first. Errors:
+ *     ERR_BUSY       ask again: a change is in progress, the former incarnation may still be
+ *                    alive, or this node may no longer lead
+ *     ERR_NOT_FOUND  this incarnation was removed or replaced, or has lost its data; a majority
+ *                    has confirmed this leader since the request
+ *     ERR_CONFLICT   the node is refused
+ *     ERR_VERSION    changes are not allowed
+ *     ERR_NOT_LEADER, ERR_INVALID */
 int replica_admit(struct replica *replica, uint64_t now_ms,
                   const struct replica_newcomer *newcomer, struct error *error);
 
-/* Removes a node. 0: it is gone, by a committed configuration. Errors, with
- * words: ERR_NOT_LEADER; ERR_BUSY (ask again); ERR_NOT_FOUND (no such member:
- * after ERR_BUSY this means that it is gone, too); ERR_CONFLICT (it leads, is
- * the last voter, or too few voters would be there without it); ERR_VERSION.
- */
+/* Removes a node. Returns 0 once that is committed. Errors: ERR_NOT_LEADER; ERR_BUSY (ask
+ * again); ERR_NOT_FOUND (no such member; after ERR_BUSY it means success); ERR_CONFLICT (it
+ * leads, is the last voter, or too few voters would be up without it); ERR_VERSION. */
 int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id,
                    struct error *error);
 
-/* The point behind entry `index`, as a copy of the state at that index begins.
- * The caller gets a reference of the configuration. False: the log does not
- * reach back so far, or not so far ahead. */
+/* Gets the log's base for a snapshot at `index`, with a reference to the configuration. Returns
+ * false if the log does not have that entry, or it is not committed. */
 bool replica_base_at(const struct replica *replica, uint64_t index,
                      struct log_base *ret);
 
-/* --- The log's beginning ------------------------------------------------ */
+/* --- Compaction --- */
 
-/* The store holds everything up to durable_index, and the log may forget what
- * is at or below base_index. False: not now; then the log must keep it. */
-bool replica_forget(struct replica *replica, uint64_t now_ms,
-                    uint64_t durable_index, uint64_t base_index);
-/* The same for an entry that cannot be read. It may be the store's last one: a leader that
- * needs the member which lacks it commits no further one. */
-bool replica_pass(struct replica *replica, uint64_t now_ms,
-                  uint64_t durable_index, uint64_t unreadable_index);
-/* The entry behind which the log begins, as it may be sent. */
+/* Forgets the entries up to base_index, given that the store has those up to durable_index.
+ * Returns false if the log must still keep them. */
+bool replica_compact(struct replica *replica, uint64_t now_ms,
+                     uint64_t durable_index, uint64_t base_index);
+/* Does the same for an unreadable entry. That may be the store's last one, because a leader
+ * that needs the member which lacks it cannot commit another. */
+bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms,
+                             uint64_t durable_index, uint64_t unreadable_index);
+/* Returns the index after which entries can be sent. */
 uint64_t replica_base_index(const struct replica *replica);
-/* Up to where no member needs the log any more, as this leader knows: nobody
- * may forget what is behind it, or somebody could only be rebuilt. UINT64_MAX:
- * there is no other. */
+/* Returns the index after which some member still needs the log, as this leader knows it.
+ * UINT64_MAX: there is no other member. */
 uint64_t replica_keep_index(const struct replica *replica);
 
 /* --- Committed entries -------------------------------------------------- */
 
 enum replica_offer {
     REPLICA_NOTHING,
-    REPLICA_ENTRY,  /* *ret_entry, borrowed until the next event. */
+    REPLICA_ENTRY,  /* *ret_entry is borrowed until the next event. */
     REPLICA_ABSENT, /* ret_entry->index must be read from the log. */
 };
 
-/* The entry after the last one handed over, if it is committed and durable
- * here. Barriers and changes of membership
- * in memory are passed over; those read back the caller passes over. */
+/* Offers the entry after the last one that was handed over, if it is committed and durable
+ * here. Skips barriers and CHANGEs in memory; the caller skips those that it reads from disk. */
 enum replica_offer replica_peek(struct replica *replica,
                                 struct entry *ret_entry);
-/* That entry was handed over, or passed over. */
+/* Advances past the offered entry. */
 void replica_handed(struct replica *replica);
 
 /* --- State -------------------------------------------------------------- */
 
-/* The term in which this node leads with its own barrier committed and
- * everything before it handed over; 0: it does not. */
+/* Returns the term in which this node leads, once its barrier is committed and handed over;
+ * else 0. */
 uint64_t replica_leading(const struct replica *replica);
 
-/* Until when (as now_ms) no other member can have been elected; 0: unknown.
- * Only while replica_leading(). UINT64_MAX for a sole voter. */
+/* Returns until when no other member can be elected. That is 0 unless replica_leading(), and
+ * UINT64_MAX for a sole voter. */
 uint64_t replica_lease_until_ms(const struct replica *replica, uint64_t now_ms);
 
-/* Whether a majority has answered requests that this leader sent after that time:
- * then what its log says about the members held at that time. */
+/* Returns whether a majority has answered requests that this leader sent after that time. Then
+ * its configuration was the current one at that time. */
 bool replica_led_at(const struct replica *replica, uint64_t time_ms);
 
-/* An entry in memory, borrowed until the next event; NULL: read it from the
- * log. */
+/* Returns an entry from memory, borrowed until the next event, or NULL if it must be read from
+ * disk. */
 const struct entry *replica_entry(const struct replica *replica,
                                   uint64_t index);
-/* Whether the log still has this one, which was read from it earlier. */
+/* Returns whether the log still has this entry, which was read from it earlier. */
 bool replica_has(const struct replica *replica, const struct entry *entry);
-/* 0: unknown. */
+/* Returns 0 if the term is unknown. */
 uint64_t replica_term_of(const struct replica *replica, uint64_t index);
 
 struct replica_member {
     uint64_t id;
     const char *address; /* Borrowed until the next event. */
     bool voter;
-    uint64_t match_index; /* As the leader knows it; 0 elsewhere. */
-    /* When something of Raft last came from it, by the clock of the events;
-     * 0: not since this replica began. Of itself: the last event. */
+    uint64_t match_index; /* As the leader knows it; 0 on a follower. */
+    /* When its last Raft message came; 0: none since the start. For this node, the time of the
+     * last event. */
     uint64_t heard_ms;
 };
-/* How many there are by the newest configuration, and each of them. */
+/* Return the number of members in the newest configuration, and one of them. */
 unsigned replica_members(const struct replica *replica);
 struct replica_member replica_member(const struct replica *replica,
                                      unsigned number);
-/* The index of that configuration; 0: none. */
+/* Returns the index of that configuration; 0: none. */
 uint64_t replica_configuration(const struct replica *replica);
 
 struct replica_status {
@@ -252,14 +243,14 @@ struct replica_status {
     uint64_t persisted_index;
     uint64_t handed_index;
     bool sole_voter;
-    bool transferring; /* No commands are taken meanwhile. */
-    /* For a moment no command should be submitted, so that a learner can get
-     * everything; it ends with an event, at the deadline at the latest. */
+    bool transferring; /* No commands are accepted meanwhile. */
+    /* Submit no commands for a moment, so that a learner can catch up. The pause ends at the
+     * deadline at the latest. */
     bool pausing;
 };
 struct replica_status replica_status(const struct replica *replica);
 
-/* 0, or why this node must stop: the core has refused an event. */
+/* Returns 0, or why this node must stop: the core has refused an event. */
 int replica_failure(const struct replica *replica, struct error *error);
 
 #endif

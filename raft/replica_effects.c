@@ -1,5 +1,4 @@
-/* What is to be done outside, in order: a queue, filled from what the core has
- * changed. */
+/* The queue of effects, which is filled from the core's updates. */
 #include "raft/replica_core.h"
 
 #include "base/memory.h"
@@ -86,8 +85,8 @@ void replica_drop_effects(struct replica *replica)
 
 /* --- The core's update -------------------------------------------------- */
 
-/* The core's entry together with what came along with it. Entries that the
- * core made itself (its barrier) are copied. */
+/* Joins the core's entry with the payload that came with the event. Copies entries that the
+ * core has made itself (its barrier). */
 static struct entry own_entry(struct replica *replica, uint64_t index,
                               const struct raft_entry *raw)
 {
@@ -101,7 +100,7 @@ static struct entry own_entry(struct replica *replica, uint64_t index,
     bool brought =
         first != NULL && raw >= first && raw < first + replica->incoming_count;
     struct entry *source = brought ? &replica->incoming[raw - first] : NULL;
-    /* A CHANGE has a buffer of its own: it outlives its neighbours. */
+    /* A CHANGE needs a buffer of its own, because it outlives its neighbours. */
     if (brought && (entry.type != ENTRY_CHANGE ||
                     source->buffer->length == source->payload.length)) {
         entry.buffer = source->buffer;
@@ -174,7 +173,7 @@ static void take_message(struct replica *replica,
         return;
     struct raft_message *copy = &effect->send.message;
     *copy = *message;
-    /* They point into the core and live only until its next step. */
+    /* The pointers lead into the core, and are valid only until its next step. */
     copy->server_address = NULL;
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
@@ -188,8 +187,8 @@ static void take_message(struct replica *replica,
         stamp_result(replica, effect);
         break;
     case RAFT_REQUEST_VOTE:
-        /* The core would go on disturbing in later terms, when there may be
-         * a leader that nobody has asked. */
+        /* The core would also disrupt in later terms, which may have a leader that has not
+         * allowed it. */
         if (copy->request_vote.term != replica->disrupt_term)
             copy->request_vote.disrupt_leader = false;
         break;
@@ -215,7 +214,7 @@ static void take_messages(struct replica *replica,
 void replica_take_update(struct replica *replica,
                          const struct raft_update *update)
 {
-    /* The state is staged before such a message is stepped. */
+    /* The core never gets an InstallSnapshot. */
     assert((update->flags & (RAFT_UPDATE_SNAPSHOT)) == 0);
     if (update->flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR))
         replica_push_vote(replica);

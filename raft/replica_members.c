@@ -1,9 +1,8 @@
-/* Changes of members: which one comes next is decided in membership.c, here it
- * is submitted, by the rules for one.
+/* Submits the membership changes that membership.c decides on, one at a time.
  *
  *     asked --> decided --> CHANGE in the log --> committed --> asked again: 0
  *
- * Whoever asks does so until it gets its answer, of whichever leader. */
+ * The caller repeats its request, to whichever node leads, until it gets a final answer. */
 #include "raft/membership.h"
 #include "raft/replica_core.h"
 
@@ -12,15 +11,15 @@
 #include <stdlib.h>
 
 enum {
-    /* Of an election timeout: clients hardly notice, and a learner that was
-     * nearly there gets what was under way. With a slow disk it may be in vain:
+    /* The first pause is this part of an election timeout: clients hardly notice, and a learner
+     * that has nearly caught up gets the entries in flight. If that fails, as on a slow disk,
      * the next pause is twice as long, up to an election timeout. */
     PAUSE_PART = 8,
-    /* In election timeouts. */
+    /* Election timeouts between pauses. */
     PAUSE_EVERY = 5,
 };
 
-/* --- What came from whom ------------------------------------------------ */
+/* --- Contacts --- */
 
 static const struct raft_server *server_of(const struct replica *replica,
                                            uint64_t id)
@@ -42,7 +41,7 @@ static struct replica_contact *find_contact(const struct replica *replica,
     return NULL;
 }
 
-/* A place for one more, perhaps of a member that has left. NULL: none. */
+/* Returns a free slot, or that of a former member, or NULL. */
 static struct replica_contact *new_contact(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->contacts_count; i++)
@@ -85,7 +84,7 @@ uint64_t replica_heard_ms(const struct replica *replica, uint64_t id)
 
 /* --- Submitting --------------------------------------------------------- */
 
-/* Whether one may be submitted now. */
+/* Returns whether a CHANGE may be submitted now. */
 static bool may_change(const struct replica *replica)
 {
     return replica->leader_term != 0 && !replica->transferring &&
@@ -119,18 +118,18 @@ static int submit(struct replica *replica,
     rc = replica_submit_entry(replica, ENTRY_CHANGE, payload, &index);
     if (rc != 0)
         buffer_unref(payload);
-    return error_set(error, ERR_BUSY, "a change of members is under way");
+    return error_set(error, ERR_BUSY, "a membership change is in progress");
 }
 
-/* --- Asked for ---------------------------------------------------------- */
+/* --- Requests --- */
 
 void replica_allow_changes(struct replica *replica, bool allowed)
 {
     replica->changes_allowed = allowed;
 }
 
-/* What is known now; the caller frees `members`. */
-static struct membership survey(const struct replica *replica)
+/* Collects what the leader knows. The caller frees `members`. */
+static struct membership leader_view(const struct replica *replica)
 {
     unsigned count = replica_members(replica);
     struct replica_member *members = memory_new(count * sizeof *members);
@@ -157,11 +156,12 @@ static int check_leader(struct replica *replica, uint64_t now_ms,
     return 0;
 }
 
-static int check_quiet(const struct replica *replica, struct error *error)
+static int check_no_change(const struct replica *replica, struct error *error)
 {
     return may_change(replica)
                ? 0
-               : error_set(error, ERR_BUSY, "a change of members is under way");
+               : error_set(error, ERR_BUSY,
+                           "a membership change is in progress");
 }
 
 static int carry_out(struct replica *replica,
@@ -184,26 +184,26 @@ int replica_admit(struct replica *replica, uint64_t now_ms,
     int rc = check_leader(replica, now_ms, error);
     if (rc != 0)
         return rc;
-    struct membership now = survey(replica);
+    struct membership now = leader_view(replica);
     rc = membership_admit(&now, newcomer, &change, error);
     free((void *)now.members);
-    /* A voter that needs a copy may be needed to commit anything at all, its own
-     * new address included. */
+    /* A voter that needs a snapshot may be needed to commit anything at all, even its own new
+     * address. */
     if (rc == 0 && !newcomer->empty && !newcomer->damaged &&
         (change.kind == MEMBERSHIP_KEEP || !may_change(replica)))
         return 0;
-    int quiet = check_quiet(replica, error);
+    int quiet = check_no_change(replica, error);
     if (quiet != 0)
         return quiet;
-    /* Who hears that it is no member gives up what it has: a leader that stood
-     * still must not say so from a log that others have gone beyond. */
+    /* A node that is told that it was removed gives up its data. So a leader that was paused
+     * must not answer from a stale log. */
     if (rc == ERR_NOT_FOUND && !replica_led_at(replica, newcomer->asked_ms))
         return error_set(error, ERR_BUSY,
                          "it is not known yet whether this node still leads");
     return rc == 0 ? carry_out(replica, &change, error) : rc;
 }
 
-/* By a configuration that the log still has. */
+/* Searches the configurations that the log still has. */
 static bool was_member(const struct replica *replica, uint32_t node_id)
 {
     bool found = false;
@@ -224,10 +224,10 @@ int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id,
     struct membership_change change;
     int rc = check_leader(replica, now_ms, error);
     if (rc == 0)
-        rc = check_quiet(replica, error);
+        rc = check_no_change(replica, error);
     if (rc != 0)
         return rc;
-    struct membership now = survey(replica);
+    struct membership now = leader_view(replica);
     rc = membership_remove(&now, node_id, &change, error);
     free((void *)now.members);
     if (rc == ERR_NOT_FOUND && was_member(replica, node_id)) {
@@ -239,7 +239,7 @@ int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id,
 
 /* --- Promotion ---------------------------------------------------------- */
 
-/* It lacks only what is under way, which under load is always something. */
+/* Pauses for a learner that lacks only the entries in flight. Under load there always are some. */
 static void pause_for(struct replica *replica, uint64_t match_index)
 {
     uint64_t timeout = replica->options.election_timeout_ms;
@@ -276,7 +276,7 @@ void replica_promote(struct replica *replica, uint64_t id)
     (void)submit(replica, &change, &error);
 }
 
-/* --- For copies of the state -------------------------------------------- */
+/* --- For snapshots --- */
 
 bool replica_base_at(const struct replica *replica, uint64_t index,
                      struct log_base *ret)

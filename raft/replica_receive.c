@@ -1,12 +1,12 @@
-/* Messages of other members on their way to the core, past the guard. */
+/* Passes other members' messages through the guard to the core. */
 #include "raft/replica_core.h"
 
 #include "base/memory.h"
 
 #include <stdlib.h>
 
-/* A copy of what the configuration has: a CHANGE in the message itself may free
- * that before the core has done with it. */
+/* Returns a copy, because a CHANGE in the message may free the configuration while the core
+ * uses the address. */
 static char *address_of(const struct replica *replica, uint64_t id)
 {
     const struct raft_configuration *configuration =
@@ -54,7 +54,7 @@ static void settle_before(struct replica *replica,
         replica_settle(replica, pending);
 }
 
-/* The entries of `piece`, at least one, in one step. */
+/* Steps the entries of `piece`, at least one, together. */
 static void step_piece(struct replica *replica, uint64_t now_ms,
                        const struct raft_message *message,
                        const struct raft_append_entries *piece,
@@ -118,8 +118,8 @@ static void receive_entries(struct replica *replica, uint64_t now_ms,
     free(raw);
 }
 
-/* The time cannot be later than now, whatever the other one says; nor is its
- * promise worth more than this node's own. */
+/* Extends the lease. Ignores a time in the future, and caps the follower's promise at this
+ * node's own. */
 static void note_answer(struct replica *replica, uint64_t now_ms,
                         const struct raft_message *message,
                         const struct frame_stamp *stamp)
@@ -154,7 +154,7 @@ static void receive_vote(struct replica *replica, uint64_t now_ms,
         step_message(replica, now_ms, message);
 }
 
-/* Connections overtake each other: the newest request counts. */
+/* Only the newest request counts, because channels overtake each other. */
 static void note_request(struct replica *replica, uint64_t now_ms,
                          const struct raft_message *message,
                          const struct frame_stamp *stamp)
@@ -170,8 +170,8 @@ static void note_request(struct replica *replica, uint64_t now_ms,
     replica->followed_stamp = *stamp;
 }
 
-/* Whoever follows a leader gives its vote to nobody, unless the leader itself
- * asked for that. The core forgets this at a restart. */
+/* A follower of a live leader votes for nobody, unless that leader asked for the election. The
+ * core forgets this at a restart. */
 static bool may_vote(const struct replica *replica, uint64_t now_ms,
                      const struct raft_message *message)
 {
@@ -187,8 +187,7 @@ static struct raft_server *own_server(struct raft *raft)
     return NULL;
 }
 
-/* A learner is always a follower; the core has it follow its last leader for
- * ever. */
+/* The core would let a learner follow its last leader for ever, and never vote (B10). */
 static void receive_vote_request(struct replica *replica, uint64_t now_ms,
                                  struct raft_message *message)
 {
@@ -204,7 +203,7 @@ static void receive_vote_request(struct replica *replica, uint64_t now_ms,
         own->role = RAFT_VOTER;
     }
     step_message(replica, now_ms, message);
-    /* Such a message changes no configuration: it is still there. */
+    /* A vote request changes no configuration, so `own` is still valid. */
     if (own != NULL)
         own->role = role;
 }
@@ -267,7 +266,7 @@ void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
             receive_timeout_now(replica, now_ms, &copy);
             break;
         case RAFT_INSTALL_SNAPSHOT:
-            break; /* Stepped only once its state is here. */
+            break; /* Snapshots come through join.h. */
         }
     }
     drop_entries(message, entries);

@@ -1,4 +1,4 @@
-/* How a replica begins with what is on disk, and how it ends. */
+/* Starts a replica from the state on disk, and frees it. */
 #include "raft/replica_core.h"
 
 #include "base/memory.h"
@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Terms and configurations of what is on disk. */
+/* Loads the log's terms and configurations. */
 static void load_log(struct replica *replica, const struct replica_start *start)
 {
     tail_init(&replica->tail, start->base.index, start->base.term,
@@ -23,8 +23,8 @@ static void load_log(struct replica *replica, const struct replica_start *start)
     }
 }
 
-/* A sole voter starts in a new term, in which it has voted for itself. The state
- * of another member may be of a later term than this one has voted in. */
+/* A sole voter starts in a new term and votes for itself. A snapshot may have a later term than
+ * the vote file. */
 static int start_term(struct replica *replica,
                       const struct replica_start *start, uint64_t *ret_term,
                       uint64_t *ret_vote)
@@ -55,8 +55,7 @@ static int start_term(struct replica *replica,
     return 0;
 }
 
-/* To the core, what the store holds is a snapshot, and the entries up to there
- * are its trail. */
+/* The core sees the store as a snapshot, and the entries up to there as its trail. */
 static int start_core(struct replica *replica,
                       const struct replica_start *start)
 {
@@ -120,9 +119,8 @@ int replica_new(const struct replica_options *options,
     raft_set_election_timeout(&replica->raft, options->election_timeout_ms);
     raft_set_heartbeat_timeout(&replica->raft, options->heartbeat_ms);
     raft_set_pre_vote(&replica->raft, true);
-    /* To the core a member that is too far behind installs a snapshot. It comes
-     * back with the state of another at any time: so the core is to look at
-     * what it has again and again. */
+    /* The core thinks that a member which is too far behind installs a snapshot. That member
+     * may return with one at any time, so the core must keep probing it. */
     raft_set_install_snapshot_timeout(&replica->raft,
                                       options->election_timeout_ms);
     raft_set_max_inflight_entries(&replica->raft, REPLICA_WINDOW_ENTRIES);

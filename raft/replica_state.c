@@ -1,4 +1,4 @@
-/* What a replica tells about itself, its lease, and giving leadership away. */
+/* A replica's status, its lease, and leadership transfer. */
 #include "raft/replica_core.h"
 
 #include <assert.h>
@@ -11,9 +11,8 @@ uint64_t replica_leading(const struct replica *replica)
     return leading ? replica->leader_term : 0;
 }
 
-/* While another may be elected out of turn nothing is promised. That ends
- * when an entry is committed that it lacks: it was asked only for a log of
- * just the length of then, and is not elected with that any more. */
+/* There is no lease while the target of a transfer can be elected. That ends when an entry is
+ * committed that the target lacked: the log it was chosen with can no longer win. */
 uint64_t replica_lease_until_ms(const struct replica *replica, uint64_t now_ms)
 {
     const struct raft_configuration *configuration =
@@ -34,7 +33,7 @@ bool replica_led_at(const struct replica *replica, uint64_t time_ms)
                           replica->raft.id) > time_ms;
 }
 
-/* --- Giving leadership away --------------------------------------------- */
+/* --- Leadership transfer --- */
 
 int replica_transfer(struct replica *replica, uint64_t now_ms, uint64_t to)
 {
@@ -44,7 +43,7 @@ int replica_transfer(struct replica *replica, uint64_t now_ms, uint64_t to)
         return ERR_NOT_LEADER;
     if (raft_match_index(&replica->raft, to, &match) != 0)
         return ERR_NOT_FOUND;
-    /* With more to send the core may ask and submit in the wrong order. */
+    /* With entries still to send, the core might send them and TimeoutNow in the wrong order. */
     if (match != replica->tail.last_index)
         return ERR_BUSY;
     event.transfer.server_id = to;
@@ -107,9 +106,9 @@ struct replica_member replica_member(const struct replica *replica,
     };
 }
 
-/* This node counts as well: the others may commit what its own disk has not
- * got yet, and it asks them for that after a crash. One less, since the core
- * sends only what stands behind an entry that it still has. */
+/* This node counts, too: the others may commit what its own disk lacks, and after a crash it
+ * needs that from them. Subtracts one, because the core sends only entries whose predecessor it
+ * still has. */
 uint64_t replica_keep_index(const struct replica *replica)
 {
     uint64_t least = UINT64_MAX;

@@ -16,20 +16,22 @@
 #include <time.h>
 
 enum {
-    NAMES = 100, /* Of a certificate, in a sentence. */
+    NAMES = 100, /* Space for a certificate's names in an error. */
     /* Records under one key. AES-GCM is safe for some 2^24 (RFC 8446, section
      * 5.5), and a connection may live for years. */
-    RECORDS_A_KEY = 256 * 1024,
+    RECORDS_PER_KEY = 256 * 1024,
 };
 
 struct secure {
     SSL *ssl;
-    char host[ENDPOINT_HOST]; /* Whom it dials; empty: it listens. */
-    struct tls_bytes bytes;   /* Its input is what secure_feed() has lent. */
+    char host
+        [ENDPOINT_HOST];    /* The dialed host; empty on the listener's side. */
+    struct tls_bytes bytes; /* Its input is what secure_feed() has lent. */
     uint8_t early[SECURE_EARLY];
     size_t early_length;
-    unsigned records;         /* Written under this key. */
-    struct error certificate; /* Why the other side's was refused. */
+    unsigned records; /* Written with the current key. */
+    struct error
+        certificate; /* Why the other side's certificate was refused. */
 };
 
 /* --- Certificates ------------------------------------------------------- */
@@ -56,7 +58,7 @@ static void add_general_name(char *names, const GENERAL_NAME *name)
         add_name(names, text, strlen(text));
 }
 
-/* What it is for, as a list for people. */
+/* Lists the certificate's names for an error text. */
 static void list_names(X509 *certificate, char names[NAMES])
 {
     GENERAL_NAMES *alternatives =
@@ -72,9 +74,8 @@ static void list_names(X509 *certificate, char names[NAMES])
         snprintf(names, NAMES, "nobody");
 }
 
-/* "*.nodes" for "one.nodes". OpenSSL takes it for a certificate of a whole top-level
- * domain, but here an authority signs for one cluster alone, and Kubernetes has such
- * names. */
+/* Matches "*.nodes" against "one.nodes". OpenSSL refuses a wildcard for a whole top-level
+ * domain, but here an authority signs for only one cluster, and Kubernetes has such names. */
 static bool is_below(const GENERAL_NAME *name, const char *host, size_t length)
 {
     const char *dot = memchr(host, '.', length);
@@ -104,7 +105,7 @@ static bool is_for_name(X509 *certificate, const char *host)
     size_t length = strlen(host);
     if (length > 1 && host[length - 1] == '.')
         length--;
-    /* For OpenSSL one at the beginning means any name below. */
+    /* OpenSSL would take a leading dot for any subdomain. */
     return host[0] != '.' &&
            (X509_check_host(certificate, host, length, 0, NULL) == 1 ||
             has_short_wildcard(certificate, host, length));
@@ -133,7 +134,7 @@ static int refuse_chain(X509_STORE_CTX *chain, struct error *error)
         names, X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain)));
 }
 
-/* Called for each certificate of the chain, the other side's own at last. */
+/* OpenSSL calls this for each certificate of the chain, the peer's own last. */
 static int on_certificate(int sound, X509_STORE_CTX *chain)
 {
     const SSL *ssl =
@@ -176,12 +177,12 @@ int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret,
     SSL_CTX_set_ciphersuites(tls, "TLS_AES_128_GCM_SHA256:"
                                   "TLS_AES_256_GCM_SHA384:"
                                   "TLS_CHACHA20_POLY1305_SHA256");
-    /* Each connection checks the certificates anew. */
+    /* Without resumption, each connection checks the certificates. */
     SSL_CTX_set_num_tickets(tls, 0);
     SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                        on_certificate);
-    /* An authority of the file need not be a root, which may sign for others, too. */
+    /* An authority in the file need not be a root, which might sign for others, too. */
     X509_STORE_set_flags(SSL_CTX_get_cert_store(tls),
                          X509_V_FLAG_PARTIAL_CHAIN);
     int rc = certificate_use(tls, files->certificate, files->key, error);
@@ -215,7 +216,7 @@ static int try_as(SSL_CTX *tls, const char *purpose, struct error *error)
     if (chain == NULL ||
         X509_STORE_CTX_init(chain, SSL_CTX_get_cert_store(tls),
                             SSL_CTX_get0_certificate(tls), between) != 1)
-        abort(); /* For lack of a few bytes of memory. */
+        abort(); /* Out of memory. */
     X509_STORE_CTX_set_default(chain, purpose);
     int rc = X509_verify_cert(chain) == 1 ? 0 : refuse_chain(chain, error);
     X509_STORE_CTX_free(chain);
@@ -276,10 +277,9 @@ struct slice secure_output(struct secure *secure)
     return output;
 }
 
-/* --- Plain bytes -------------------------------------------------------- */
+/* --- Plaintext --- */
 
-/* Alerts by which a certificate is refused: 42 to 48, 116 (RFC 8446, section
- * 6.2). */
+/* Returns whether the alert refuses a certificate: 42 to 48, or 116 (RFC 8446, section 6.2). */
 static bool refuses_certificate(int reason)
 {
     int alert = reason - SSL_AD_REASON_OFFSET;
@@ -287,11 +287,11 @@ static bool refuses_certificate(int reason)
            alert == TLS13_AD_CERTIFICATE_REQUIRED;
 }
 
-/* Why OpenSSL does not go on. */
+/* Translates OpenSSL's error. */
 static int explain(struct secure *secure, int kind, struct error *error)
 {
     int reason = ERR_GET_REASON(ERR_peek_error());
-    const char *words = ERR_reason_error_string(ERR_peek_error());
+    const char *text = ERR_reason_error_string(ERR_peek_error());
     ERR_clear_error();
     if (kind == SSL_ERROR_ZERO_RETURN)
         return error_set(error, ERR_END, "it has ended the connection");
@@ -303,11 +303,11 @@ static int explain(struct secure *secure, int kind, struct error *error)
         return error_set(error, ERR_CONFLICT,
                          "it does not accept this node's certificate (%s): its "
                          "log says why",
-                         words);
+                         text);
     if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
         return error_set(error, ERR_CONFLICT, "it shows no certificate");
     return error_set(error, ERR_INVALID, "TLS: %s",
-                     words != NULL ? words : "the connection is broken");
+                     text != NULL ? text : "the connection is broken");
 }
 
 bool secure_is_drained(const struct secure *secure)
@@ -327,7 +327,7 @@ int secure_write(struct secure *secure, struct slice plain, struct error *error)
     while (plain.length > 0) {
         size_t length =
             plain.length < SECURE_RECORD ? plain.length : SECURE_RECORD;
-        if (++secure->records == RECORDS_A_KEY) {
+        if (++secure->records == RECORDS_PER_KEY) {
             secure->records = 0;
             SSL_key_update(secure->ssl, SSL_KEY_UPDATE_NOT_REQUESTED);
         }

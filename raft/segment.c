@@ -97,7 +97,7 @@ bool segment_fits(const struct segment_cursor *cursor, size_t payload_length)
            record_size(payload_length) <= room - SEGMENT_MARK_ROOM;
 }
 
-/* A batch begins where the one before has ended. */
+/* A new batch begins after a record that ends one. */
 static uint32_t batch_of_next(const struct segment_cursor *cursor)
 {
     return cursor->batch_ended ? cursor->batch + 1 : cursor->batch;
@@ -159,10 +159,10 @@ bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER],
     return true;
 }
 
-/* The record at the cursor, whose header is good and continues the one before. */
-static bool look_at_record(const struct segment_cursor *cursor,
-                           struct slice bytes, struct record *ret,
-                           struct slice *ret_payload, uint64_t *ret_checksum)
+/* Decodes the record at the cursor, if its header is valid and continues the chain. */
+static bool peek_record(const struct segment_cursor *cursor, struct slice bytes,
+                        struct record *ret, struct slice *ret_payload,
+                        uint64_t *ret_checksum)
 {
     uint64_t chain;
     uint64_t room = cursor->bytes - cursor->offset;
@@ -177,14 +177,14 @@ static bool look_at_record(const struct segment_cursor *cursor,
     return true;
 }
 
-/* The same, wholly good. */
+/* Does the same, checks the payload, and advances the cursor. */
 static bool take_record(struct segment_cursor *cursor, struct slice bytes,
                         struct record *ret, struct slice *ret_payload)
 {
     struct record record;
     struct slice payload;
     uint64_t checksum;
-    if (!look_at_record(cursor, bytes, &record, &payload, &checksum) ||
+    if (!peek_record(cursor, bytes, &record, &payload, &checksum) ||
         entry_checksum(payload) != record.payload_checksum)
         return false;
     *ret = record;
@@ -198,15 +198,15 @@ bool segment_skip(struct segment_cursor *cursor, struct slice bytes,
 {
     struct slice payload;
     uint64_t checksum;
-    if (!look_at_record(cursor, bytes, ret, &payload, &checksum))
+    if (!peek_record(cursor, bytes, ret, &payload, &checksum))
         return false;
     cursor_pass(cursor, ret, checksum);
     return true;
 }
 
 /* Tries every other value of every byte. */
-static bool mend_bytes(uint8_t *bytes, size_t length, uint64_t checksum,
-                       uint64_t seed)
+static bool repair_bytes(uint8_t *bytes, size_t length, uint64_t checksum,
+                         uint64_t seed)
 {
     for (size_t i = 0; i < length; i++) {
         uint8_t found = bytes[i];
@@ -220,8 +220,8 @@ static bool mend_bytes(uint8_t *bytes, size_t length, uint64_t checksum,
     return false;
 }
 
-/* The header's own checksum may be what is wrong. */
-static bool mend_header(uint64_t seed, uint8_t *header)
+/* The wrong byte may be in the header's checksum itself. */
+static bool repair_header(uint64_t seed, uint8_t *header)
 {
     uint64_t stored = get_u64(header + HEADER_CHECKSUM);
     uint64_t checksum = header_checksum(seed, header);
@@ -229,13 +229,13 @@ static bool mend_header(uint64_t seed, uint8_t *header)
     while (differs != 0 && (differs & 0xff) == 0)
         differs >>= 8;
     if (differs > 0xff)
-        return mend_bytes(header + HEADER_CHAIN, RECORD_HEADER - HEADER_CHAIN,
-                          stored, seed);
+        return repair_bytes(header + HEADER_CHAIN, RECORD_HEADER - HEADER_CHAIN,
+                            stored, seed);
     put_u64(header + HEADER_CHECKSUM, checksum);
     return differs != 0;
 }
 
-bool segment_mend(const struct segment_cursor *cursor, uint8_t *bytes)
+bool segment_repair(const struct segment_cursor *cursor, uint8_t *bytes)
 {
     struct record record;
     struct slice payload;
@@ -243,12 +243,12 @@ bool segment_mend(const struct segment_cursor *cursor, uint8_t *bytes)
     if (cursor->bytes - cursor->offset < RECORD_HEADER)
         return false;
     uint8_t *header = bytes + cursor->offset;
-    if (!look_at_record(cursor, slice_of(bytes, cursor->bytes), &record,
-                        &payload, &checksum))
-        return mend_header(cursor->seed, header);
-    return record.length <= SEGMENT_MEND_BYTES &&
-           mend_bytes(header + RECORD_HEADER, record.length,
-                      record.payload_checksum, 0);
+    if (!peek_record(cursor, slice_of(bytes, cursor->bytes), &record, &payload,
+                     &checksum))
+        return repair_header(cursor->seed, header);
+    return record.length <= SEGMENT_REPAIR_BYTES &&
+           repair_bytes(header + RECORD_HEADER, record.length,
+                        record.payload_checksum, 0);
 }
 
 enum segment_verdict segment_next(struct segment_cursor *cursor,

@@ -22,18 +22,15 @@
  *    50 zero u16
  *    52 sign u32       "POSR"
  *
- * The seed and the chain make sure that a stale record of a recycled segment
- * never follows a new one, and each header can also be checked alone. A batch
- * is written after the one before it was synced. So when a record is bad, any
- * header of a later batch behind it, or any record in a later segment, proves
- * that the bad one was durable once: it is damaged, and the node must not
- * vote. Without such proof it belongs to a write that never finished and was
- * never acknowledged: it is cut. A MARK, written when nothing follows for a
- * while, is that proof for the last batch.
+ * The seed and the chain keep a stale record of a recycled segment from following a new one;
+ * each header can also be checked alone. A batch is written only after the previous one is
+ * synced. So if a bad record is followed by a header of a later batch, or by any record in a
+ * later segment, it was durable once: it is damaged, and the node must not vote. Without such
+ * proof it belongs to a torn write that was never acknowledged, and is truncated. A MARK,
+ * written after a pause, is that proof for the last batch.
  *
- * A record with an index at or below the last one cuts all entries from that
- * index on: truncation needs no operation of its own.
- * Thread: any. */
+ * A record whose index is at or below the last one replaces all entries from that index on, so
+ * truncation needs no operation of its own. Thread: any. */
 #ifndef POSTOFFICE_RAFT_SEGMENT_H
 #define POSTOFFICE_RAFT_SEGMENT_H
 
@@ -42,15 +39,17 @@
 #include "raft/entry.h"
 
 enum {
-    SEGMENT_BLOCK = 4096, /* The header's size, and what O_DIRECT wants. */
+    SEGMENT_BLOCK =
+        4096, /* The header's size, and the alignment for O_DIRECT. */
     SEGMENT_VERSION = 1,
     RECORD_HEADER = 56,
     RECORD_ALIGNMENT = 8,
-    /* Left free behind every entry: a MARK must always fit. */
+    /* Left free after every entry, so that a MARK always fits. */
     SEGMENT_MARK_ROOM = RECORD_HEADER,
     SEGMENT_BYTES_MIN = 4 * SEGMENT_BLOCK,
-    /* Configurations are shorter, and a single try takes no time. */
-    SEGMENT_MEND_BYTES = 1024,
+    /* The longest payload that is repaired. Configurations are shorter, and the search is
+     * quick. */
+    SEGMENT_REPAIR_BYTES = 1024,
 };
 
 enum record_type {
@@ -72,7 +71,7 @@ struct segment_header {
 /* Writes the block and sets header->chain. */
 void segment_header_encode(struct segment_header *header,
                            uint8_t block[SEGMENT_BLOCK]);
-/* Errors: ERR_CORRUPT, ERR_VERSION; with words, but without the name. */
+/* Errors: ERR_CORRUPT, ERR_VERSION. Their text does not name the file. */
 int segment_header_decode(const uint8_t block[SEGMENT_BLOCK],
                           struct segment_header *ret, struct error *error);
 
@@ -86,7 +85,7 @@ struct record {
     bool ends_batch;
 };
 
-/* Bytes that a record with such a payload takes. */
+/* Returns the size of a record with such a payload. */
 size_t record_size(size_t payload_length);
 
 /* Where the next record goes: the state of both the walk and the writer. */
@@ -95,19 +94,19 @@ struct segment_cursor {
     uint64_t chain;
     uint64_t offset;
     uint64_t bytes;
-    uint64_t written; /* Behind it there is nothing but zeros, for the walk. */
+    uint64_t written; /* For the walk: only zeros follow. */
     uint32_t batch;   /* Of the last record. */
     bool batch_ended;
 };
 
-/* Before the first record. */
+/* Returns a cursor before the first record. */
 struct segment_cursor segment_begin(const struct segment_header *header);
 
-/* Whether a record of this payload fits, with the room for a MARK behind. */
+/* Returns whether a record with this payload fits, and a MARK after it. */
 bool segment_fits(const struct segment_cursor *cursor, size_t payload_length);
 
-/* Writes a record's header (its batch is set from the cursor) and moves the
- * cursor behind payload and padding. */
+/* Writes a record's header, with the cursor's batch, and moves the cursor past payload and
+ * padding. */
 void record_encode(struct segment_cursor *cursor, struct record *record,
                    uint8_t header[RECORD_HEADER]);
 
@@ -117,9 +116,9 @@ bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER],
                    uint64_t *ret_checksum);
 
 enum segment_verdict {
-    SEGMENT_RECORD,  /* *ret is the next record; the cursor is behind it. */
-    SEGMENT_END,     /* No sign of anything written further on. */
-    SEGMENT_TORN,    /* An unfinished write begins here; cut it. */
+    SEGMENT_RECORD,  /* *ret is the next record; the cursor has passed it. */
+    SEGMENT_END,     /* Nothing more was written. */
+    SEGMENT_TORN,    /* An unfinished write begins here; truncate it. */
     SEGMENT_DAMAGED, /* A record that was durable is bad. */
 };
 
@@ -129,16 +128,16 @@ enum segment_verdict segment_next(struct segment_cursor *cursor,
                                   struct slice bytes, struct record *ret,
                                   struct slice *ret_payload);
 
-/* After SEGMENT_DAMAGED. Puts a single wrong byte of the record at the cursor right,
- * in `bytes`, the whole segment: its checksums tell which byte it is. Returns false
- * when more is wrong, or when the payload exceeds SEGMENT_MEND_BYTES. */
-bool segment_mend(const struct segment_cursor *cursor, uint8_t *bytes);
-/* After SEGMENT_DAMAGED. Moves the cursor behind a record whose payload alone is
- * damaged. Returns false when its header is. */
+/* After SEGMENT_DAMAGED, repairs a single wrong byte of the record at the cursor. `bytes` is
+ * the whole segment; the checksums show which byte it is. Returns false if more is wrong, or
+ * the payload exceeds SEGMENT_REPAIR_BYTES. */
+bool segment_repair(const struct segment_cursor *cursor, uint8_t *bytes);
+/* After SEGMENT_DAMAGED, moves the cursor past a record of which only the payload is damaged.
+ * Returns false if its header is damaged. */
 bool segment_skip(struct segment_cursor *cursor, struct slice bytes,
                   struct record *ret);
 
-/* BASE's payload: the configuration's index and its bytes (may be none). */
+/* Encodes a BASE's payload: the configuration's index and its bytes, if any. */
 void base_encode(const struct log_base *base, struct encoder *encoder);
 /* The configuration is a new buffer. Errors: ERR_CORRUPT, ERR_NO_MEMORY. */
 int base_decode(const struct record *record, struct slice payload,

@@ -13,10 +13,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char name_unmade[] = "segment.new";
+static const char name_unfinished[] = "segment.new";
 
 enum {
-    /* A sync of the log waits for the write under way: beside writes of 1 MiB it takes 50
+    /* A sync of the log waits for the write in progress. Beside writes of 1 MiB it takes 50
      * times as long as alone, beside small ones five times. */
     ZERO_BYTES = 1024 * 1024,
     ZERO_BYTES_ASIDE = 64 * 1024,
@@ -37,8 +37,8 @@ enum segment_name_kind segment_name_parse(const char *name,
                                           uint64_t *ret_number)
 {
     char again[SEGMENT_NAME_SIZE];
-    if (strcmp(name, name_unmade) == 0)
-        return NAME_UNMADE;
+    if (strcmp(name, name_unfinished) == 0)
+        return NAME_UNFINISHED;
     if (sscanf(name, "segment-%" SCNu64, ret_number) == 1) {
         segment_name(*ret_number, again);
         return strcmp(name, again) == 0 ? NAME_SEGMENT : NAME_OTHER;
@@ -78,7 +78,7 @@ static int fill(int file, uint64_t bytes, const atomic_uint_fast64_t *used,
         uint64_t part = ahead ? ZERO_BYTES_ASIDE : ZERO_BYTES;
         if (part > bytes - offset)
             part = bytes - offset;
-        rc = disk_write(file, zeros, part, offset, name_unmade, error);
+        rc = disk_write(file, zeros, part, offset, name_unfinished, error);
         offset += part;
     }
     free(zeros);
@@ -100,7 +100,7 @@ static int write_header(int file, struct segment_header *header,
     return rc;
 }
 
-/* A spare under its new header, but still under its old name. */
+/* Gives a spare its new header, still under its old name. */
 static bool reuse(int directory, struct segment_header *header,
                   const char *name)
 {
@@ -123,22 +123,22 @@ static int make_new(int directory, struct segment_header *header,
                     const atomic_uint_fast64_t *used, struct error *error)
 {
     bool direct;
-    int file = open_direct(directory, name_unmade, O_RDWR | O_CREAT | O_TRUNC,
-                           &direct);
+    int file = open_direct(directory, name_unfinished,
+                           O_RDWR | O_CREAT | O_TRUNC, &direct);
     if (file < 0)
         return error_system(error, errno, "create a log segment");
     int rc = fill(file, header->bytes, used, error);
     if (rc == 0)
-        rc = write_header(file, header, name_unmade, error);
+        rc = write_header(file, header, name_unfinished, error);
     close(file);
     if (rc != 0)
-        unlinkat(directory, name_unmade, 0);
+        unlinkat(directory, name_unfinished, 0);
     return rc;
 }
 
-int segment_file_make(int directory, struct segment_header *header,
-                      uint64_t spare, const atomic_uint_fast64_t *used,
-                      struct error *error)
+int segment_file_create(int directory, struct segment_header *header,
+                        uint64_t spare, const atomic_uint_fast64_t *used,
+                        struct error *error)
 {
     char from[SEGMENT_NAME_SIZE];
     char to[SEGMENT_NAME_SIZE];
@@ -149,7 +149,7 @@ int segment_file_make(int directory, struct segment_header *header,
         int rc = make_new(directory, header, used, error);
         if (rc != 0)
             return rc;
-        memcpy(from, name_unmade, sizeof name_unmade);
+        memcpy(from, name_unfinished, sizeof name_unfinished);
     }
     segment_name(header->number, to);
     if (renameat(directory, from, directory, to) != 0)
@@ -169,8 +169,8 @@ int segment_file_open(int directory, uint64_t number, int *ret_file,
     return 0;
 }
 
-/* Zeros are looked at but not kept: most of the newest segments is zeros, and
- * a start need not touch memory for them. */
+/* Does not copy zeros: they are most of the newest segments, and a start need not touch memory
+ * for them. */
 static int read_bytes(int file, const char *name, size_t size,
                       struct segment_content *content, struct error *error)
 {
@@ -254,8 +254,8 @@ out:
     return rc;
 }
 
-int segment_file_mend(int directory, uint64_t number, struct slice bytes,
-                      uint64_t offset, struct error *error)
+int segment_file_repair(int directory, uint64_t number, struct slice bytes,
+                        uint64_t offset, struct error *error)
 {
     char name[SEGMENT_NAME_SIZE];
     segment_name(number, name);
@@ -290,7 +290,7 @@ void segment_file_remove_spare(int directory, uint64_t number)
     unlinkat(directory, name, 0);
 }
 
-void segment_file_remove_unmade(int directory)
+void segment_file_remove_unfinished(int directory)
 {
-    unlinkat(directory, name_unmade, 0);
+    unlinkat(directory, name_unfinished, 0);
 }

@@ -23,29 +23,30 @@ void sender_lost(struct sender *sender)
     sender_close(sender);
 }
 
-/* What was read back may have been replaced in the log since. */
-static const struct entry *find_entry(const struct sender_scene *scene,
+/* An entry from disk may have been replaced in the log since it was read. */
+static const struct entry *find_entry(const struct sender_context *context,
                                       const struct sender *sender,
                                       uint64_t index)
 {
-    const struct entry *entry = replica_entry(scene->replica, index);
+    const struct entry *entry = replica_entry(context->replica, index);
     const struct log_read *read = sender->fetched;
     if (entry != NULL || read == NULL || index < read->first_index ||
         index >= read->first_index + read->count)
         return entry;
     entry = &read->entries[index - read->first_index];
-    return replica_has(scene->replica, entry) ? entry : NULL;
+    return replica_has(context->replica, entry) ? entry : NULL;
 }
 
-/* Borrowed entries behind prev_log_index, up to the first that has to be read.
- * How many. */
-static unsigned gather(const struct sender_scene *scene, struct sender *sender,
+/* Borrows the entries after prev_log_index, up to the first that must be read from disk.
+ * Returns how many. */
+static unsigned gather(const struct sender_context *context,
+                       struct sender *sender,
                        const struct raft_append_entries *append,
                        struct entry *entries)
 {
     for (unsigned i = 0; i < append->n_entries; i++) {
         uint64_t index = append->prev_log_index + 1 + i;
-        const struct entry *entry = find_entry(scene, sender, index);
+        const struct entry *entry = find_entry(context, sender, index);
         if (entry == NULL) {
             sender->wanted_index = index;
             return i;
@@ -55,8 +56,8 @@ static unsigned gather(const struct sender_scene *scene, struct sender *sender,
     return append->n_entries;
 }
 
-/* The first `count` entries, which are no longer part of `send` then. */
-static int send_pieces(const struct sender_scene *scene,
+/* Sends the first `count` entries, and removes them from `send`. */
+static int send_pieces(const struct sender_context *context,
                        struct sender_send *send, struct entry *entries,
                        unsigned count)
 {
@@ -67,7 +68,7 @@ static int send_pieces(const struct sender_scene *scene,
     for (unsigned done = 0; done < count;) {
         part->n_entries = frame_fit(entries + done, count - done);
         frame.entries = entries + done;
-        int rc = scene->send(scene->context, &frame);
+        int rc = context->send(context->context, &frame);
         if (rc != 0)
             return rc;
         done += part->n_entries;
@@ -80,28 +81,28 @@ static int send_pieces(const struct sender_scene *scene,
     return 0;
 }
 
-/* Whether the oldest send still says what this leader says. */
-static bool is_current(const struct sender_scene *scene,
+/* Returns whether this node still leads in the term of `send`. */
+static bool is_current(const struct sender_context *context,
                        const struct sender_send *send)
 {
-    struct replica_status status = replica_status(scene->replica);
+    struct replica_status status = replica_status(context->replica);
     return status.state == RAFT_LEADER && status.term == send->append.term;
 }
 
-/* What is there goes, though the rest of the same AppendEntries may have to be
- * read: all of it may be more than is ever in memory. */
-static void flush(struct sender *sender, const struct sender_scene *scene)
+/* Sends the entries that are in memory, even if the rest of their AppendEntries must be read:
+ * the whole may never fit in memory. */
+static void flush(struct sender *sender, const struct sender_context *context)
 {
     struct entry entries[REPLICA_WINDOW_ENTRIES];
     while (sender->sends_count > 0) {
         struct sender_send *send = &sender->sends[sender->sends_start];
-        if (!is_current(scene, send)) {
+        if (!is_current(context, send)) {
             forget_sends(sender);
             return;
         }
         sender->wanted_index = 0;
-        unsigned count = gather(scene, sender, &send->append, entries);
-        if (send_pieces(scene, send, entries, count) != 0) {
+        unsigned count = gather(context, sender, &send->append, entries);
+        if (send_pieces(context, send, entries, count) != 0) {
             sender_lost(sender);
             return;
         }
@@ -112,16 +113,16 @@ static void flush(struct sender *sender, const struct sender_scene *scene)
     }
 }
 
-/* What the core knows to match, and whether it has come forward of late. */
-static void note_match(struct sender *sender, const struct sender_scene *scene,
-                       uint64_t now_ms)
+/* Updates the match index, and the time of the last progress. */
+static void note_match(struct sender *sender,
+                       const struct sender_context *context, uint64_t now_ms)
 {
-    for (unsigned i = 0; i < replica_members(scene->replica); i++) {
-        struct replica_member its = replica_member(scene->replica, i);
+    for (unsigned i = 0; i < replica_members(context->replica); i++) {
+        struct replica_member its = replica_member(context->replica, i);
         if (its.id != sender->raft_id)
             continue;
-        /* It has got a state, and the log goes on behind that. */
-        if (its.match_index >= replica_base_index(scene->replica))
+        /* The member has got a snapshot, and the log continues it. */
+        if (its.match_index >= replica_base_index(context->replica))
             sender->too_far = false;
         if (its.match_index != sender->match_index)
             sender->progress_ms = now_ms;
@@ -130,7 +131,7 @@ static void note_match(struct sender *sender, const struct sender_scene *scene,
 }
 
 static void send_entries(struct sender *sender,
-                         const struct sender_scene *scene,
+                         const struct sender_context *context,
                          const struct raft_append_entries *append,
                          const struct frame_stamp *stamp)
 {
@@ -138,7 +139,7 @@ static void send_entries(struct sender *sender,
     assert(append->n_entries <= REPLICA_WINDOW_ENTRIES);
     if (sender->sent_index <= sender->match_index)
         sender->progress_ms = stamp->time_ms;
-    /* The core begins again from what matches. */
+    /* The core starts again from the match index. */
     if (append->prev_log_index <= sender->match_index)
         sender->lost = false;
     sender->sent_index = last;
@@ -153,36 +154,37 @@ static void send_entries(struct sender *sender,
         .stamp = *stamp,
     };
     sender->sends_count++;
-    flush(sender, scene);
+    flush(sender, context);
 }
 
 /* --- Heartbeats --------------------------------------------------------- */
 
-/* With a full window the core sends one for each entry that it cannot send. */
+/* With a full window the core sends a heartbeat for each entry that it cannot send. */
 static bool is_superfluous(const struct sender *sender,
-                           const struct sender_scene *scene,
+                           const struct sender_context *context,
                            const struct raft_append_entries *append,
                            uint64_t now_ms)
 {
     return append->prev_log_index > sender->match_index && !sender->lost &&
-           now_ms - sender->last_send_ms < scene->heartbeat_ms / 2;
+           now_ms - sender->last_send_ms < context->heartbeat_ms / 2;
 }
 
-static void put_back(const struct sender *sender,
-                     const struct sender_scene *scene,
-                     struct raft_append_entries *append, uint64_t now_ms)
+static void rewind_heartbeat(const struct sender *sender,
+                             const struct sender_context *context,
+                             struct raft_append_entries *append,
+                             uint64_t now_ms)
 {
-    uint64_t term = replica_term_of(scene->replica, sender->match_index);
+    uint64_t term = replica_term_of(context->replica, sender->match_index);
     if (sender->match_index == 0 || term == 0 || sender->lost ||
         append->prev_log_index <= sender->match_index ||
-        now_ms - sender->progress_ms >= scene->election_timeout_ms)
+        now_ms - sender->progress_ms >= context->election_timeout_ms)
         return;
     append->prev_log_index = sender->match_index;
     append->prev_log_term = term;
 }
 
 static void send_heartbeat(struct sender *sender,
-                           const struct sender_scene *scene,
+                           const struct sender_context *context,
                            const struct raft_append_entries *append,
                            const struct frame_stamp *stamp)
 {
@@ -191,38 +193,39 @@ static void send_heartbeat(struct sender *sender,
         .stamp = *stamp,
         .message = {.type = RAFT_APPEND_ENTRIES, .append_entries = *append}};
     sender->last_send_ms = stamp->time_ms;
-    /* What is refused is lost; Raft sends it again. */
-    (void)scene->send(scene->context, &frame);
+    /* A refused frame is lost; Raft sends it again. */
+    (void)context->send(context->context, &frame);
 }
 
 /* --- All messages ------------------------------------------------------- */
 
-void sender_send(struct sender *sender, const struct sender_scene *scene,
+void sender_send(struct sender *sender, const struct sender_context *context,
                  const struct raft_message *message,
                  const struct frame_stamp *stamp)
 {
     struct raft_append_entries append = message->append_entries;
     uint64_t now = stamp->time_ms;
-    note_match(sender, scene, now);
+    note_match(sender, context, now);
     if (message->type == RAFT_INSTALL_SNAPSHOT) {
         append = (struct raft_append_entries){
             .term = message->install_snapshot.term};
         sender->too_far = true;
-        send_heartbeat(sender, scene, &append, stamp);
+        send_heartbeat(sender, context, &append, stamp);
         return;
     }
     if (append.n_entries > 0) {
-        send_entries(sender, scene, &append, stamp);
+        send_entries(sender, context, &append, stamp);
         sender->last_send_ms = now;
-    } else if (!is_superfluous(sender, scene, &append, now)) {
-        put_back(sender, scene, &append, now);
-        send_heartbeat(sender, scene, &append, stamp);
+    } else if (!is_superfluous(sender, context, &append, now)) {
+        rewind_heartbeat(sender, context, &append, now);
+        send_heartbeat(sender, context, &append, stamp);
     }
 }
 
-/* --- Reading back ------------------------------------------------------- */
+/* --- Reading from disk --- */
 
-bool sender_take_read(struct sender *sender, const struct sender_scene *scene,
+bool sender_take_read(struct sender *sender,
+                      const struct sender_context *context,
                       struct log_read *read)
 {
     if (read->error.code != 0 && !log_read_keep(read)) {
@@ -232,11 +235,11 @@ bool sender_take_read(struct sender *sender, const struct sender_scene *scene,
     }
     sender_close(sender);
     sender->fetched = read;
-    flush(sender, scene);
+    flush(sender, context);
     return true;
 }
 
-/* It is in memory again, or passed. */
+/* Keeps the read while the next entry to send is in it and not in memory. */
 void sender_drop_read(struct sender *sender, const struct replica *replica)
 {
     const struct log_read *read = sender->fetched;

@@ -3,10 +3,9 @@
  *      base            held_first            last
  *        |-- terms only ---|--- terms, payload ---|
  *
- * Payloads are bounded in bytes: the oldest that are durable are let go, and
- * whoever needs them again reads them from disk. Terms cost a few bytes per
- * change of term, so they are kept for the whole log.
- * Thread: the loop. No I/O. */
+ * Payloads are bounded in bytes: the oldest durable ones are evicted, and read from disk if
+ * they are needed again. Terms cost a few bytes per change of term, so they are kept for the
+ * whole log. Thread: the loop. No I/O. */
 #ifndef POSTOFFICE_RAFT_TAIL_H
 #define POSTOFFICE_RAFT_TAIL_H
 
@@ -28,35 +27,34 @@ struct tail {
     struct entry *ring;
     size_t ring_start;
     size_t ring_capacity; /* A power of two, or 0. */
-    size_t bytes;         /* Of what is held. */
+    size_t bytes;         /* Of the entries in the ring. */
     size_t bytes_max;
 };
 
-/* An empty log behind base_index (of base_term). */
+/* Starts an empty log after base_index. */
 void tail_init(struct tail *tail, uint64_t base_index, uint64_t base_term,
                size_t bytes_max);
 void tail_close(struct tail *tail);
 
-/* The next entry is on disk only: for recovery, before any tail_append(). */
+/* Appends an entry that is only on disk. For recovery, before any tail_append(). */
 void tail_skip(struct tail *tail, uint64_t term);
 
-/* Entries from `index` on no longer exist. */
+/* Removes the entries from `index` on. */
 void tail_truncate(struct tail *tail, uint64_t index);
 
 /* entry->index is last_index + 1. Takes the reference. */
 void tail_append(struct tail *tail, struct entry *entry);
 
-/* Borrowed until the next change of the tail; NULL: not in memory. */
+/* Returns an entry that is borrowed until the tail changes, or NULL if it is not in memory. */
 const struct entry *tail_find(const struct tail *tail, uint64_t index);
 
-/* 0: unknown, since it lies before the base or behind the last. */
+/* Returns 0 for an index before the base or after the last entry. */
 uint64_t tail_term(const struct tail *tail, uint64_t index);
 
-/* Lets go of the oldest payloads up to `durable_index` while there are more
- * bytes than allowed. */
+/* Evicts the oldest payloads, up to `durable_index`, while the tail is too large. */
 void tail_evict(struct tail *tail, uint64_t durable_index);
 
-/* Entries up to base_index are no longer in the log. */
+/* Removes the entries up to base_index. */
 void tail_forget(struct tail *tail, uint64_t base_index);
 
 #endif

@@ -25,10 +25,10 @@ enum {
     BACKOFF_MS_MAX = 1000,
 };
 
-int transport_uv_error(struct error *error, int rc, const char *words)
+int transport_uv_error(struct error *error, int rc, const char *text)
 {
     return error_set(error, rc == UV_ENOMEM ? ERR_NO_MEMORY : ERR_IO, "%s: %s",
-                     words, uv_strerror(rc));
+                     text, uv_strerror(rc));
 }
 
 uint64_t transport_random(struct transport *transport)
@@ -66,7 +66,7 @@ static bool connects_loopback(const uv_tcp_t *tcp)
 
 uint64_t transport_alive_ms(const struct transport *transport)
 {
-    return transport->times.idle_ms - transport->times.idle_ms / IDLE_LOOKS;
+    return transport->times.idle_ms - transport->times.idle_ms / IDLE_CHECKS;
 }
 
 static uint64_t find_holder(void *context, uint64_t raft_id, uint64_t instance)
@@ -78,10 +78,10 @@ static uint64_t find_holder(void *context, uint64_t raft_id, uint64_t instance)
                                           transport_alive_ms(transport));
 }
 
-int transport_shake(struct transport *transport, uv_tcp_t *tcp,
-                    enum handshake_role role, uint64_t wanted,
-                    enum frame_channel purpose, struct handshake *ret,
-                    struct error *error)
+int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp,
+                              enum handshake_role role, uint64_t wanted,
+                              enum frame_channel purpose, struct handshake *ret,
+                              struct error *error)
 {
     struct handshake_options options = {
         .role = role,
@@ -142,13 +142,14 @@ struct ssl_ctx_st *transport_credentials(const struct transport *transport)
     return transport->credentials;
 }
 
-uv_buf_t transport_sealed_room(struct transport *transport)
+uv_buf_t transport_tls_buffer(struct transport *transport)
 {
-    return uv_buf_init((char *)transport->sealed, sizeof transport->sealed);
+    return uv_buf_init((char *)transport->encrypted,
+                       sizeof transport->encrypted);
 }
 
-int transport_say(uv_tcp_t *tcp, struct secure *secure, struct slice bytes,
-                  struct error *error)
+int transport_write_now(uv_tcp_t *tcp, struct secure *secure,
+                        struct slice bytes, struct error *error)
 {
     if (secure != NULL) {
         int rc = secure_write(secure, bytes, error);
@@ -165,7 +166,8 @@ int transport_say(uv_tcp_t *tcp, struct secure *secure, struct slice bytes,
         return transport_uv_error(error, written, "write");
     return (size_t)written == bytes.length
                ? 0
-               : error_set(error, ERR_IO, "the line is full at its beginning");
+               : error_set(error, ERR_IO,
+                           "the socket is full during the handshake");
 }
 
 /* --- Opening ------------------------------------------------------------ */
@@ -177,14 +179,14 @@ static void on_connection(uv_stream_t *listener, int status)
     if (transport->closing)
         return;
     if (status == 0) {
-        guest_accept(transport, listener);
+        inbound_accept(transport, listener);
         return;
     }
-    if (!log_throttle_allows(&transport->guest_complaints, &transport_log_rate,
+    if (!log_throttle_allows(&transport->inbound_warnings, &transport_log_rate,
                              log_throttle_key("listener"), clock_ms(),
                              &silenced))
         return;
-    transport->figures.complaints++;
+    transport->statistics.warnings++;
     LOG_WARN("transport", "a connection could not be accepted",
              FIELD_TEXT("reason", uv_strerror(status)),
              FIELD_U64("not_logged_before", silenced));
@@ -230,8 +232,8 @@ static int resolve_own(uv_loop_t *loop, const char *listen,
     return 0;
 }
 
-/* Returns 0 or libuv's code. If the system chooses the port, the first address does that
- * for all. */
+/* Returns 0 or libuv's code. With port 0, the first address gets a port that the others then
+ * use. */
 static int listen_on(struct transport *transport,
                      struct sockaddr_storage address)
 {
@@ -323,13 +325,13 @@ int transport_open(uv_loop_t *loop, const struct transport_options *options,
     int rc = resolve_own(loop, options->listen, &own, error);
     if (rc == 0 && options->secret.length == 0 &&
         options->tls != SECURE_REQUIRE && !own.loopback)
-        rc = error_set(error, ERR_INVALID,
-                       "the address is not loopback, so that the nodes need "
-                       "a common secret (give --cluster-secret-file) or TLS "
-                       "(--cluster-tls-cert)");
+        rc = error_set(
+            error, ERR_INVALID,
+            "the address is not loopback, so the nodes need a common secret "
+            "(give --cluster-secret-file) or TLS (--cluster-tls-cert)");
     if (rc != 0)
         return error_wrap(error, rc, "cluster address %s", options->listen);
-    /* A line that is gone is an error of its write. */
+    /* Writing to a closed connection must be an error, not a signal. */
     signal(SIGPIPE, SIG_IGN);
     struct transport *transport = make(loop, options, callbacks);
     rc = listen_on_all(transport, &own, error);
@@ -347,7 +349,7 @@ uint16_t transport_port(const struct transport *transport)
     return transport->port;
 }
 
-/* --- The end ------------------------------------------------------------ */
+/* --- Closing --- */
 
 void transport_release(struct transport *transport)
 {
@@ -371,7 +373,7 @@ void transport_close(struct transport *transport, void (*done)(void *context),
     transport->closing = true;
     transport->done = done;
     transport->done_context = context;
-    guest_end_all(transport);
+    inbound_close_all(transport);
     for (unsigned i = 0; i < transport->peers_count; i++)
         peer_leave(transport->peers[i]);
     close_listeners(transport);
@@ -379,17 +381,17 @@ void transport_close(struct transport *transport, void (*done)(void *context),
 
 /* --- Peers -------------------------------------------------------------- */
 
-/* By exactly this id; or else a peer that means any life of the node. */
+/* Prefers the exact id to a peer that matches any incarnation. */
 struct peer *transport_find(const struct transport *transport, uint64_t id)
 {
     struct peer *any = NULL;
     for (unsigned i = 0; i < transport->peers_count; i++) {
         struct peer *peer = transport->peers[i];
-        if (peer->leaving)
+        if (peer->removed)
             continue;
         if (peer->id == id)
             return peer;
-        if (handshake_means(peer->id, id))
+        if (handshake_matches(peer->id, id))
             any = peer;
     }
     return any;
@@ -447,14 +449,14 @@ int transport_send(struct transport *transport, uint64_t to,
         return rc;
     if (peer == NULL)
         return ERR_NOT_FOUND;
-    return lane_send(&peer->lanes[size.channel], frame, &size);
+    return channel_send(&peer->channels[size.channel], frame, &size);
 }
 
 bool transport_connected(const struct transport *transport, uint64_t id,
                          enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return peer != NULL && peer->lanes[channel].state == LANE_OPEN;
+    return peer != NULL && peer->channels[channel].state == CHANNEL_OPEN;
 }
 
 bool transport_encrypts(const struct transport *transport, uint64_t id,
@@ -462,14 +464,14 @@ bool transport_encrypts(const struct transport *transport, uint64_t id,
 {
     const struct peer *peer = transport_find(transport, id);
     return transport_connected(transport, id, channel) &&
-           peer->lanes[channel].secure != NULL;
+           peer->channels[channel].secure != NULL;
 }
 
 const char *transport_successor(const struct transport *transport)
 {
     for (unsigned i = 0; i < transport->peers_count; i++) {
         const struct peer *peer = transport->peers[i];
-        if (peer->succeeds && !peer->leaving)
+        if (peer->is_successor && !peer->removed)
             return peer->text;
     }
     return NULL;
@@ -481,22 +483,23 @@ uint8_t transport_level_of(const struct transport *transport, uint64_t id)
     return peer == NULL ? 0 : peer->level;
 }
 
-const char *transport_double_of(const struct transport *transport, uint64_t id)
+const char *transport_duplicate_of(const struct transport *transport,
+                                   uint64_t id)
 {
     const struct peer *peer = transport_find(transport, id);
-    return peer != NULL && identity_is_double(&peer->doubles, clock_ms(),
-                                              transport_alive_ms(transport))
-               ? peer->double_source
+    return peer != NULL && identity_is_duplicate(&peer->duplicates, clock_ms(),
+                                                 transport_alive_ms(transport))
+               ? peer->duplicate_source
                : NULL;
 }
 
-bool transport_is_double(const struct transport *transport)
+bool transport_is_duplicate(const struct transport *transport)
 {
-    return identity_is_double(&transport->refusals, clock_ms(),
-                              transport_alive_ms(transport));
+    return identity_is_duplicate(&transport->refusals, clock_ms(),
+                                 transport_alive_ms(transport));
 }
 
-bool transport_gives_way(const struct transport *transport)
+bool transport_may_be_duplicate(const struct transport *transport)
 {
     return transport->refusals.last_ms != 0 &&
            clock_ms() - transport->refusals.last_ms <
@@ -507,10 +510,11 @@ size_t transport_queued(const struct transport *transport, uint64_t id,
                         enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return peer == NULL ? 0 : peer->lanes[channel].queued_bytes;
+    return peer == NULL ? 0 : peer->channels[channel].queued_bytes;
 }
 
-struct transport_figures transport_figures(const struct transport *transport)
+struct transport_statistics
+transport_statistics(const struct transport *transport)
 {
-    return transport->figures;
+    return transport->statistics;
 }

@@ -1,9 +1,8 @@
-/* transport_internal.h - what transport.c, transport_peer.c, transport_outbound.c,
- * transport_write.c and transport_inbound.c share; for no one else.
+/* transport_internal.h - what the files transport*.c share.
  *
- * What has handles in the loop is freed when the last one has closed: peers
- * and guests count what holds them, the transport counts its listener, peers
- * and guests. */
+ * An object is freed when its last handle has closed. Peers and inbound connections count
+ * their handles and requests; the transport counts its listeners, peers and inbound
+ * connections. */
 #ifndef POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
 #define POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
 
@@ -16,19 +15,19 @@
 #include "raft/transport.h"
 
 enum {
-    /* Of one name; a dial tries them one after the other. */
+    /* Addresses per name. A dial tries them in turn. */
     PEER_ADDRESSES = 8,
-    /* A line is looked at so often before it counts as silent; a process that
-     * was stopped meanwhile has missed one look only. */
-    IDLE_LOOKS = 4,
-    /* Read at once when no frame has begun: a small frame comes whole, of a
-     * large one this much is copied. */
-    GUEST_STAGING = 4096,
-    /* Read at once from a line with TLS: some records. */
-    SEALED_INPUT = 64 * 1024,
+    /* Checks before a connection counts as silent. A process that was stopped meanwhile misses
+     * only one. */
+    IDLE_CHECKS = 4,
+    /* Bytes read at once between frames. A small frame arrives whole; of a large one this much
+     * is copied. */
+    INBOUND_STAGING = 4096,
+    /* Bytes read at once from a TLS connection: a few records. */
+    TLS_INPUT_BYTES = 64 * 1024,
 };
 
-/* One line a minute about each address. */
+/* Allows one log line per address and minute. */
 extern const struct log_rate transport_log_rate;
 
 struct transport {
@@ -36,93 +35,97 @@ struct transport {
     struct transport_callbacks callbacks;
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
     uint64_t raft_id;
-    uint64_t instance;                 /* Of this process. */
-    uint8_t level;                     /* Feature level that it knows. */
-    struct identity_refusals refusals; /* Since another one is this node. */
-    struct slice secret;               /* Owned, as the next one. */
+    uint64_t instance; /* Of this process. */
+    uint8_t level;     /* Feature level of this program. */
+    struct identity_refusals
+        refusals;        /* By peers that know another process as this node. */
+    struct slice secret; /* Owned, as the next one. */
     struct slice secret_also;
     enum secure_mode tls;
-    struct ssl_ctx_st *credentials; /* A share; NULL: none. */
+    struct ssl_ctx_st *credentials; /* A reference; may be NULL. */
     struct transport_times times;
     uv_tcp_t listeners[PEER_ADDRESSES]; /* A name may have several addresses. */
     unsigned listeners_count;
     uint16_t port;
 
-    struct peer *peers[BOUND_PEERS]; /* Those that are leaving, too. */
+    struct peer
+        *peers[BOUND_PEERS]; /* Includes those that are being removed. */
     unsigned peers_count;
-    struct guest *guests; /* Newest first. */
-    struct log_throttle guest_complaints;
-    struct log_throttle peer_complaints;
-    struct transport_figures figures;
+    struct inbound *inbounds; /* Newest first. */
+    struct log_throttle inbound_warnings;
+    struct log_throttle peer_warnings;
+    struct transport_statistics statistics;
     uint64_t random;
 
     bool closing;
     unsigned holds;
     void (*done)(void *context);
     void *done_context;
-    /* Room for frame_decode(). */
+    /* Scratch space for frame_decode(). */
     struct entry entries[BOUND_APPEND_ENTRIES];
-    /* What was just read from a line with TLS. */
-    uint8_t sealed[SEALED_INPUT];
+    /* The last read from a TLS connection. */
+    uint8_t encrypted[TLS_INPUT_BYTES];
 };
 
-/* WAITING -> RESOLVING -> CONNECTING -> SHAKING -> OPEN
- *    ^           |            |  ^         |        |
- *    |           |            v  |         v        v
- *    +-----------+---------  CLOSING  <-------------+
+/* A channel's states:
+ *     WAITING -> RESOLVING -> CONNECTING -> HANDSHAKE -> OPEN
+ *        ^           |            |  ^         |          |
+ *        |           |            v  |         v          v
+ *        +-----------+---------  CLOSING  <---------------+
  *
- * From CLOSING a dial goes on with the next address that was found. */
-enum lane_state {
-    LANE_WAITING,
-    LANE_RESOLVING,
-    LANE_CONNECTING,
-    LANE_SHAKING,
-    LANE_OPEN,
-    LANE_CLOSING,
+ * After CLOSING, a dial continues with the peer's next address. */
+enum channel_state {
+    CHANNEL_WAITING,
+    CHANNEL_RESOLVING,
+    CHANNEL_CONNECTING,
+    CHANNEL_HANDSHAKE,
+    CHANNEL_OPEN,
+    CHANNEL_CLOSING,
 };
 
-/* Frames that wait for a line with TLS. */
-struct sealing {
+/* Frames that wait to be encrypted. */
+struct tls_queue {
     struct outgoing *first;
     struct outgoing *last;
     uv_write_t request;
-    size_t writing_bytes; /* Plain ones, in the write under way; 0: none is. */
+    size_t
+        writing_bytes; /* Plaintext bytes of the write in progress; 0: none. */
 };
 
 struct channel {
     struct peer *peer;
     enum frame_channel kind;
-    enum lane_state state;
-    uv_timer_t timer; /* By state: the next dial, its end, the next look. */
+    enum channel_state state;
+    uv_timer_t timer; /* By state: backoff, dial timeout or idle check. */
     uv_tcp_t tcp;
     uv_connect_t connect;
-    struct secure *secure; /* NULL: a plain line. */
-    struct sealing sealing;
+    struct secure *secure; /* NULL: no TLS. */
+    struct tls_queue tls_queue;
     struct handshake handshake;
-    uint64_t instance; /* Of the process at its end; 0: not counted. */
+    uint64_t instance; /* Of the peer's process; 0: not tracked. */
     uint8_t input[HANDSHAKE_HELLO + HANDSHAKE_PROOF];
     unsigned address_next;
-    unsigned failures; /* Since it was last open for a while. */
-    bool hurried;      /* The next wait is none. */
-    bool heard;        /* Something came since it was dialed. */
-    bool plain;        /* Nobody speaks TLS there: dialed without, */
-    bool plain_next;   /* or is to be. */
-    bool was_open;     /* And disconnected() was not yet called. */
+    unsigned failures; /* Since it last stayed open for a while. */
+    bool skip_backoff; /* The next backoff is skipped. */
+    bool heard;        /* Bytes have arrived since the dial. */
+    bool plain;        /* This dial falls back to plain TCP. */
+    bool plain_next;   /* The next dial will. */
+    bool was_open;     /* disconnected() is still to be called. */
     size_t queued_bytes;
-    uint64_t pushed_bytes; /* Ever handed over to be written. */
-    uint64_t seen_pushed;  /* At the last look, */
-    uint64_t seen_gone;    /* and what of it the kernel had taken. */
-    unsigned stuck_looks;
+    uint64_t pushed_bytes; /* Total handed over for writing. */
+    uint64_t seen_pushed;  /* Its value at the last check. */
+    uint64_t seen_gone;    /* How much of that the kernel had taken. */
+    unsigned stuck_checks;
 };
 
-/* Where a peer has last dialed this node from. */
+/* The address from which a peer last dialed this node. */
 struct peer_caller {
     struct ip_address address;
     uint64_t since_ms; /* 0: it has not dialed. */
     uint64_t asked_ms;
     uv_getnameinfo_t lookup;
     bool asking;
-    bool confirmed; /* The name of the address is the peer's. */
+    bool confirmed; /* A reverse lookup gave the peer's name. */
 };
 
 struct peer {
@@ -131,100 +134,100 @@ struct peer {
     char text[ENDPOINT_HOST + ENDPOINT_PORT + 4];
     struct endpoint endpoint;
     struct identity identity;
-    uint8_t level; /* Feature level that it knows; 0: it has not said. */
+    uint8_t level; /* Its feature level; 0: not known yet. */
     struct identity_refusals
-        doubles; /* Other processes that say they are it, */
-    char double_source[IP_ADDRESS_TEXT]; /* and from where. */
-    struct channel lanes[LANES];
+        duplicates; /* Refusals of other processes that claim its id. */
+    char duplicate_source[IP_ADDRESS_TEXT]; /* Address of the last of them. */
+    struct channel channels[CHANNELS];
     struct sockaddr_storage found[PEER_ADDRESSES];
     unsigned found_count;
     uv_getaddrinfo_t lookup;
     struct peer_caller caller;
-    bool looking;
-    bool moved; /* The look-up under way is for an address of before. */
-    bool told;  /* Of its being reached, since it last was not. */
-    bool leaving;
+    bool resolving;
+    bool moved; /* The lookup in progress is for the previous address. */
+    bool logged_connected; /* Since the last warning about it. */
+    bool removed;
     bool
-        succeeds; /* Its last hello named a cluster that was recovered from this one. */
+        is_successor; /* Its last hello named a cluster that was recovered from this one. */
     unsigned holds;
 };
 
 /* --- transport.c -------------------------------------------------------- */
 
-/* A handshake for a connection; its first words are in its output. Errors: as
- * handshake_init(), ERR_IO. */
-int transport_shake(struct transport *transport, uv_tcp_t *tcp,
-                    enum handshake_role role, uint64_t wanted,
-                    enum frame_channel purpose, struct handshake *ret,
-                    struct error *error);
-/* Writes all of it, which is little, at once; with TLS (else NULL) also what
- * that has to say. Errors: ERR_IO. */
-int transport_say(uv_tcp_t *tcp, struct secure *secure, struct slice bytes,
-                  struct error *error);
-/* Room for what comes on a line with TLS, until the next read. */
-uv_buf_t transport_sealed_room(struct transport *transport);
-/* One holder of the transport is gone; it may be freed by this. */
+/* Starts a handshake; its output holds the first message. Errors: as handshake_init(), ERR_IO. */
+int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp,
+                              enum handshake_role role, uint64_t wanted,
+                              enum frame_channel purpose, struct handshake *ret,
+                              struct error *error);
+/* Writes a few bytes at once, and the pending output of TLS if `secure` is not NULL. Errors:
+ * ERR_IO. */
+int transport_write_now(uv_tcp_t *tcp, struct secure *secure,
+                        struct slice bytes, struct error *error);
+/* Returns the buffer for a read from a TLS connection. The next read reuses it. */
+uv_buf_t transport_tls_buffer(struct transport *transport);
+/* Drops a reference, and frees the transport with the last one. */
 void transport_release(struct transport *transport);
 uint64_t transport_random(struct transport *transport);
-int transport_uv_error(struct error *error, int rc, const char *words);
+int transport_uv_error(struct error *error, int rc, const char *text);
 
-/* The peer that a Raft id means; NULL: none, or it is leaving. */
+/* Returns the peer that matches a Raft id, or NULL. Skips peers that are being removed. */
 struct peer *transport_find(const struct transport *transport, uint64_t id);
-/* For how long a process counts as alive that says nothing: pings come more
- * often. */
+/* Returns how long a silent process counts as alive. Pings come more often. */
 uint64_t transport_alive_ms(const struct transport *transport);
 
 /* --- transport_peer.c --------------------------------------------------- */
 
-/* NULL: the address is not HOST:PORT. */
+/* Returns NULL if the address is not HOST:PORT. */
 struct peer *peer_new(struct transport *transport, uint64_t id,
                       const char *address, struct error *error);
 int peer_move(struct peer *peer, const char *address, struct error *error);
 void peer_leave(struct peer *peer);
-/* It has just dialed this node from this address, so that it can be reached. */
-void peer_hurry(struct peer *peer, const struct ip_address *from);
-/* Lanes begin afresh, since what they said of this node is over. */
+/* Skips the backoff: the peer has just dialed this node from this address. */
+void peer_dial_now(struct peer *peer, const struct ip_address *from);
+/* Redials all channels, because their handshakes are out of date. */
 void peer_restart(struct peer *peer);
-/* For a lane that is RESOLVING: lane_connect() or lane_unresolved() follows,
+/* Resolves the address for a channel, and calls channel_connect() or channel_unresolved(),
  * perhaps at once. */
 void peer_resolve(struct peer *peer, struct channel *channel);
-void peer_complain(struct peer *peer, const struct error *error);
-/* Notes a second process. Whether it is certain that both live: until then it
- * is no more than what a restart looks like. */
-bool peer_doubled(struct peer *peer, const char *source);
-/* A lane has opened. */
+void peer_warn(struct peer *peer, const struct error *error);
+/* Records a second process with the peer's id. Returns whether both are certainly alive: at
+ * first a restart looks the same. */
+bool peer_note_duplicate(struct peer *peer, const char *source);
+/* Logs the connection once all channels are open. */
 void peer_reached(struct peer *peer);
 void peer_release(struct peer *peer);
 
 /* --- transport_outbound.c --------------------------------------------------- */
 
-void lane_init(struct channel *channel, struct peer *peer,
-               enum frame_channel kind);
-void lane_connect(struct channel *channel); /* To the peer's first address. */
-void lane_unresolved(struct channel *channel);
-void lane_hurry(struct channel *channel);   /* Where it waits, it dials now. */
-void lane_restart(struct channel *channel); /* Cuts it, and dials at once. */
-void lane_end(struct channel *channel);     /* Cuts it for ever. */
-int lane_send(struct channel *channel, const struct frame *frame,
-              const struct frame_size *size);
-/* A write has failed: cuts it, unless it is cut already. */
-void lane_broken(struct channel *channel, int rc);
+void channel_init(struct channel *channel, struct peer *peer,
+                  enum frame_channel kind);
+void channel_connect(
+    struct channel *channel); /* Dials the peer's first address. */
+void channel_unresolved(struct channel *channel);
+void channel_dial_now(struct channel *channel); /* Ends a backoff. */
+void channel_restart(
+    struct channel *channel); /* Closes it and redials at once. */
+void channel_close(struct channel *channel); /* Closes it for good. */
+int channel_send(struct channel *channel, const struct frame *frame,
+                 const struct frame_size *size);
+/* Closes the channel after a failed write, if it is still open. */
+void channel_broken(struct channel *channel, int rc);
 
 /* --- transport_write.c -------------------------------------------------- */
 
-/* On an open lane. */
-void lane_write(struct channel *channel, const struct frame *frame,
-                const struct frame_size *size);
-/* Bytes that the kernel has not taken yet, about. */
-size_t lane_unwritten(const struct channel *channel);
-/* The line has closed: what waited for it is lost. */
-void lane_forget_writes(struct channel *channel);
+/* The channel must be open. */
+void channel_write(struct channel *channel, const struct frame *frame,
+                   const struct frame_size *size);
+/* Returns roughly how many bytes the kernel has not taken yet. */
+size_t channel_unwritten(const struct channel *channel);
+/* Drops the queued frames of a closed channel. */
+void channel_forget_writes(struct channel *channel);
 
 /* --- transport_inbound.c -------------------------------------------------- */
 
-void guest_accept(struct transport *transport, uv_stream_t *listener);
-/* Cuts other processes than this instance that say they are the peer. */
-void guest_end_doubles(struct peer *peer, uint64_t instance);
-void guest_end_all(struct transport *transport);
+void inbound_accept(struct transport *transport, uv_stream_t *listener);
+/* Closes the connections of all other processes that claim the peer's id. */
+void inbound_close_duplicates(struct peer *peer, uint64_t instance);
+void inbound_close_all(struct transport *transport);
 
 #endif

@@ -1,5 +1,5 @@
-/* A peer: its address, looked up at most once at a time for all its lanes, and
- * what is said about it. */
+/* A peer: its address, with at most one lookup at a time for all channels, and the log lines
+ * about it. */
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -11,12 +11,12 @@
 #include <strings.h>
 
 enum {
-    CALLER_MS = 60000, /* No cache keeps a name for longer, in Kubernetes. */
+    CALLER_MS = 60000, /* No DNS cache in Kubernetes keeps a name longer. */
     /* The name server needs a moment to learn of a new pod, and would cache its absence. */
     CALLER_ASK_MS = 2000,
 };
 
-/* --- Coming, moving and leaving ----------------------------------------- */
+/* --- Adding, moving and removing --- */
 
 static int take_address(struct peer *peer, const char *text,
                         struct error *error)
@@ -40,8 +40,8 @@ struct peer *peer_new(struct transport *transport, uint64_t id,
         return NULL;
     }
     transport->holds++;
-    for (unsigned i = 0; i < LANES; i++)
-        lane_init(&peer->lanes[i], peer, (enum frame_channel)i);
+    for (unsigned i = 0; i < CHANNELS; i++)
+        channel_init(&peer->channels[i], peer, (enum frame_channel)i);
     return peer;
 }
 
@@ -52,7 +52,7 @@ int peer_move(struct peer *peer, const char *address, struct error *error)
     int rc = take_address(peer, address, error);
     if (rc != 0)
         return rc;
-    peer->moved = peer->looking;
+    peer->moved = peer->resolving;
     peer->caller.since_ms = 0;
     peer_restart(peer);
     return 0;
@@ -61,12 +61,12 @@ int peer_move(struct peer *peer, const char *address, struct error *error)
 void peer_restart(struct peer *peer)
 {
     peer->found_count = 0;
-    if (!peer->leaving)
-        for (unsigned i = 0; i < LANES; i++)
-            lane_restart(&peer->lanes[i]);
+    if (!peer->removed)
+        for (unsigned i = 0; i < CHANNELS; i++)
+            channel_restart(&peer->channels[i]);
 }
 
-void peer_hurry(struct peer *peer, const struct ip_address *from)
+void peer_dial_now(struct peer *peer, const struct ip_address *from)
 {
     struct peer_caller *caller = &peer->caller;
     if (!caller->asking && !ip_address_equal(&caller->address, from)) {
@@ -74,22 +74,22 @@ void peer_hurry(struct peer *peer, const struct ip_address *from)
         caller->since_ms = caller->asked_ms = clock_ms();
         caller->confirmed = false;
     }
-    if (!peer->leaving)
-        for (unsigned i = 0; i < LANES; i++)
-            lane_hurry(&peer->lanes[i]);
+    if (!peer->removed)
+        for (unsigned i = 0; i < CHANNELS; i++)
+            channel_dial_now(&peer->channels[i]);
 }
 
 void peer_leave(struct peer *peer)
 {
-    if (peer->leaving)
+    if (peer->removed)
         return;
-    peer->leaving = true;
-    if (peer->looking)
+    peer->removed = true;
+    if (peer->resolving)
         uv_cancel((uv_req_t *)&peer->lookup);
     if (peer->caller.asking)
         uv_cancel((uv_req_t *)&peer->caller.lookup);
-    for (unsigned i = 0; i < LANES; i++)
-        lane_end(&peer->lanes[i]);
+    for (unsigned i = 0; i < CHANNELS; i++)
+        channel_close(&peer->channels[i]);
 }
 
 void peer_release(struct peer *peer)
@@ -97,7 +97,7 @@ void peer_release(struct peer *peer)
     struct transport *transport = peer->transport;
     if (--peer->holds > 0)
         return;
-    assert(peer->leaving);
+    assert(peer->removed);
     unsigned at = 0;
     while (transport->peers[at] != peer)
         at++;
@@ -106,7 +106,7 @@ void peer_release(struct peer *peer)
     transport_release(transport);
 }
 
-/* --- Its address -------------------------------------------------------- */
+/* --- Resolving the address --- */
 
 static void look_up(struct peer *peer);
 
@@ -122,7 +122,7 @@ static void on_caller_named(uv_getnameinfo_t *lookup, int status,
         status == 0 && strncasecmp(name, peer->endpoint.host, length) == 0 &&
         (name[length] == '\0' || name[length] == '.');
     if (peer->caller.confirmed)
-        peer_hurry(peer, &peer->caller.address);
+        peer_dial_now(peer, &peer->caller.address);
     peer_release(peer);
 }
 
@@ -137,10 +137,10 @@ static bool was_found(const struct ip_address *wanted,
     return false;
 }
 
-/* A peer that has restarted at another address dials this node at once, while a cache
- * may give its name the old address for half a minute. The caller's address is dialed only
- * if the name server gives it the peer's name: the process at a member's name is the
- * member, and a copy of it elsewhere is none (identity.h). */
+/* A peer that has restarted at another address dials this node at once, while a cache may
+ * return its old address for half a minute. The caller's address is dialed only if a reverse
+ * lookup gives the peer's name: the process at a member's name is the member, and a copy
+ * elsewhere is not (identity.h). */
 static void take_caller(struct peer *peer, const struct addrinfo *found)
 {
     struct peer_caller *caller = &peer->caller;
@@ -169,7 +169,7 @@ static void take_caller(struct peer *peer, const struct addrinfo *found)
 static void take_found(struct peer *peer, const struct addrinfo *found)
 {
     peer->found_count = 0;
-    if (!peer->leaving && !peer->moved)
+    if (!peer->removed && !peer->moved)
         take_caller(peer, found);
     for (; found != NULL && peer->found_count < PEER_ADDRESSES;
          found = found->ai_next)
@@ -177,21 +177,21 @@ static void take_found(struct peer *peer, const struct addrinfo *found)
                found->ai_addrlen);
 }
 
-static void tell_lanes(struct peer *peer, int status)
+static void notify_channels(struct peer *peer, int status)
 {
     if (peer->found_count == 0) {
         struct error error = {0};
         transport_uv_error(&error, status, "look up its address");
-        peer_complain(peer, &error);
+        peer_warn(peer, &error);
     }
-    for (unsigned i = 0; i < LANES; i++) {
-        struct channel *channel = &peer->lanes[i];
-        if (channel->state != LANE_RESOLVING)
+    for (unsigned i = 0; i < CHANNELS; i++) {
+        struct channel *channel = &peer->channels[i];
+        if (channel->state != CHANNEL_RESOLVING)
             continue;
         if (peer->found_count > 0)
-            lane_connect(channel);
+            channel_connect(channel);
         else
-            lane_unresolved(channel);
+            channel_unresolved(channel);
     }
 }
 
@@ -199,13 +199,13 @@ static void on_looked_up(uv_getaddrinfo_t *lookup, int status,
                          struct addrinfo *found)
 {
     struct peer *peer = lookup->data;
-    peer->looking = false;
+    peer->resolving = false;
     take_found(peer, found);
     uv_freeaddrinfo(found);
-    if (!peer->leaving && peer->moved)
+    if (!peer->removed && peer->moved)
         look_up(peer);
-    else if (!peer->leaving)
-        tell_lanes(peer, status < 0 ? status : UV_EAI_NODATA);
+    else if (!peer->removed)
+        notify_channels(peer, status < 0 ? status : UV_EAI_NODATA);
     peer_release(peer);
 }
 
@@ -219,38 +219,38 @@ static void look_up(struct peer *peer)
                             peer->endpoint.host,
                             endpoint_port(&peer->endpoint, port), &hints);
     if (rc != 0) {
-        tell_lanes(peer, rc);
+        notify_channels(peer, rc);
         return;
     }
     peer->lookup.data = peer;
-    peer->looking = true;
+    peer->resolving = true;
     peer->holds++;
 }
 
 void peer_resolve(struct peer *peer, struct channel *channel)
 {
-    if (peer->looking)
+    if (peer->resolving)
         return;
     if (!endpoint_socket(&peer->endpoint, &peer->found[0])) {
         look_up(peer);
         return;
     }
     peer->found_count = 1;
-    lane_connect(channel);
+    channel_connect(channel);
 }
 
-/* --- What is said about it ---------------------------------------------- */
+/* --- Logging --- */
 
-void peer_complain(struct peer *peer, const struct error *error)
+void peer_warn(struct peer *peer, const struct error *error)
 {
     struct transport *transport = peer->transport;
     uint64_t silenced;
-    if (!log_throttle_allows(&transport->peer_complaints, &transport_log_rate,
+    if (!log_throttle_allows(&transport->peer_warnings, &transport_log_rate,
                              log_throttle_key(peer->text), clock_ms(),
                              &silenced))
         return;
-    peer->told = false;
-    transport->figures.complaints++;
+    peer->logged_connected = false;
+    transport->statistics.warnings++;
     LOG_WARN("transport", "a member cannot be reached",
              FIELD_U64("node", handshake_node(peer->id)),
              FIELD_TEXT("address", peer->text),
@@ -258,25 +258,27 @@ void peer_complain(struct peer *peer, const struct error *error)
              FIELD_U64("not_logged_before", silenced));
 }
 
-bool peer_doubled(struct peer *peer, const char *source)
+bool peer_note_duplicate(struct peer *peer, const char *source)
 {
     uint64_t now = clock_ms();
     uint64_t alive = transport_alive_ms(peer->transport);
-    identity_refused(&peer->doubles, now, alive);
-    snprintf(peer->double_source, sizeof peer->double_source, "%s", source);
-    return identity_is_double(&peer->doubles, now, alive);
+    identity_refused(&peer->duplicates, now, alive);
+    snprintf(peer->duplicate_source, sizeof peer->duplicate_source, "%s",
+             source);
+    return identity_is_duplicate(&peer->duplicates, now, alive);
 }
 
 void peer_reached(struct peer *peer)
 {
-    for (unsigned i = 0; i < LANES; i++)
-        if (peer->lanes[i].state != LANE_OPEN)
+    for (unsigned i = 0; i < CHANNELS; i++)
+        if (peer->channels[i].state != CHANNEL_OPEN)
             return;
-    if (peer->told)
+    if (peer->logged_connected)
         return;
-    peer->told = true;
-    LOG_INFO("transport", "connected to a member",
-             FIELD_U64("node", handshake_node(peer->id)),
-             FIELD_TEXT("address", peer->text),
-             FIELD_TEXT("tls", peer->lanes[0].secure != NULL ? "yes" : "no"));
+    peer->logged_connected = true;
+    LOG_INFO(
+        "transport", "connected to a member",
+        FIELD_U64("node", handshake_node(peer->id)),
+        FIELD_TEXT("address", peer->text),
+        FIELD_TEXT("tls", peer->channels[0].secure != NULL ? "yes" : "no"));
 }

@@ -1,9 +1,8 @@
-/* What an open lane writes.
+/* Writes frames to an open channel.
  *
- * A plain line takes a frame from the memory in which it lies. For a line with
- * TLS frames wait as they are, and a few records at a time are encrypted when
- * the line takes them: so there is no second copy of what waits, and a large
- * entry does not keep the loop. */
+ * Without TLS a frame is written from the memory where it lies. With TLS frames wait
+ * unencrypted, and a few records are encrypted whenever the socket can take them. So the queue
+ * is not copied, and a large entry does not block the loop. */
 #include "base/memory.h"
 #include "raft/transport_internal.h"
 
@@ -11,25 +10,25 @@
 #include <stdlib.h>
 
 enum {
-    /* Encrypted and written at once, */
-    SEALED_BYTES = 4 * SECURE_RECORD,
-    /* and how often in one turn of the loop: below a millisecond. */
-    SEALED_WRITES = 16,
+    /* Bytes that are encrypted and written at once. */
+    TLS_CHUNK_BYTES = 4 * SECURE_RECORD,
+    /* Such writes per turn of the loop; they take less than a millisecond. */
+    TLS_WRITES_MAX = 16,
 };
 
-/* One frame on its way, with references to what it is made of. */
+/* A queued frame, with references to its buffers. */
 struct outgoing {
     uv_write_t request;
     struct channel *channel;
     size_t bytes;
-    /* Of a line with TLS alone: */
+    /* Only with TLS: */
     struct outgoing *next;
     uv_buf_t *pieces; /* Owned. */
     unsigned pieces_count;
-    unsigned piece; /* The first that was not encrypted whole. */
+    unsigned piece; /* The first that is not fully encrypted. */
     unsigned references_count;
     struct buffer *references[];
-    /* Behind them: header and fields. */
+    /* Header and fields follow them. */
 };
 
 static void free_outgoing(struct outgoing *outgoing)
@@ -39,9 +38,9 @@ static void free_outgoing(struct outgoing *outgoing)
     free(outgoing);
 }
 
-/* --- What a frame is made of -------------------------------------------- */
+/* --- The pieces of a frame --- */
 
-/* Entries that came together lie in one buffer. */
+/* Entries that arrived together share one buffer. */
 static void refer(struct outgoing *outgoing, struct buffer *buffer)
 {
     unsigned count = outgoing->references_count;
@@ -60,7 +59,7 @@ static unsigned add_piece(uv_buf_t *pieces, unsigned count, struct slice bytes)
     return count + 1;
 }
 
-/* The pieces of a frame in memory, from its head on. */
+/* Lists the frame's pieces in memory, starting with its head. */
 static unsigned list_pieces(struct outgoing *outgoing,
                             const struct frame *frame,
                             const struct frame_size *size, uint8_t *head,
@@ -78,7 +77,7 @@ static unsigned list_pieces(struct outgoing *outgoing,
     return count;
 }
 
-/* --- A plain line ------------------------------------------------------- */
+/* --- Without TLS --- */
 
 static void on_written(uv_write_t *request, int status)
 {
@@ -87,7 +86,7 @@ static void on_written(uv_write_t *request, int status)
     channel->queued_bytes -= outgoing->bytes;
     free_outgoing(outgoing);
     if (status < 0)
-        lane_broken(channel, status);
+        channel_broken(channel, status);
 }
 
 /* Drops the first bytes of the pieces; returns how many pieces are left. */
@@ -104,8 +103,8 @@ static unsigned skip_bytes(uv_buf_t *pieces, unsigned count, size_t bytes)
     return count - first;
 }
 
-/* Mostly the kernel takes all of it at once; then libuv need not watch the
- * line, which saves an epoll_ctl() and a turn of the loop a frame. */
+/* The kernel usually takes everything at once. Then libuv need not watch the socket, which
+ * saves an epoll_ctl() and a turn of the loop per frame. */
 static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces,
                         unsigned count)
 {
@@ -122,12 +121,12 @@ static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces,
     return 0;
 }
 
-/* --- A line with TLS ---------------------------------------------------- */
+/* --- With TLS --- */
 
 static void drop_first(struct channel *channel)
 {
-    struct outgoing *first = channel->sealing.first;
-    channel->sealing.first = first->next;
+    struct outgoing *first = channel->tls_queue.first;
+    channel->tls_queue.first = first->next;
     free(first->pieces);
     free_outgoing(first);
 }
@@ -141,14 +140,15 @@ static void advance(struct outgoing *outgoing, size_t bytes)
         outgoing->piece++;
 }
 
-/* The next plain bytes that wait, at most a record: from where they lie when
- * they fill one, else gathered in the room. */
+/* Returns the next plaintext, at most a record: in place if one piece fills it, else gathered
+ * in `room`. */
 static struct slice take_record(struct channel *channel,
                                 uint8_t room[SECURE_RECORD])
 {
     struct outgoing *first;
     size_t length = 0;
-    while (length < SECURE_RECORD && (first = channel->sealing.first) != NULL) {
+    while (length < SECURE_RECORD &&
+           (first = channel->tls_queue.first) != NULL) {
         if (first->piece == first->pieces_count) {
             drop_first(channel);
             continue;
@@ -165,13 +165,13 @@ static struct slice take_record(struct channel *channel,
     return slice_of(room, length);
 }
 
-/* Returns how many plain bytes that were. */
-static size_t seal_some(struct channel *channel)
+/* Returns how many plaintext bytes it has encrypted. */
+static size_t encrypt_some(struct channel *channel)
 {
     uint8_t room[SECURE_RECORD];
     struct slice record;
     size_t sum = 0;
-    while (sum < SEALED_BYTES &&
+    while (sum < TLS_CHUNK_BYTES &&
            (record = take_record(channel, room)).length > 0) {
         struct error error = {0};
         int rc = secure_write(channel->secure, record, &error);
@@ -182,40 +182,40 @@ static size_t seal_some(struct channel *channel)
     return sum;
 }
 
-static int write_sealed(struct channel *channel);
+static int write_encrypted(struct channel *channel);
 
-static void on_sealed_written(uv_write_t *request, int status)
+static void on_encrypted_written(uv_write_t *request, int status)
 {
     struct channel *channel = request->data;
-    channel->queued_bytes -= channel->sealing.writing_bytes;
-    channel->sealing.writing_bytes = 0;
-    if (status == 0 && channel->state == LANE_OPEN)
-        status = write_sealed(channel);
+    channel->queued_bytes -= channel->tls_queue.writing_bytes;
+    channel->tls_queue.writing_bytes = 0;
+    if (status == 0 && channel->state == CHANNEL_OPEN)
+        status = write_encrypted(channel);
     if (status < 0)
-        lane_broken(channel, status);
+        channel_broken(channel, status);
 }
 
-static int write_sealed(struct channel *channel)
+static int write_encrypted(struct channel *channel)
 {
     uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
-    for (unsigned i = 1; channel->sealing.writing_bytes == 0; i++) {
-        size_t plain = seal_some(channel);
+    for (unsigned i = 1; channel->tls_queue.writing_bytes == 0; i++) {
+        size_t plain = encrypt_some(channel);
         if (plain == 0)
             break;
-        struct slice sealed = secure_output(channel->secure);
-        uv_buf_t piece = uv_buf_init((char *)(uintptr_t)sealed.data,
-                                     (unsigned)sealed.length);
-        int taken = i < SEALED_WRITES ? uv_try_write(stream, &piece, 1) : 0;
+        struct slice encrypted = secure_output(channel->secure);
+        uv_buf_t piece = uv_buf_init((char *)(uintptr_t)encrypted.data,
+                                     (unsigned)encrypted.length);
+        int taken = i < TLS_WRITES_MAX ? uv_try_write(stream, &piece, 1) : 0;
         if (taken < 0 && taken != UV_EAGAIN)
             return taken;
         if (skip_bytes(&piece, 1, taken > 0 ? (size_t)taken : 0) == 0) {
             channel->queued_bytes -= plain;
             continue;
         }
-        channel->sealing.writing_bytes = plain;
-        channel->sealing.request.data = channel;
-        return uv_write(&channel->sealing.request, stream, &piece, 1,
-                        on_sealed_written);
+        channel->tls_queue.writing_bytes = plain;
+        channel->tls_queue.request.data = channel;
+        return uv_write(&channel->tls_queue.request, stream, &piece, 1,
+                        on_encrypted_written);
     }
     return 0;
 }
@@ -223,29 +223,29 @@ static int write_sealed(struct channel *channel)
 static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces,
                         unsigned count)
 {
-    struct sealing *sealing = &outgoing->channel->sealing;
+    struct tls_queue *tls_queue = &outgoing->channel->tls_queue;
     outgoing->pieces = memory_new(count * sizeof *pieces);
     memcpy(outgoing->pieces, pieces, count * sizeof *pieces);
     outgoing->pieces_count = count;
     outgoing->piece = 0;
     outgoing->next = NULL;
-    if (sealing->first == NULL)
-        sealing->first = outgoing;
+    if (tls_queue->first == NULL)
+        tls_queue->first = outgoing;
     else
-        sealing->last->next = outgoing;
-    sealing->last = outgoing;
-    return write_sealed(outgoing->channel);
+        tls_queue->last->next = outgoing;
+    tls_queue->last = outgoing;
+    return write_encrypted(outgoing->channel);
 }
 
-void lane_forget_writes(struct channel *channel)
+void channel_forget_writes(struct channel *channel)
 {
-    while (channel->sealing.first != NULL)
+    while (channel->tls_queue.first != NULL)
         drop_first(channel);
-    channel->sealing = (struct sealing){0};
+    channel->tls_queue = (struct tls_queue){0};
     channel->queued_bytes = 0;
 }
 
-size_t lane_unwritten(const struct channel *channel)
+size_t channel_unwritten(const struct channel *channel)
 {
     size_t there =
         uv_stream_get_write_queue_size((const uv_stream_t *)&channel->tcp);
@@ -254,12 +254,13 @@ size_t lane_unwritten(const struct channel *channel)
 
 /* --- Both --------------------------------------------------------------- */
 
-void lane_write(struct channel *channel, const struct frame *frame,
-                const struct frame_size *size)
+void channel_write(struct channel *channel, const struct frame *frame,
+                   const struct frame_size *size)
 {
     uv_buf_t pieces[1 + BOUND_APPEND_ENTRIES];
     struct outgoing *outgoing;
-    struct transport_figures *figures = &channel->peer->transport->figures;
+    struct transport_statistics *statistics =
+        &channel->peer->transport->statistics;
     unsigned references = frame->type == FRAME_APPEND_ENTRIES
                               ? frame->message.append_entries.n_entries
                               : 1;
@@ -273,16 +274,16 @@ void lane_write(struct channel *channel, const struct frame *frame,
     unsigned count = list_pieces(outgoing, frame, size, head, pieces);
     channel->queued_bytes += outgoing->bytes;
     channel->pushed_bytes += outgoing->bytes;
-    figures->frames_sent++;
-    figures->bytes_sent += outgoing->bytes;
+    statistics->frames_sent++;
+    statistics->bytes_sent += outgoing->bytes;
     if (channel->secure != NULL) {
         int rc = queue_pieces(outgoing, pieces, count);
         if (rc != 0)
-            lane_broken(channel, rc);
+            channel_broken(channel, rc);
         return;
     }
     int rc = write_pieces(outgoing, pieces, count);
-    /* As when the line had broken just after: the frame is lost. */
+    /* The frame is lost, as if the connection had broken just afterwards. */
     if (rc != 0)
         on_written(&outgoing->request, rc);
 }

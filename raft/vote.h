@@ -1,10 +1,9 @@
 /* vote.h - the vote file: term and vote, and who this node is.
  *
- * Two slots of 4096 bytes, each with a generation and a checksum. A change is
- * written and synced to slot A, then to slot B, and counts when both are done.
- * So at any moment one slot is whole, and a flipped bit in one is repaired
- * from the other. With both bad the node does not know how it voted and must
- * not take part again.
+ * Two slots of 4096 bytes, each with a generation and a checksum. A change is written and
+ * synced to slot A, then to slot B, and counts when both are done. So one slot is always
+ * whole, and a flipped bit in one is repaired from the other. If both are bad, the node does
+ * not know how it voted and must not take part again.
  *
  *      0 magic "POSTVOTE"      40 log id u64       4088 checksum u64, XXH3
  *      8 version u32           48 node id u32           over all before
@@ -23,10 +22,10 @@
 #include <stdint.h>
 
 enum vote_stage {
-    /* The log beside it is being made and holds nothing that counts. */
+    /* There is no log yet, or it is still being created. */
     VOTE_EMPTY = 1,
     VOTE_SERVING = 2,
-    /* The cluster goes on without it: nothing here counts any more. */
+    /* The node was removed: its log and store are no longer used. */
     VOTE_REMOVED = 3,
 };
 
@@ -36,16 +35,16 @@ struct vote {
     uint64_t vote;   /* A Raft id; 0: none in this term. */
     uint64_t log_id; /* Random; the segments carry it too. */
     uint32_t node_id;
-    uint32_t incarnation; /* From 1; one more when a node lost its volume. */
-    /* Random, its share in the founding of a cluster of several; 0: none. */
+    uint32_t
+        incarnation; /* 1 for initial members; random for a node that joins. */
+    /* This node's random part of the log id (bootstrap.h); 0: it started alone. */
     uint64_t nonce;
-    /* For how long, at most, a leader that it followed may count on its vote:
-     * an election timeout, which may have been longer before a restart. 0: that
-     * was not noted. */
+    /* The longest time for which a leader may rely on this node not voting: an election
+     * timeout, which may have been longer before a restart. 0: not recorded. */
     uint32_t promise_ms;
 };
 
-/* The Raft id: a node that comes back empty never votes under an old one. */
+/* Returns the Raft id. A node that comes back empty never votes under an old one. */
 static inline uint64_t vote_raft_id(const struct vote *vote)
 {
     return (uint64_t)vote->incarnation << 16 | vote->node_id;
@@ -53,22 +52,20 @@ static inline uint64_t vote_raft_id(const struct vote *vote)
 
 struct vote_file;
 
-/* Opens the file in the directory, repairs a bad or older slot, and tells
- * what it holds. Errors: ERR_NOT_FOUND (there is none), ERR_CORRUPT (both
- * slots are bad), ERR_VERSION, ERR_IO. */
+/* Opens and reads the file in the directory, and repairs a bad or older slot. Errors:
+ * ERR_NOT_FOUND (there is none), ERR_CORRUPT (both slots are bad), ERR_VERSION, ERR_IO. */
 int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote,
               struct error *error);
 
-/* Tells what the file in this directory holds, and changes nothing: another
- * process may be using it. False: there is none that can be read. */
+/* Reads the file without changing it, since another process may be using it. Returns false if
+ * it cannot be read. */
 bool vote_peek(const char *directory, struct vote *ret_vote);
 
-/* Makes the file; a crash leaves it whole or absent. The directory must have
- * none. Errors: ERR_IO, ERR_NO_SPACE. */
+/* Creates the file atomically. The directory must have none. Errors: ERR_IO, ERR_NO_SPACE. */
 int vote_create(int directory, const struct vote *vote, struct vote_file **ret,
                 struct error *error);
 
-/* Durable when it returns 0. After an error the file is no longer trusted. */
+/* The vote is durable when this returns 0. After an error the file cannot be trusted. */
 int vote_write(struct vote_file *file, const struct vote *vote,
                struct error *error);
 

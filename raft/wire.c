@@ -15,12 +15,12 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-/* Read and written at once: a few records. */
-enum { SEALED_BYTES = 4 * SECURE_RECORD };
+/* Bytes read and written at once: a few records. */
+enum { TLS_CHUNK_BYTES = 4 * SECURE_RECORD };
 
 struct wire_tls {
     struct secure *secure;
-    uint8_t input[SEALED_BYTES];
+    uint8_t input[TLS_CHUNK_BYTES];
 };
 
 static int file_of(const struct wire *wire)
@@ -56,7 +56,7 @@ int wire_adopt(int file, struct wire *ret, struct error *error)
     return 0;
 }
 
-/* Waits for a connection that does not block; returns 0 or errno. */
+/* Waits until a non-blocking socket is connected. Returns 0 or an errno. */
 static int wait_connected(int file, uint32_t timeout_ms)
 {
     struct pollfd poll_file = {.fd = file, .events = POLLOUT};
@@ -71,7 +71,7 @@ static int wait_connected(int file, uint32_t timeout_ms)
     return number;
 }
 
-/* Returns a socket, or -1 with the reason. */
+/* Returns a socket, or -1 with an errno in *ret_number. */
 static int connect_to(const struct addrinfo *address, uint32_t timeout_ms,
                       int *ret_number)
 {
@@ -136,8 +136,8 @@ void wire_close(struct wire *wire)
 
 bool wire_is_open(const struct wire *wire)
 {
-    struct pollfd look = {.fd = file_of(wire), .events = POLLRDHUP};
-    return poll(&look, 1, 0) == 0;
+    struct pollfd polled = {.fd = file_of(wire), .events = POLLRDHUP};
+    return poll(&polled, 1, 0) == 0;
 }
 
 static bool is_loopback(const struct sockaddr_storage *socket)
@@ -166,7 +166,7 @@ static int failed(struct error *error, const char *what)
 {
     if (errno == EAGAIN || errno == EWOULDBLOCK)
         return error_set(error, ERR_UNAVAILABLE,
-                         "%s: the other side stood still for %d s", what,
+                         "%s: the other side made no progress for %d s", what,
                          WIRE_SILENCE_S);
     return error_system(error, errno, "%s", what);
 }
@@ -213,13 +213,14 @@ void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials,
     wire_continue(wire, secure_new(credentials, host));
 }
 
-static int write_sealed(const struct wire *wire, struct slice bytes,
-                        struct error *error)
+static int write_encrypted(const struct wire *wire, struct slice bytes,
+                           struct error *error)
 {
     struct secure *secure = wire->tls->secure;
     int rc = 0;
     while (rc == 0 && bytes.length > 0) {
-        size_t some = bytes.length < SEALED_BYTES ? bytes.length : SEALED_BYTES;
+        size_t some =
+            bytes.length < TLS_CHUNK_BYTES ? bytes.length : TLS_CHUNK_BYTES;
         rc = secure_write(secure, slice_of(bytes.data, some), error);
         if (rc == 0)
             rc = write_plain(wire, secure_output(secure), error);
@@ -228,12 +229,12 @@ static int write_sealed(const struct wire *wire, struct slice bytes,
     return rc;
 }
 
-/* What TLS itself has to say goes out between reads. */
-static int read_sealed(const struct wire *wire, void *bytes, size_t size,
-                       size_t *ret_length, struct error *error)
+/* Sends TLS's own messages between the reads. */
+static int read_encrypted(const struct wire *wire, void *bytes, size_t size,
+                          size_t *ret_length, struct error *error)
 {
     struct wire_tls *tls = wire->tls;
-    struct error unsaid = {0};
+    struct error write_error = {0};
     size_t length = 1;
     int rc;
     while ((rc = secure_read(tls->secure, bytes, size, ret_length, error)) ==
@@ -248,7 +249,7 @@ static int read_sealed(const struct wire *wire, void *bytes, size_t size,
         secure_feed(tls->secure, slice_of(tls->input, length));
     }
     if (rc != 0)
-        (void)write_plain(wire, secure_output(tls->secure), &unsaid);
+        (void)write_plain(wire, secure_output(tls->secure), &write_error);
     return rc;
 }
 
@@ -256,15 +257,16 @@ static int read_sealed(const struct wire *wire, void *bytes, size_t size,
 
 int wire_write(struct wire *wire, struct slice bytes, struct error *error)
 {
-    return wire->tls != NULL ? write_sealed(wire, bytes, error)
+    return wire->tls != NULL ? write_encrypted(wire, bytes, error)
                              : write_plain(wire, bytes, error);
 }
 
 int wire_read_some(struct wire *wire, void *bytes, size_t size,
                    size_t *ret_length, struct error *error)
 {
-    return wire->tls != NULL ? read_sealed(wire, bytes, size, ret_length, error)
-                             : read_plain(wire, bytes, size, ret_length, error);
+    return wire->tls != NULL
+               ? read_encrypted(wire, bytes, size, ret_length, error)
+               : read_plain(wire, bytes, size, ret_length, error);
 }
 
 int wire_read(struct wire *wire, void *bytes, size_t length,

@@ -1,10 +1,8 @@
-/* wire.h - a connection between two nodes that a thread has for itself: reads and
- * writes wait, at most WIRE_SILENCE_S for the other side to take or send anything.
+/* wire.h - a blocking connection between two nodes, owned by one thread. A read or write fails
+ * if the other side makes no progress for WIRE_SILENCE_S.
  *
- * What takes long and much (the state of a member that is rebuilt) goes over
- * such a connection, so that it costs the loop nothing.
- * Errors have words; after one the wire can only be closed.
- * Thread: one at a time, never the loop, except where noted. */
+ * Long transfers such as snapshots use it, so that they cost the loop nothing. After an error
+ * the wire can only be closed. Thread: one at a time, never the loop, except where noted. */
 #ifndef POSTOFFICE_RAFT_WIRE_H
 #define POSTOFFICE_RAFT_WIRE_H
 
@@ -25,31 +23,30 @@ struct wire {
  * ERR_UNAVAILABLE. */
 int wire_dial(const char *address, uint32_t timeout_ms, struct wire *ret,
               struct error *error);
-/* Takes a connected socket over. Any thread. Errors: ERR_IO; the socket is closed
- * then. */
+/* Takes over a connected socket. Any thread. Errors: ERR_IO, after which the socket is closed. */
 int wire_adopt(int file, struct wire *ret, struct error *error);
-/* From now on all goes through TLS: as who has dialed this host, or on with what
- * was begun on this connection, which it takes. */
+/* The first starts TLS as the client of this host. The second takes over an existing TLS
+ * session. */
 void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials,
                  const char *host);
 void wire_continue(struct wire *wire, struct secure *secure);
-/* A second thread may call it to end a wait of the first. */
+/* Ends a blocked read or write. Another thread may call it. */
 void wire_interrupt(const struct wire *wire);
 void wire_close(struct wire *wire); /* Any thread. A zeroed one is fine. */
 
-/* Whether the other side may still read: it has not closed the connection, as far
- * as this machine has heard. Does not wait. */
+/* Returns whether the other side has not closed the connection, as far as is known. Does not
+ * block. */
 bool wire_is_open(const struct wire *wire);
 
-/* Both ends are loopback addresses. */
+/* Returns whether both ends are loopback addresses. */
 bool wire_is_loopback(const struct wire *wire);
 
-/* Writes all of it. */
+/* Writes all the bytes. */
 int wire_write(struct wire *wire, struct slice bytes, struct error *error);
-/* Reads exactly so many bytes. */
+/* Reads exactly `length` bytes. */
 int wire_read(struct wire *wire, void *bytes, size_t length,
               struct error *error);
-/* Reads what there is, at least a byte; *ret_length is 0 at the end. */
+/* Reads at least one byte. *ret_length is 0 at the end of the stream. */
 int wire_read_some(struct wire *wire, void *bytes, size_t size,
                    size_t *ret_length, struct error *error);
 

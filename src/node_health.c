@@ -1,6 +1,6 @@
-/* Damage to this node's state that was found while it runs. The node goes on with it
- * until the others let it go (membership.h): what is damaged is refused when it is read,
- * and the rest is needed. It asks to be removed (rebuild.h), also after a restart. */
+/* Handles damage to this node's state that is found while it runs. The node asks to be removed
+ * (rebuild.h), also after a restart. It continues until the others can do without it
+ * (membership.h): damaged records are refused when they are read, and the rest is needed. */
 #include "node_internal.h"
 
 #include "base/clock.h"
@@ -12,7 +12,7 @@
 
 enum { GIVE_WAY_EVERY_MS = 60000 };
 
-/* The ids of all voters. */
+/* Lists the ids of all voters, and returns their number. */
 static uint32_t find_voters(const struct node *node, uint32_t voters[PEERS_MAX])
 {
     struct cluster_member members[PEERS_MAX];
@@ -24,7 +24,7 @@ static uint32_t find_voters(const struct node *node, uint32_t voters[PEERS_MAX])
     return count;
 }
 
-/* A node alone has nobody to ask. */
+/* Saves the damage in DIR/damage. A single node has nobody to ask, and skips that. */
 static void write_down(const struct node *node)
 {
     struct address_file file = {0};
@@ -32,7 +32,7 @@ static void write_down(const struct node *node)
     snprintf(file.reason, sizeof file.reason, "%s", node->damage);
     if (node_has_others(node) &&
         address_file_write(&node->dir, ADDRESS_FILE_DAMAGE, &file, &error) != 0)
-        LOG_WARN("store", "the damage is not written down",
+        LOG_WARN("store", "the damage cannot be recorded",
                  FIELD_TEXT("error", error.text));
 }
 
@@ -44,7 +44,7 @@ void node_damaged(struct node *node, const char *reason)
     write_down(node);
     LOG_ERROR("store",
               "this node's state is damaged; it is rebuilt once a majority of "
-              "the voters is there without it",
+              "the voters is up without it",
               FIELD_TEXT("reason", reason));
 }
 
@@ -80,17 +80,16 @@ static void compare_state(struct node *node, const uint32_t *voters,
     if (verdict == STATE_WRONG)
         node_damaged(node, reason);
     if (verdict == STATE_DISPUTED && !node->disputed)
-        LOG_ERROR(
-            "store",
-            "this node's state is another one than that of other members, "
-            "and no majority says which one is right",
-            FIELD_U64("entry", index));
+        LOG_ERROR("store",
+                  "this node's state differs from that of other members, and "
+                  "no majority says which one is right",
+                  FIELD_U64("entry", index));
     node->disputed = verdict == STATE_DISPUTED;
 }
 
-/* A leader gives that away first: it can neither be removed nor give a whole copy of its
- * state. It does so as soon as it is elected, because its first entry may need a member that
- * waits for a copy. But all may be damaged, and one must lead. */
+/* A leader steps down first: it can neither be removed nor send a sound snapshot. It does so as
+ * soon as it is elected, because its first entry may need a member that waits for a snapshot.
+ * But all may be damaged and one must lead, so it does not repeat that at once. */
 static void ask_to_leave(struct node *node)
 {
     uint64_t now = clock_ms();

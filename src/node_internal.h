@@ -82,7 +82,7 @@ struct node {
     bool alone; /* DIR/members said at the start that there are no others. */
     bool empty; /* The data directory held no state at the start. */
     bool lost;  /* This node's state is not to be used: it gets another one. */
-    bool again; /* The process begins anew once it has stopped. */
+    bool again; /* The process restarts once it has stopped. */
     uint64_t map_bytes; /* The store is mapped with this size. */
     struct service *service;
     struct event_source *events;
@@ -133,12 +133,12 @@ void node_undo_first_start(struct node *node);
 /* Returns whether there are members that could give this node a state. */
 bool node_has_others(const struct node *node);
 /* Writes down that this node's state is damaged. False: it is not that, or there is
- * no other member that could help. The process has to begin anew then. */
+ * no other member that could help. The process has to restart then. */
 bool node_give_up_state(struct node *node, const struct error *reason);
-/* The cluster goes on without this node. Returns whether it begins anew as an empty
+/* The cluster goes on without this node. Returns whether it restarts as an empty
  * one, since its state was damaged. */
 bool node_on_removed(void *node, bool rejoin);
-/* Stops in order, and begins the process anew. */
+/* Stops in order, and restarts the process. */
 void node_restart(void *node);
 void node_on_snapshot_requested(void *node, uint32_t node_id,
                                 struct wire *wire);

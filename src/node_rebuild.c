@@ -1,5 +1,5 @@
-/* A node that cannot go on with the state that it has: it gets another one from the
- * other members (rebuild.h), and the process begins anew with it. */
+/* Handles a node that cannot continue with its state. It gives the state up, restarts, and
+ * fetches a snapshot from the other members (rebuild.h). */
 #include "node_internal.h"
 
 #include "base/logger.h"
@@ -35,8 +35,8 @@ static bool has_entries(const struct data_dir *dir)
     return found;
 }
 
-/* Whether the directory holds a state that was to be set aside. What it holds after
- * that is the beginning of another life, whose vote file may not be written yet. */
+/* Returns whether the directory still holds the state that is to be set aside. Afterwards it
+ * holds a new incarnation, whose vote file may not be written yet. */
 static bool has_old_state(const struct node *node)
 {
     struct vote vote;
@@ -66,7 +66,7 @@ int node_find_state(struct node *node, struct error *error)
         address_file_add(&node->known, members.others.addresses[i]);
     add_settings(node->settings, &node->known);
     if (node->lost &&
-        (has_old_state(node) || install_is_half_aside(&node->dir)))
+        (has_old_state(node) || install_set_aside_was_interrupted(&node->dir)))
         return install_set_aside(&node->dir, error);
     if (!node->lost &&
         address_file_read(&node->dir, ADDRESS_FILE_DAMAGE, &found))
@@ -79,13 +79,13 @@ void node_undo_first_start(struct node *node)
 {
     struct error error = {0};
     if (node->empty && install_clear(&node->dir, &error) != 0)
-        LOG_WARN("node", "the data directory is not empty again",
+        LOG_WARN("node", "the data directory could not be emptied again",
                  FIELD_TEXT("error", error.text));
 }
 
 /* ---- Giving a state up ---- */
 
-/* Believes the log, then DIR/members, and the settings only if there is neither. */
+/* Trusts the log, then DIR/members, and the settings only if there is neither. */
 bool node_has_others(const struct node *node)
 {
     struct members_file members;
@@ -111,14 +111,13 @@ bool node_give_up_state(struct node *node, const struct error *reason)
     struct error error = {0};
     if (reason->code != ERR_CORRUPT || node->lost || !node_has_others(node))
         return false;
-    LOG_ERROR(
-        "rebuild",
-        "this node's state is damaged: it takes itself out, and is rebuilt "
-        "from the other members",
-        FIELD_TEXT("reason", reason->text));
+    LOG_ERROR("rebuild",
+              "this node's state is damaged: it stops using it, and is rebuilt "
+              "from the other members",
+              FIELD_TEXT("reason", reason->text));
     if (mark_lost(node, reason, &error) == 0)
         return true;
-    LOG_ERROR("rebuild", "the damage cannot be written down",
+    LOG_ERROR("rebuild", "the damage cannot be recorded",
               FIELD_TEXT("error", error.text));
     return false;
 }
@@ -128,7 +127,7 @@ void node_restart(void *context)
     struct node *node = context;
     if (node->stopping_since_ms != 0)
         return;
-    LOG_INFO("node", "the process begins anew");
+    LOG_INFO("node", "the process restarts");
     node->again = true;
     node_stop(node, SIGINT);
 }

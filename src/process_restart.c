@@ -19,12 +19,12 @@ void process_save_arguments(int argc, char **argv)
     arguments = memory_new_zeroed((size_t)argc + 1, sizeof *arguments);
     for (int i = 0; i < argc; i++)
         arguments[i] = memory_text(argv[i]);
-    /* One that has begun anew would be called `exe`, after the link. */
+    /* A restarted process would be named `exe`, after the link. */
     prctl(PR_SET_NAME, "postoffice");
 }
 
-/* Passes the signal on to the next thread, and takes no further one: once no thread
- * takes any, it waits, also for the program that follows this one. */
+/* Blocks the signal in this thread and raises it again. Once all threads block it, it stays
+ * pending, also across execv(). */
 static void pass_on(int number, siginfo_t *info, void *context)
 {
     ucontext_t *interrupted = context;
@@ -47,7 +47,8 @@ void process_restart(void)
     logger_flush();
     thread_leave_signals();
     execv(own_program, arguments);
-    LOG_ERROR("node", "the process cannot begin anew: start the node again");
+    LOG_ERROR("node",
+              "the process cannot restart itself: start the node again");
 }
 
 bool process_was_restarted(void)

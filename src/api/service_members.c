@@ -75,7 +75,8 @@ static void on_handed_over(void *context, int code, bool drained)
         answer(change, ERR_INVALID, "to", no_target);
     else if (code == ERR_CANCELLED)
         answer(change, ERR_UNKNOWN_OUTCOME, NULL,
-               "this node ends and gives leadership to whom it can");
+               "this node is stopping, and hands leadership to any voter that "
+               "is up");
     else
         answer(change, code, NULL, NULL);
 }
@@ -99,7 +100,7 @@ static void refuse_transfer(struct member_change *change, int code)
         refuse(change, ERR_INVALID, "to", no_target);
     else
         refuse(change, code, NULL,
-               code == ERR_BUSY ? "leadership is being given away already"
+               code == ERR_BUSY ? "a leadership transfer is already in progress"
                                 : NULL);
 }
 

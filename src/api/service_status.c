@@ -239,7 +239,7 @@ static void fill_state(struct service *service,
     struct state_progress copy;
     if (find_copy(service, known->node_id, cluster->leader_id, &copy))
         fill_copy(member, &copy);
-    if (known->double_source == NULL)
+    if (known->duplicate_source == NULL)
         return;
     bool own = known->node_id == service->parts.node_id;
     if (own)

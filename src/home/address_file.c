@@ -20,7 +20,7 @@ void address_file_add(struct address_file *file, const char *address)
     memcpy(file->addresses[file->count++], address, length + 1);
 }
 
-/* A reason may have come from anywhere: it stays on its line. */
+/* Replaces line breaks, because a reason may be any text. */
 static void write_line(FILE *to, const char *text)
 {
     for (; *text != '\0'; text++)
@@ -58,7 +58,7 @@ int address_file_write(const struct data_dir *dir, const char *name,
     return number == 0 ? 0 : error_system(error, number, "write %.200s", path);
 }
 
-/* Takes a line without its end; false: there is none. */
+/* Reads a line without its newline. Returns false at the end of the file. */
 static bool read_line(FILE *from, char *line, int size)
 {
     if (fgets(line, size, from) == NULL)

@@ -1,11 +1,9 @@
 /* address_file.h - a small text file in the data directory that says where other
  * members are, and why this node is being rebuilt.
  *
- *     DIR/members   the other members as they were last known (members_file.h)
- *     DIR/rebuild   the state of this node is not to be used any more: why, and
- *                   whom to ask for another one
- *     DIR/damage    the state is damaged, and is used until the others can do
- *                   without it
+ *     DIR/members     the other members as they were last known (members_file.h)
+ *     DIR/rebuild     this node's state must not be used: why, and whom to ask for a snapshot
+ *     DIR/damage      the state is damaged, and is used until the others can do without it
  *     DIR/unfinished  a command has not finished its work on this directory
  *
  *     first line    the reason, the command, or the node's id
@@ -36,13 +34,13 @@ struct address_file {
     char addresses[ADDRESS_FILE_MAX][ADDRESS_FILE_TEXT];
 };
 
-/* Adds an address that is not there yet, while there is room. */
+/* Adds an address, unless it is there already or the list is full. */
 void address_file_add(struct address_file *file, const char *address);
 
-/* Durable, as a whole, when it returns 0. */
+/* Replaces the file atomically and durably. */
 int address_file_write(const struct data_dir *dir, const char *name,
                        const struct address_file *file, struct error *error);
-/* False: there is none that can be read. */
+/* Returns false if the file cannot be read. */
 bool address_file_read(const struct data_dir *dir, const char *name,
                        struct address_file *ret);
 

@@ -127,7 +127,7 @@ void data_dir_close(struct data_dir *dir)
     dir->lock = 0;
 }
 
-/* ---- Files of root ---- */
+/* ---- Files that root has created ---- */
 
 static int give_folder(int folder, const struct stat *owner);
 

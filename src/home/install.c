@@ -14,7 +14,7 @@ static const char incoming[] = "incoming";
 static const char replaced[] = "replaced";
 static const char set_aside[] = "set-aside";
 static const char ready[] = "incoming/ready";
-/* The vote must never be there without its log, so that the log goes first. */
+/* The log moves first, together with the vote file in its folder. */
 static const char *const parts[] = {"log", "store"};
 
 enum { PARTS = 2, FOLDERS_OPEN = 8, NAME_BYTES = PATH_MAX + 64 };
@@ -97,7 +97,7 @@ int install_begin(const struct data_dir *dir, struct install_paths *ret_paths,
     return error_wrap(error, rc, "make room for another state");
 }
 
-/* With a letter in it the mark says that the state has all that was set aside. */
+/* A non-empty mark says that the state includes everything that was set aside. */
 static int mark_ready(const struct data_dir *dir, const char *folder,
                       bool complete, struct error *error)
 {
@@ -124,7 +124,7 @@ int install_commit(const struct data_dir *dir, bool complete,
 
 /* ---- Putting it in place ---- */
 
-/* Moves a part of the present state away, to where a part of before may be. */
+/* Moves a part of the current state into `folder`, and replaces an older part there. */
 static int move_away(const struct data_dir *dir, const char *folder,
                      const char *part, struct error *error)
 {
@@ -169,7 +169,7 @@ static int delete_file(const struct data_dir *dir, const char *name,
                : error_system(error, errno, "delete %.200s", path);
 }
 
-/* The mark goes last: until then the next start does the same again. */
+/* Deletes the mark last, so that the next start repeats an interrupted run. */
 static int replace(const struct data_dir *dir, struct error *error)
 {
     char path[NAME_BYTES];
@@ -180,7 +180,7 @@ static int replace(const struct data_dir *dir, struct error *error)
     int rc = make_folder(path, error);
     for (unsigned i = 0; i < PARTS && rc == 0; i++)
         rc = put_in_place(dir, parts[i], error);
-    /* It belongs to the store of before. */
+    /* The index belongs to the old store. */
     if (rc == 0)
         rc = delete_folder(dir, "index", error);
     if (rc == 0)
@@ -206,7 +206,7 @@ int install_finish(const struct data_dir *dir, struct error *error)
     return error_wrap(error, rc, "put another state in place");
 }
 
-/* Puts two empty folders in their place: a crash then leaves no store without its log. */
+/* Installs two empty folders, so that a crash never leaves a store without its log. */
 int install_clear(const struct data_dir *dir, struct error *error)
 {
     struct install_paths paths;
@@ -228,7 +228,7 @@ int install_clear(const struct data_dir *dir, struct error *error)
 
 /* ---- Setting a state aside ---- */
 
-/* Gives what was set aside before a name of its own. */
+/* Renames an earlier set-aside to a numbered name. */
 static int keep_earlier(const struct data_dir *dir, struct error *error)
 {
     char from[NAME_BYTES];
@@ -245,7 +245,7 @@ static int keep_earlier(const struct data_dir *dir, struct error *error)
     return 0;
 }
 
-bool install_is_half_aside(const struct data_dir *dir)
+bool install_set_aside_was_interrupted(const struct data_dir *dir)
 {
     char path[NAME_BYTES];
     path_of(dir, set_aside, "log", path);
@@ -258,7 +258,8 @@ bool install_is_half_aside(const struct data_dir *dir)
 int install_set_aside(const struct data_dir *dir, struct error *error)
 {
     char path[NAME_BYTES];
-    int rc = install_is_half_aside(dir) ? 0 : keep_earlier(dir, error);
+    int rc =
+        install_set_aside_was_interrupted(dir) ? 0 : keep_earlier(dir, error);
     path_of(dir, set_aside, "", path);
     if (rc == 0)
         rc = make_folder(path, error);
@@ -275,8 +276,8 @@ int install_set_aside(const struct data_dir *dir, struct error *error)
     return error_wrap(error, rc, "set the present state aside");
 }
 
-/* From the moment at which it has the other name, it is a state that is ready. */
-int install_take_back(const struct data_dir *dir, struct error *error)
+/* The state is marked first, so the rename makes it a ready DIR/incoming in one step. */
+int install_restore_set_aside(const struct data_dir *dir, struct error *error)
 {
     char from[NAME_BYTES];
     char to[NAME_BYTES];
@@ -295,7 +296,7 @@ int install_take_back(const struct data_dir *dir, struct error *error)
     return rc == 0 ? install_finish(dir, error) : rc;
 }
 
-/* ---- Commands that may break off ---- */
+/* ---- Commands that may be interrupted ---- */
 
 int install_begin_work(const struct data_dir *dir, const char *command,
                        struct error *error)
@@ -324,7 +325,7 @@ int install_check(const struct data_dir *dir, struct error *error)
     if (!address_file_read(dir, ADDRESS_FILE_UNFINISHED, &mark))
         return 0;
     return error_set(error, ERR_CONFLICT,
-                     "`postoffice %s' has broken off in %s: run it again, and "
+                     "`postoffice %s' was interrupted in %s: run it again, and "
                      "then start this node",
                      mark.reason, dir->root);
 }

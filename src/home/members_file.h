@@ -1,5 +1,5 @@
-/* members_file.h - DIR/members: who this node is, and which members could give it a
- * state. A node needs that when its log and its vote cannot be read.
+/* members_file.h - DIR/members: this node's id, and the members that could send it a snapshot.
+ * A node needs that when its log and its vote cannot be read.
  *
  * It is an address file (address_file.h) whose first line is the node's id. Version
  * 0.2.0 left that line empty. Thread: any; it waits for the disk. */
@@ -12,7 +12,7 @@
 
 struct members_file {
     uint32_t node_id;           /* 0: the file does not say. */
-    struct address_file others; /* None: this node is the only voter. */
+    struct address_file others; /* Empty: this node is the only voter. */
 };
 
 /* Returns false, and an empty *ret, if there is no file that can be read. */

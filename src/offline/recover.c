@@ -135,7 +135,7 @@ static int find_state(struct recover_plan *plan, struct error *error)
     int rc = read_applied_index(plan, error);
     if (rc != 0 || plan->applied_index > 0 || has_vote(plan))
         return rc;
-    rc = install_take_back(&plan->dir, error);
+    rc = install_restore_set_aside(&plan->dir, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "%s holds no data of a cluster member",
                          plan->dir.root);

@@ -44,7 +44,7 @@ static int take_members(const struct encoder *answer, struct address_file *add,
                              "Postoffice node?");
 }
 
-/* Credentials in the URL are for this request alone. */
+/* Credentials in the URL replace the token. */
 static bool has_credentials(const char *url)
 {
     const char *host = strstr(url, "://");
@@ -61,7 +61,7 @@ static CURLcode add_authorities(CURL *easy, void *tls, void *context)
          i++)
         if (join->authorities[i] != NULL)
             (void)SSL_CTX_load_verify_file(tls, join->authorities[i]);
-    ERR_clear_error(); /* The handshake says if one is missing. */
+    ERR_clear_error(); /* The TLS handshake reports a missing authority. */
     return CURLE_OK;
 }
 

@@ -11,8 +11,8 @@ struct join_url {
         *authorities[3]; /* PEM files beside the system's; each may be NULL. */
 };
 
-/* Adds the addresses at which members dial each other. `token` is sent unless the URL
- * has credentials of its own. Errors, with words: ERR_UNAVAILABLE, ERR_INVALID. */
+/* Adds the members' cluster addresses. Sends `token` unless the URL has credentials. Errors:
+ * ERR_UNAVAILABLE, ERR_INVALID. */
 int join_url_ask(const struct join_url *join, const char *token,
                  struct address_file *add, struct error *error);
 

@@ -106,8 +106,8 @@ static void on_removed(struct rebuild *rebuild)
     bool joins_again = parts->removed(parts->context, parts->rejoin);
     if (!joins_again)
         LOG_WARN("rebuild",
-                 "this node was removed from its cluster: it takes no "
-                 "part any more, until the cluster adds it again",
+                 "this node was removed from its cluster: it does nothing "
+                 "until the cluster adds it again",
                  FIELD_U64("node", parts->node_id));
     restart(rebuild, joins_again ? END_UNCHANGED : END_REMOVED);
 }
@@ -119,13 +119,13 @@ static void note_reason(struct rebuild *rebuild,
     bool is_new = strcmp(rebuild->last.text, answer->text) != 0;
     rebuild->last = *answer;
     if (is_new && answer->verdict == JOIN_REFUSED)
-        LOG_ERROR("rebuild", "this node is not taken in",
+        LOG_ERROR("rebuild", "the cluster refuses this node",
                   FIELD_TEXT("reason", answer->text));
     else if (is_new)
         LOG_INFO(
             "rebuild",
             rebuild->fetch.request.empty
-                ? "waiting to be taken in"
+                ? "waiting to join the cluster"
                 : "waiting for a member that can say whether this node has "
                   "to be rebuilt",
             FIELD_TEXT("reason", answer->text));

@@ -26,11 +26,11 @@ static int check_space(const char *root, uint64_t about, struct error *error)
     if (statvfs(root, &disk) != 0 ||
         (uint64_t)disk.f_bavail * disk.f_frsize > about / 100 * SPACE_PERCENT)
         return 0;
-    return error_set(
-        error, ERR_NO_SPACE,
-        "the disk has not enough space for a second state of about %llu MiB "
-        "beside what is in %.100s; see there whether set-aside can be deleted",
-        (unsigned long long)(about >> 20), root);
+    return error_set(error, ERR_NO_SPACE,
+                     "the disk has too little space for a second state of "
+                     "about %llu MiB beside what is in %.100s; check whether "
+                     "set-aside can be deleted there",
+                     (unsigned long long)(about >> 20), root);
 }
 
 static int read_stream(struct snapshot_fetch *fetch, struct copy_loader *loader,
@@ -45,7 +45,7 @@ static int read_stream(struct snapshot_fetch *fetch, struct copy_loader *loader,
                 wire_read_some(&fetch->wire, bytes, READ_BYTES, &length, error);
         if (rc == 0 && length == 0)
             rc = error_set(error, ERR_UNAVAILABLE,
-                           "the other node broke the copy off");
+                           "the other node has aborted the copy");
         if (rc == 0)
             rc = copy_loader_take(loader, slice_of(bytes, length), error);
         const struct copy_head *head = copy_loader_head(loader);

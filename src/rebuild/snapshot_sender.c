@@ -142,7 +142,7 @@ static void finish(struct snapshot *snapshot)
                  FIELD_U64("ms", clock_ms() - snapshot->meter.began_ms));
     else if (snapshot->rc != ERR_CANCELLED)
         LOG_WARN("rebuild",
-                 "a copy of the state broke off; the other node begins again",
+                 "a copy of the state failed; the other node will retry",
                  FIELD_U64("node", snapshot->node_id),
                  FIELD_U64("bytes", snapshot->meter.bytes),
                  FIELD_TEXT("error", snapshot->error.text));

@@ -8,12 +8,14 @@
 #include <stdlib.h>
 
 enum {
-    TURN_BYTES = 1024 * 1024, /* Of the answer, read without a pause. */
-    /* So many DELETEs without an answer are enough for one poll: each may last
-     * until a timeout. */
+    TURN_BYTES =
+        1024 *
+        1024, /* Bytes of the answer that are parsed per turn of the loop. */
+    /* A poll sends no more DELETEs after this many without an answer: each may last until a
+     * timeout. */
     UNANSWERED_MAX = 3,
-    /* Then a host is asked for more entries than it could send: it may have failed for
-     * another reason. */
+    /* After this time a host is asked again for a limit that was too large: it may have failed
+     * for another reason. */
     CEILING_MS = 10 * 60 * 1000,
 };
 
@@ -39,7 +41,7 @@ static void make_list_url(struct origin *origin)
                       origin->limit);
 }
 
-/* HOST ID / and the host's query, if it has one. */
+/* Builds HOST/ID/, followed by the host's query if it has one. */
 static void make_entry_url(struct origin *origin)
 {
     struct slice host = origin->host;
@@ -55,7 +57,8 @@ static void make_entry_url(struct origin *origin)
 
 /* ---- The end of a poll ---- */
 
-static enum origin_action rest(struct origin *origin, uint64_t next_poll_ms)
+static enum origin_action wait_until(struct origin *origin,
+                                     uint64_t next_poll_ms)
 {
     origin->next_poll_ms = next_poll_ms;
     memcpy(origin->last_error, origin->error, sizeof origin->last_error);
@@ -63,7 +66,7 @@ static enum origin_action rest(struct origin *origin, uint64_t next_poll_ms)
     arena_close(&origin->keys);
     encoder_close(&origin->answer);
     encoder_close(&origin->gone);
-    return ORIGIN_REST;
+    return ORIGIN_WAIT;
 }
 
 enum origin_action origin_failed(struct origin *origin, const char *reason,
@@ -77,7 +80,7 @@ enum origin_action origin_failed(struct origin *origin, const char *reason,
         wait_ms = ORIGIN_POLL_MS_MAX;
     origin->failures++;
     snprintf(origin->error, sizeof origin->error, "%s", reason);
-    return rest(origin, now_ms + wait_ms);
+    return wait_until(origin, now_ms + wait_ms);
 }
 
 static uint32_t asked_for(const struct origin *origin)
@@ -89,12 +92,12 @@ static uint32_t asked_for(const struct origin *origin)
  * than the default, whatever they are asked for. */
 static bool is_complete(const struct origin *origin)
 {
-    return !origin->cut && origin->seen < asked_for(origin) &&
+    return !origin->truncated && origin->seen < asked_for(origin) &&
            origin->seen != ORIGIN_LIST_DEFAULT;
 }
 
-/* Entries that stay at the host may hide others behind them: asks for more, but
- * for fewer than it could not send. */
+/* Asks for more entries, because those that stay at the host may hide later ones. Stays below
+ * the ceiling. */
 static void raise_limit(struct origin *origin)
 {
     uint32_t asked = asked_for(origin);
@@ -118,20 +121,21 @@ static enum origin_action finish(struct origin *origin, uint64_t now_ms)
         return origin_failed(origin, reason, now_ms);
     }
     origin->failures = 0;
-    if (origin->cut)
-        return rest(origin, origin->deleted > 0
-                                ? now_ms
-                                : origin->began_ms + ORIGIN_POLL_MS);
+    if (origin->truncated)
+        return wait_until(origin, origin->deleted > 0
+                                      ? now_ms
+                                      : origin->began_ms + ORIGIN_POLL_MS);
     if (is_complete(origin)) {
         origin->ceiling = 0;
         if (origin->waiting < ORIGIN_LIST_DEFAULT / 2)
             origin->limit = 0;
-        return rest(origin, origin->began_ms + ORIGIN_POLL_MS);
+        return wait_until(origin, origin->began_ms + ORIGIN_POLL_MS);
     }
     raise_limit(origin);
     bool more = origin->deleted > 0 ||
                 (origin->seen >= asked && asked_for(origin) > asked);
-    return rest(origin, more ? now_ms : origin->began_ms + ORIGIN_POLL_MS);
+    return wait_until(origin,
+                      more ? now_ms : origin->began_ms + ORIGIN_POLL_MS);
 }
 
 /* ---- Keys ---- */
@@ -141,7 +145,7 @@ static int compare_keys(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct recovered_key));
 }
 
-/* Forgets what the host no longer lists: nothing can bring it back. */
+/* Collects the keys that the host no longer lists. Their messages cannot come back. */
 static void find_gone(struct origin *origin)
 {
     origin->gone.length = 0;
@@ -169,8 +173,8 @@ static enum origin_action forget_some(struct origin *origin, uint64_t now_ms)
 
 /* ---- Entries ---- */
 
-/* Tells the first entry that stays, and why. */
-static void stays(struct origin *origin, const char *reason)
+/* Records why an entry stays at the host, unless the poll has an error already. */
+static void note_kept(struct origin *origin, const char *reason)
 {
     const struct slice id = origin->entry.id;
     if (origin->error[0] != '\0')
@@ -192,7 +196,7 @@ static bool may_delete(struct origin *origin)
             continue;
         snprintf(reason, sizeof reason, "message %u of %u: %s", i + 1,
                  origin->entry.count, message->problem);
-        stays(origin, origin->entry.count == 1 ? message->problem : reason);
+        note_kept(origin, origin->entry.count == 1 ? message->problem : reason);
         return false;
     }
     return origin->unanswered < UNANSWERED_MAX;
@@ -227,17 +231,17 @@ static enum origin_action next_entry(struct origin *origin, uint64_t now_ms)
     for (;;) {
         arena_close(&origin->arena);
         if (origin->list.scan.at - from > TURN_BYTES)
-            return ORIGIN_PAUSE;
+            return ORIGIN_YIELD;
         if (!origin_list_next(&origin->list, &origin->arena, &origin->entry))
             break;
         origin->seen++;
         if (origin->entry.problem != NULL) {
-            stays(origin, origin->entry.problem);
+            note_kept(origin, origin->entry.problem);
             continue;
         }
         make_entry_url(origin);
         if (origin->url.length > BOUND_TARGET) {
-            stays(origin, "the URL to delete it would be too long");
+            note_kept(origin, "the URL to delete it would be too long");
             continue;
         }
         if (find_new(origin))
@@ -245,18 +249,19 @@ static enum origin_action next_entry(struct origin *origin, uint64_t now_ms)
         if (may_delete(origin))
             return ORIGIN_DELETE;
     }
-    if (origin->cut && origin->seen == 0) {
+    if (origin->truncated && origin->seen == 0) {
         origin->limit = 0;
         origin->ceiling = 0;
         return origin_failed(
             origin, "the answer is too long, even with ?limit=1", now_ms);
     }
-    if (origin->list.scan.failure != NULL && !origin->cut) {
+    if (origin->list.scan.failure != NULL && !origin->truncated) {
         char reason[160];
-        snprintf(reason, sizeof reason,
-                 "the answer is no list of messages in JSON: %s, at byte %td",
-                 origin->list.scan.failure,
-                 origin->list.scan.at - origin->list.scan.start);
+        snprintf(
+            reason, sizeof reason,
+            "the answer is not a list of messages in JSON: %s, at byte %td",
+            origin->list.scan.failure,
+            origin->list.scan.at - origin->list.scan.start);
         return origin_failed(origin, reason, now_ms);
     }
     find_gone(origin);
@@ -271,7 +276,7 @@ enum origin_action origin_poll(struct origin *origin, uint64_t now_ms)
     origin->seen = 0;
     origin->deleted = 0;
     origin->unanswered = 0;
-    origin->cut = false;
+    origin->truncated = false;
     origin->error[0] = '\0';
     origin->answer.length = 0;
     origin->gone_at = 0;
@@ -296,29 +301,31 @@ static void lower_limit(struct origin *origin, const struct attempt *attempt,
         origin->failures == 0 ? (ORIGIN_LIST_DEFAULT + asked) / 2 : 0;
 }
 
-/* Asks for fewer entries. A host that lists more than one all the same is read as
- * far as the answer goes. */
+/* Asks for fewer entries. If the answer is too long even with limit 1, reads as much of it as
+ * there is. */
 static enum origin_action shrink(struct origin *origin, uint64_t now_ms)
 {
     uint32_t asked = asked_for(origin);
     if (asked == 1) {
-        origin->cut = true;
+        origin->truncated = true;
         return ORIGIN_READ;
     }
     origin->ceiling = asked;
     origin->ceiling_ms = now_ms;
     origin->limit = asked / 4 > 0 ? asked / 4 : 1;
     snprintf(origin->error, sizeof origin->error,
-             "the answer was too long: asks for %u entries", origin->limit);
-    return rest(origin, now_ms);
+             "the answer was too long: the next poll asks for %u entries",
+             origin->limit);
+    return wait_until(origin, now_ms);
 }
 
 static void describe(const struct attempt *attempt, char *text, size_t size)
 {
-    struct slice words = attempt->response;
-    int length = words.length < 200 ? (int)words.length : 200;
+    struct slice text_of_response = attempt->response;
+    int length =
+        text_of_response.length < 200 ? (int)text_of_response.length : 200;
     if (attempt->status == 0)
-        snprintf(text, size, "%.*s", length, words.data);
+        snprintf(text, size, "%.*s", length, text_of_response.data);
     else
         snprintf(text, size, "the answer was %u", attempt->status);
 }
@@ -356,8 +363,8 @@ enum origin_action origin_published(struct origin *origin, uint64_t now_ms)
     return may_delete(origin) ? ORIGIN_DELETE : next_entry(origin, now_ms);
 }
 
-/* An entry that is already gone is as good as deleted. Whatever else the host
- * answers, it stays, and the next poll deletes it without publishing again. */
+/* An entry that is already gone counts as deleted. After any other answer it stays, and the
+ * next poll deletes it without publishing again. */
 enum origin_action origin_deleted(struct origin *origin,
                                   const struct attempt *attempt,
                                   uint64_t now_ms)
@@ -372,18 +379,18 @@ enum origin_action origin_deleted(struct origin *origin,
     describe(attempt, why, sizeof why);
     snprintf(reason, sizeof reason,
              "it is published, but cannot be deleted at the host: %s", why);
-    stays(origin, reason);
+    note_kept(origin, reason);
     origin->unanswered += attempt->status == 0;
     return next_entry(origin, now_ms);
 }
 
-enum origin_action origin_go_on(struct origin *origin, uint64_t now_ms)
+enum origin_action origin_continue(struct origin *origin, uint64_t now_ms)
 {
     return origin->gone_at > 0 ? forget_some(origin, now_ms)
                                : next_entry(origin, now_ms);
 }
 
-/* ---- Life ---- */
+/* ---- Opening and closing ---- */
 
 void origin_open(struct origin *origin, struct slice host, struct slice place,
                  size_t message_bytes_max)

@@ -1,16 +1,14 @@
-/* origin.h - recovers the messages of one origin host: what to do next, without
- * I/O.
+/* origin.h - decides the next step in recovering the messages of one origin host. No I/O.
  *
  *     list --> read the keys of messages published before
  *          --> each entry: publish what is new --> commit --> delete at the host
  *          --> forget the keys of messages that the host no longer lists
- *          --> rest, longer after each failure
+ *          --> wait, longer after each failure
  *
- * This order loses nothing, and doubles nothing: an entry is deleted only when all
- * its messages are committed, and a key is forgotten only when its message cannot
- * come back. An entry with a message that cannot be published stays at the host;
- * its other messages are published once. No entry holds up those behind it, and
- * neither does a host that answers no DELETE.
+ * This order neither loses nor duplicates a message: an entry is deleted only when all its
+ * messages are committed, and a key is forgotten only when its message cannot come back. An
+ * entry with a message that cannot be published stays at the host; its other messages are
+ * published once. No entry blocks the later ones, nor does a host that does not answer DELETE.
  *
  * Each call returns one action. The caller carries it out, and calls the function
  * that takes its result. Thread: any; plain data. */
@@ -23,22 +21,22 @@
 enum {
     ORIGIN_POLL_MS = 30 * 1000,
     ORIGIN_POLL_MS_MAX = 300 * 1000, /* After failures. */
-    /* Entries that a host lists unless it is asked for another number. */
+    /* Entries that a host lists without ?limit. */
     ORIGIN_LIST_DEFAULT = 100,
     ORIGIN_LIST_MAX = 100 * 1000,
     ORIGIN_ERROR_SIZE = 400,
 };
 
 enum origin_action {
-    ORIGIN_LIST,    /* GET `url` to `answer`; then origin_listed(). */
+    ORIGIN_LIST,    /* GET `url` into `answer`; then origin_listed(). */
     ORIGIN_READ,    /* Read the keys of `key`; then origin_known(). */
     ORIGIN_PUBLISH, /* Publish the messages of `entry` that are neither
                      * `published` nor have a `problem`, and set one of both;
                      * then origin_published(). */
     ORIGIN_DELETE,  /* DELETE `url`; then origin_deleted(). */
-    ORIGIN_FORGET,  /* Propose `forget`; then origin_go_on(). */
-    ORIGIN_PAUSE,   /* Let others work; then origin_go_on(). */
-    ORIGIN_REST,    /* Call origin_poll() at `next_poll_ms`. */
+    ORIGIN_FORGET,  /* Propose `forget`; then origin_continue(). */
+    ORIGIN_YIELD,   /* Yield to the loop; then origin_continue(). */
+    ORIGIN_WAIT,    /* Call origin_poll() at `next_poll_ms`. */
 };
 
 struct origin {
@@ -47,7 +45,7 @@ struct origin {
     uint8_t key[8];    /* Identifies the host. */
     size_t message_bytes_max;
 
-    /* What became of it. */
+    /* Status. */
     uint64_t next_poll_ms;
     uint32_t failures;                  /* Polls that failed in a row. */
     uint32_t waiting;                   /* Entries that stayed at the host. */
@@ -60,14 +58,15 @@ struct origin {
     struct origin_entry entry;
     struct command_recovery_forget forget;
 
-    /* Private. */
+    /* The rest is private. */
     uint64_t began_ms;
-    uint32_t limit;      /* Entries to ask for; 0: the host's default. */
-    uint32_t ceiling;    /* So many are more than it can send; 0: unknown. */
+    uint32_t limit; /* Entries to ask for; 0: the host's default. */
+    uint32_t
+        ceiling; /* A limit that was too large for the host; 0: none is known. */
     uint64_t ceiling_ms; /* When that was found. */
     struct origin_list list;
-    struct arena arena; /* Of the entry. */
-    struct arena keys;  /* Of the poll. */
+    struct arena arena; /* For the current entry. */
+    struct arena keys;  /* For the current poll. */
     struct recovered_key *known;
     uint32_t known_count;
     bool *listed; /* Whether the host still lists known[i]. */
@@ -75,12 +74,12 @@ struct origin {
     size_t gone_at;
     uint32_t seen;
     uint32_t deleted;
-    uint32_t unanswered; /* DELETEs of this poll. */
-    bool cut;            /* The answer is but the beginning of the list. */
+    uint32_t unanswered; /* DELETEs of this poll that got no answer. */
+    bool truncated;      /* The answer is only the beginning of the list. */
     char error[ORIGIN_ERROR_SIZE];
 };
 
-/* `host` is borrowed; `place` identifies it in every spelling. */
+/* `host` is borrowed. `place` is its normalised form, which identifies it. */
 void origin_open(struct origin *origin, struct slice host, struct slice place,
                  size_t message_bytes_max);
 void origin_close(struct origin *origin);
@@ -99,8 +98,8 @@ enum origin_action origin_published(struct origin *origin, uint64_t now_ms);
 enum origin_action origin_deleted(struct origin *origin,
                                   const struct attempt *attempt,
                                   uint64_t now_ms);
-enum origin_action origin_go_on(struct origin *origin, uint64_t now_ms);
-/* The poll cannot go on: tries again later. */
+enum origin_action origin_continue(struct origin *origin, uint64_t now_ms);
+/* Ends the poll and schedules a retry. */
 enum origin_action origin_failed(struct origin *origin, const char *reason,
                                  uint64_t now_ms);
 

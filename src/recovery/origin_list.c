@@ -9,12 +9,12 @@
 enum {
     ID_BYTES_MAX = 200,
     PROBLEM_SIZE = 320,
-    /* Of a bulk: more than applications send at once. Each costs some hundred
-     * bytes, also if it is but a digit. */
+    /* More than applications send in one bulk. Each message costs some hundred bytes, even if
+     * it is only a digit. */
     BULK_MESSAGES_MAX = 100 * 1000,
 };
 
-/* ---- Words ---- */
+/* ---- Errors ---- */
 
 /* Returns the first error of a message as one phrase. */
 static const char *problem_phrase(const struct problem *problem,
@@ -34,8 +34,7 @@ static const char *problem_phrase(const struct problem *problem,
 
 /* ---- Ids ---- */
 
-/* Returns the id as a part of a URL's path, or an empty slice: it has none, or
- * none that can be a part of one. */
+/* Returns the id as a URL path segment, or an empty slice if there is no usable id. */
 static struct slice id_of(const struct json_value *value, struct arena *arena)
 {
     struct slice text = value->span;
@@ -112,7 +111,7 @@ static void read_bulk(const struct origin_list *list,
     size_t capacity = 0;
     uint32_t count = 0;
     if (payload->kind != KIND_ARRAY) {
-        entry->problem = "is a bulk, but its payload is no list";
+        entry->problem = "is a bulk, but its payload is not a list";
         return;
     }
     json_scan_enter(&scan, KIND_ARRAY);
@@ -143,7 +142,7 @@ static void read_entry(const struct origin_list *list, struct slice json,
     struct problem problem = {0};
     struct body_fields fields;
     if (!body_fields_scan(&fields, json, names, arena, &problem)) {
-        entry->problem = "is no object with id, topic and payload";
+        entry->problem = "is not an object with id, topic and payload";
         return;
     }
     const struct json_value *id = body_fields_value(&fields, "id");
@@ -165,7 +164,7 @@ static void read_entry(const struct origin_list *list, struct slice json,
 }
 
 /* Returns whether the answer is empty, or null, as Go writes an empty list. */
-static bool says_nothing(struct slice answer)
+static bool is_empty_answer(struct slice answer)
 {
     struct json_scan scan = json_scan_foreign(answer);
     struct json_value value;
@@ -177,11 +176,11 @@ static bool says_nothing(struct slice answer)
 struct origin_list origin_list_of(struct slice answer, const uint8_t *origin,
                                   size_t message_bytes_max)
 {
-    struct origin_list list = {
-        .scan =
-            json_scan_foreign(says_nothing(answer) ? slice_text("[]") : answer),
-        .origin = origin,
-        .message_bytes_max = message_bytes_max};
+    struct origin_list list = {.scan = json_scan_foreign(is_empty_answer(answer)
+                                                             ? slice_text("[]")
+                                                             : answer),
+                               .origin = origin,
+                               .message_bytes_max = message_bytes_max};
     json_scan_enter(&list.scan, KIND_ARRAY);
     return list;
 }

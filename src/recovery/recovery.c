@@ -19,13 +19,12 @@
 
 enum {
     TICK_MS = 1000,
-    POLLS_MAX = 16, /* Hosts at once. */
+    POLLS_MAX = 16, /* Hosts that are polled at once. */
     TIMEOUT_MS = 20 * 1000,
     CREDENTIALS_MAX = 1024,
 };
 
-/* Makes the requests of a poll. There are fewer than hosts, and each costs some ten
- * KiB. */
+/* Makes the requests of one poll. Hosts share a few of these, because each costs tens of KiB. */
 struct caller {
     struct http_call call;
     bool open;
@@ -36,21 +35,21 @@ struct host {
     TAILQ_ENTRY(host) link;
     struct recovery *recovery;
     struct origin origin;
-    struct arena arena; /* Texts of the URL. */
+    struct arena arena; /* Holds the parts of the URL. */
     char authorization[CREDENTIALS_MAX];
     struct curl_slist headers[3];
-    const char *fault;     /* Why it cannot be asked, or NULL. */
-    bool wanted;           /* By a topic. */
+    const char *fault;     /* Why it cannot be polled, or NULL. */
+    bool wanted;           /* A topic names it. */
     struct caller *caller; /* While it is polled. */
-    bool changed;          /* A topic of it, since the poll began. */
-    enum origin_action doing;
+    bool changed; /* One of its topics has changed since the poll began. */
+    enum origin_action action;
     struct read_job read;
-    struct recovered_key *known; /* What the read has found. */
+    struct recovered_key *known; /* The result of the read. */
     uint32_t known_count;
-    uint32_t under_way;           /* Reads and proposals. */
-    bool dropped;                 /* Freed when nothing is under way. */
-    uint64_t recovered;           /* When the poll began. */
-    char told[ORIGIN_ERROR_SIZE]; /* The last error in the log. */
+    uint32_t pending;   /* Pending reads and proposals. */
+    bool dropped;       /* It is freed once nothing is pending. */
+    uint64_t recovered; /* The count when the poll began. */
+    char logged_error[ORIGIN_ERROR_SIZE]; /* The last error that was logged. */
 };
 
 struct recovery {
@@ -64,7 +63,7 @@ struct recovery {
     uint64_t recovered; /* Messages. */
     struct caller callers[POLLS_MAX];
     TAILQ_HEAD(, host) hosts; /* The one polled last is at the end. */
-    struct table topics;      /* Their hosts, by the topic's id. */
+    struct table topics;      /* Maps a topic's id to its host. */
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -108,11 +107,11 @@ static void callers_close(struct recovery *recovery)
             http_call_close(&recovery->callers[i].call);
 }
 
-/* ---- Life of a host ---- */
+/* ---- Hosts ---- */
 
 static void free_if_idle(struct host *host)
 {
-    if (!host->dropped || host->under_way > 0)
+    if (!host->dropped || host->pending > 0)
         return;
     origin_close(&host->origin);
     arena_close(&host->read.arena);
@@ -154,10 +153,10 @@ static int run_read(struct read_job *read, struct view *view,
                     struct error *error);
 static void on_read(struct read_job *read);
 
-/* What a topic's origin_host stands for. */
+/* A topic's parsed origin_host. */
 struct address {
     struct target target;
-    const char *fault; /* Why it is none, or NULL. */
+    const char *fault; /* Why it is invalid, or NULL. */
     struct slice place;
 };
 
@@ -201,7 +200,7 @@ static struct host *find_host(struct recovery *recovery,
     return NULL;
 }
 
-/* Of the credentials that its topics name, a host gets the newest. */
+/* Finds or creates the topic's host. A host uses the newest credentials that its topics name. */
 static struct host *host_of(struct recovery *recovery,
                             const struct topic *topic)
 {
@@ -264,13 +263,13 @@ static void on_proposed(void *context, uint64_t token, int code, uint64_t index,
 {
     struct host *host = context;
     (void)index;
-    host->under_way--;
+    host->pending--;
     if (host->dropped) {
         free_if_idle(host);
         return;
     }
-    if (host->doing == ORIGIN_FORGET) {
-        act(host, origin_go_on(&host->origin, clock_wall_ms()));
+    if (host->action == ORIGIN_FORGET) {
+        act(host, origin_continue(&host->origin, clock_wall_ms()));
         return;
     }
     struct origin_message *message = &host->origin.entry.messages[token];
@@ -282,7 +281,7 @@ static void on_proposed(void *context, uint64_t token, int code, uint64_t index,
         host->origin.recovered++;
         host->recovery->recovered++;
     }
-    if (host->under_way == 0)
+    if (host->pending == 0)
         act(host, origin_published(&host->origin, clock_wall_ms()));
 }
 
@@ -322,14 +321,14 @@ static void propose(struct host *host, uint32_t i)
         command_messages_begin_once(out, clock_wall_ms(), &request, 1);
     message_encode(out, &message->message);
     command_end(out, begun);
-    host->under_way++;
+    host->pending++;
     proposer_end(proposer, on_proposed, host, i);
 }
 
-/* Goes on in a later turn of the loop. */
-static void pause_for_others(struct host *host)
+/* Continues in a later turn of the loop. */
+static void yield(struct host *host)
 {
-    host->under_way++;
+    host->pending++;
     host->read.code = 0;
     reads_return(host->recovery->parts.reads, &host->read);
 }
@@ -348,8 +347,8 @@ static void publish(struct host *host)
         if (message->problem == NULL)
             propose(host, i);
     }
-    if (host->under_way == 0)
-        pause_for_others(host);
+    if (host->pending == 0)
+        yield(host);
 }
 
 static void forget(struct host *host)
@@ -359,12 +358,12 @@ static void forget(struct host *host)
     if (proposer_check(proposer, COMMAND_ENVELOPE_SIZE + 4 +
                                      forget->count * sizeof *forget->keys) !=
         0) {
-        pause_for_others(host); /* The next poll finds them again. */
+        yield(host); /* The next poll finds them again. */
         return;
     }
     command_recovery_forget_encode(proposer_begin(proposer), clock_wall_ms(),
                                    forget);
-    host->under_way++;
+    host->pending++;
     proposer_end(proposer, on_proposed, host, 0);
 }
 
@@ -384,15 +383,15 @@ static void on_read(struct read_job *read)
     struct origin *origin = &host->origin;
     uint64_t now_ms = clock_wall_ms();
     enum origin_action next;
-    host->under_way--;
+    host->pending--;
     if (host->dropped) {
         free_if_idle(host);
         return;
     }
-    if (host->doing == ORIGIN_PUBLISH)
+    if (host->action == ORIGIN_PUBLISH)
         next = origin_published(origin, now_ms);
-    else if (host->doing != ORIGIN_READ)
-        next = origin_go_on(origin, now_ms);
+    else if (host->action != ORIGIN_READ)
+        next = origin_continue(origin, now_ms);
     else if (read->code == 0)
         next = origin_known(origin, host->known, host->known_count, now_ms);
     else
@@ -403,7 +402,7 @@ static void on_read(struct read_job *read)
 
 static void read_known(struct host *host)
 {
-    host->under_way++;
+    host->pending++;
     host->read.waiter.index =
         catalog_applied_index(host->recovery->parts.catalog);
     reads_submit(host->recovery->parts.reads, &host->read);
@@ -431,8 +430,8 @@ static void begin_call(struct host *host, bool fresh)
     http_call_begin(call, encoder_slice(&host->origin.url));
 }
 
-/* Hosts close connections that have been idle, and may do so just when a request
- * is on its way. Both kinds can be repeated. */
+/* A host may close an idle connection just as a request is sent. GET and DELETE can both be
+ * repeated. */
 static void on_answer(struct http_call *call)
 {
     struct host *host = container_of(call, struct caller, call)->host;
@@ -442,7 +441,7 @@ static void on_answer(struct http_call *call)
         begin_call(host, true);
         return;
     }
-    act(host, host->doing == ORIGIN_DELETE
+    act(host, host->action == ORIGIN_DELETE
                   ? origin_deleted(&host->origin, &exchange->attempt, now_ms)
                   : origin_listed(&host->origin, &exchange->attempt,
                                   http_exchange_is_long(exchange), now_ms));
@@ -465,7 +464,7 @@ static void ask(struct host *host, enum http_method method)
 
 /* ---- Polls ---- */
 
-static void tell(struct host *host)
+static void log_result(struct host *host)
 {
     const struct origin *origin = &host->origin;
     struct endpoint endpoint = {.port = 0};
@@ -474,9 +473,9 @@ static void tell(struct host *host)
         LOG_INFO("recovery", "messages recovered from an origin host",
                  FIELD_TEXT("host", endpoint.host),
                  FIELD_U64("messages", origin->recovered - host->recovered));
-    if (strcmp(origin->last_error, host->told) == 0)
+    if (strcmp(origin->last_error, host->logged_error) == 0)
         return;
-    memcpy(host->told, origin->last_error, sizeof host->told);
+    memcpy(host->logged_error, origin->last_error, sizeof host->logged_error);
     if (origin->last_error[0] != '\0')
         LOG_WARN("recovery", "messages may wait at an origin host",
                  FIELD_TEXT("host", endpoint.host),
@@ -488,7 +487,7 @@ static void tell(struct host *host)
 
 static void act(struct host *host, enum origin_action action)
 {
-    host->doing = action;
+    host->action = action;
     switch (action) {
     case ORIGIN_LIST:
         ask(host, HTTP_GET);
@@ -505,14 +504,14 @@ static void act(struct host *host, enum origin_action action)
     case ORIGIN_FORGET:
         forget(host);
         return;
-    case ORIGIN_PAUSE:
-        pause_for_others(host);
+    case ORIGIN_YIELD:
+        yield(host);
         return;
-    case ORIGIN_REST:
+    case ORIGIN_WAIT:
         caller_release(host);
         if (host->changed)
             host->origin.next_poll_ms = 0;
-        tell(host);
+        log_result(host);
         return;
     }
 }
@@ -525,7 +524,7 @@ static bool is_due(const struct host *host, uint64_t now_ms)
            (next_ms <= now_ms || next_ms > now_ms + ORIGIN_POLL_MS_MAX);
 }
 
-static bool is_held(const struct recovery *recovery)
+static bool waits_for_level(const struct recovery *recovery)
 {
     return catalog_identity(recovery->parts.catalog)->level <
            FEATURE_LEVEL_RECOVERY;
@@ -539,7 +538,7 @@ static void on_tick(uv_timer_t *timer)
     uint64_t now_ms = clock_wall_ms();
     if (recovery->changed)
         drop_unwanted(recovery);
-    if (is_held(recovery))
+    if (waits_for_level(recovery))
         return;
     TAILQ_FOREACH_SAFE(host, &recovery->hosts, link, next)
     {
@@ -556,7 +555,7 @@ static void on_tick(uv_timer_t *timer)
     }
 }
 
-/* ---- For others ---- */
+/* ---- Status and topic changes ---- */
 
 bool recovery_status(const struct recovery *recovery, uint32_t topic_id,
                      struct recovery_status *ret)
@@ -570,7 +569,7 @@ bool recovery_status(const struct recovery *recovery, uint32_t topic_id,
         .next_poll_ms = host->fault == NULL ? origin->next_poll_ms : 0,
         .waiting = origin->waiting,
         .recovered = origin->recovered};
-    if (is_held(recovery))
+    if (waits_for_level(recovery))
         ret->last_error = "it begins when all members run this version";
     else if (host->fault != NULL)
         ret->last_error = host->fault;
@@ -620,7 +619,7 @@ void recovery_applied(struct recovery *recovery, const struct applied *applied)
     }
 }
 
-/* ---- Life ---- */
+/* ---- Starting and stopping ---- */
 
 struct recovery *recovery_new(const struct recovery_parts *parts)
 {
@@ -650,8 +649,7 @@ void recovery_lead(struct recovery *recovery)
     uv_timer_start(&recovery->timer, on_tick, 0, TICK_MS);
 }
 
-/* The next time that this node leads, it begins anew: what another leader did in
- * between is in the store and at the hosts. */
+/* Drops all state. What another leader does meanwhile is in the store and at the hosts. */
 void recovery_stop(struct recovery *recovery)
 {
     struct host *host;

@@ -17,7 +17,7 @@
 
 struct recovery;
 
-/* All borrowed. */
+/* All parts are borrowed. */
 struct recovery_parts {
     uv_loop_t *loop;
     const struct catalog *catalog;
@@ -34,7 +34,7 @@ struct recovery_parts {
 
 struct recovery *recovery_new(const struct recovery_parts *parts);
 
-/* Starts and stops, when this node is elected and deposed. */
+/* Call these when this node is elected and deposed. */
 void recovery_lead(struct recovery *recovery);
 void recovery_stop(struct recovery *recovery);
 
@@ -47,7 +47,7 @@ struct recovery_status {
     const char *last_error; /* Valid until the loop turns; NULL: none. */
     uint64_t next_poll_ms;
     uint32_t waiting;   /* Entries that stayed at the host. */
-    uint64_t recovered; /* Messages, since this node leads. */
+    uint64_t recovered; /* Messages since this node became leader. */
 };
 /* Returns false if the topic is not recovered, or not by this node. */
 bool recovery_status(const struct recovery *recovery, uint32_t topic_id,

@@ -103,7 +103,7 @@ def settle(cluster, receiver, writers, doubts):
     cluster.wait_agreement()
 
 
-LOG_HANGS = "a write to the log does not end: another is to lead"
+LOG_HANGS = "a write to the log hangs: this node hands over leadership"
 STORE_HANGS = "nothing can be applied: another is to lead"
 
 

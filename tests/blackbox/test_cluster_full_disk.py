@@ -97,7 +97,7 @@ def test_the_log_is_not_kept_for_a_member_when_space_is_needed(
     receiver.wait_messages(taken)
     away.start()
     cluster.wait_agreement()
-    assert "this node is rebuilt" in away.log() or "begins anew" in away.log()
+    assert "this node is rebuilt" in away.log() or "the process restarts" in away.log()
 
 
 def test_a_leader_without_room_gives_way(volumes, new_cluster, receiver):

@@ -18,7 +18,7 @@ from node import SANITIZED, wait_until
 from test_last_copy import payloads
 
 STRIDE = 1 if os.environ.get("POSTOFFICE_SLOW") else 19
-WAITS = "waiting to be taken in"
+WAITS = "waiting to join the cluster"
 
 pytestmark = pytest.mark.skipif(SANITIZED, reason="the steps are the same in every build")
 

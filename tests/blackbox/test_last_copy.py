@@ -107,7 +107,7 @@ def test_recover_breaks_off(remaining):
     assert done.returncode != 0
     remaining.start(wait=False)
     assert remaining.wait_exit() == 1
-    assert "`postoffice recover --force-new-cluster' has broken off" in remaining.log()
+    assert "`postoffice recover --force-new-cluster' was interrupted" in remaining.log()
     done = recover(remaining)
     assert done.returncode == 0, done
     remaining.start()

@@ -142,7 +142,7 @@ def test_a_damaged_member_keeps_its_id_and_no_deleted_file(cluster):
     node.flags.remove("--node-id=2")
     shutil.rmtree(node.directory / "log" / "log")  # It finds that with its store open.
     node.start(wait=False)
-    wait_until(lambda: "waiting to be taken in" in node.log(), "it waits")
+    wait_until(lambda: "waiting to join the cluster" in node.log(), "it waits")
     held = [os.path.realpath(link) for link in Path(f"/proc/{node.process.pid}/fd").iterdir()]
     assert [path for path in held if "set-aside" in path or "deleted" in path] == []
     assert node.stop() == 0

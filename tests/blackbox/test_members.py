@@ -74,7 +74,7 @@ def test_a_newcomer_that_is_killed_while_it_waits(cluster):
         lost.start(wait=False)
         wait_until(
             # On a slow machine, an earlier one was taken in before it was killed.
-            lambda: lost.log().count("it asks to be taken in as an empty") >= count or lost.ready(),
+            lambda: lost.log().count("it asks to join as an empty") >= count or lost.ready(),
             "it asks to be taken in, or has been",
         )
         time.sleep(0.3)  # Until the leader has heard it, too.
@@ -87,7 +87,7 @@ def test_a_node_that_begins_anew_can_be_stopped(cluster):
     """At any time, also between the old program and the new one."""
     lost = cluster.followers()[0]
     lost.kill()
-    for words in ("the process begins anew", "node: stopped", "node: stopped"):
+    for words in ("the process restarts", "node: stopped", "node: stopped"):
         shutil.rmtree(lost.directory)
         told = lost.log().count(words)
         lost.start(wait=False)

@@ -163,8 +163,8 @@ def test_a_password(node, app):
     "reply, words",
     [
         (Reply(503, {}, b"down for maintenance"), "the answer was 503"),
-        (Reply(200, {}, b"<html>Log in</html>"), "no list of messages in JSON"),
-        (Reply(200, {}, b'[{"id": 1, "topic"'), "no list of messages in JSON"),
+        (Reply(200, {}, b"<html>Log in</html>"), "not a list of messages in JSON"),
+        (Reply(200, {}, b'[{"id": 1, "topic"'), "not a list of messages in JSON"),
         (Reply(301, {"location": "/elsewhere/"}), "the answer was 301"),
     ],
 )

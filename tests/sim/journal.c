@@ -101,8 +101,8 @@ void journal_found_behind(struct node *node, uint64_t log_id,
     struct error error = {0};
     begin_files(node, log_id);
     expect(node,
-           log_create_behind(directory_of(node), log_id, SEGMENT_BYTES, base,
-                             &error),
+           log_create_after(directory_of(node), log_id, SEGMENT_BYTES, base,
+                            &error),
            &error);
 }
 

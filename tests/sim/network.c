@@ -177,9 +177,10 @@ static int send_frame(void *context, const struct frame *frame)
     return line->to->up && unnoticed ? 0 : -1;
 }
 
-static struct sender_scene scene_of(const struct node *from, struct line *line)
+static struct sender_context scene_of(const struct node *from,
+                                      struct line *line)
 {
-    return (struct sender_scene){
+    return (struct sender_context){
         .replica = from->replica,
         .heartbeat_ms = HEARTBEAT_MS,
         .election_timeout_ms = ELECTION_MS,
@@ -203,7 +204,7 @@ static void send_log(struct node *from, struct node *to,
                      const struct frame_stamp *stamp)
 {
     struct line line = {.from = from, .to = to};
-    struct sender_scene scene = scene_of(from, &line);
+    struct sender_context scene = scene_of(from, &line);
     struct sender *sender = &from->senders[to->number];
     struct frame_stamp now = *stamp;
     if (sender->raft_id != to->disk.raft_id) {
@@ -236,7 +237,7 @@ static void on_read(struct event *event)
     struct reading *reading = (struct reading *)event;
     struct node *from = event->owner;
     struct line line = {.from = from, .to = &from->world->nodes[reading->to]};
-    struct sender_scene scene = scene_of(from, &line);
+    struct sender_context scene = scene_of(from, &line);
     uint64_t first = reading->read->first_index;
     from->reading = false;
     if (from->replica == NULL) {
@@ -244,10 +245,11 @@ static void on_read(struct event *event)
         return;
     }
     if (!sender_take_read(&from->senders[reading->to], &scene, reading->read))
-        from->has_gap |= (mutant_now == MUTANT_LAST_UNREADABLE ? replica_forget
-                                                               : replica_pass)(
-            from->replica, node_clock_ms(from),
-            store_durable_index(from->store), first);
+        from->has_gap |=
+            (mutant_now == MUTANT_LAST_UNREADABLE ? replica_compact
+                                                  : replica_skip_unreadable)(
+                from->replica, node_clock_ms(from),
+                store_durable_index(from->store), first);
     free(event);
 }
 

@@ -48,7 +48,7 @@ void node_store_forget(struct node *node)
     if (base > index)
         base = index;
     if (base <= disk->base.index || shelf_at(&disk->durable, base) == NULL ||
-        !replica_forget(node->replica, node_clock_ms(node), index, base))
+        !replica_compact(node->replica, node_clock_ms(node), index, base))
         return;
     struct log_base after = disk->base;
     for (uint64_t i = disk->base.index + 1; i <= base; i++)

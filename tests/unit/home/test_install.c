@@ -198,12 +198,12 @@ static void test_a_crash_while_a_state_is_set_aside(void **state)
     (void)state;
     snprintf(path, sizeof path, "%s/set-aside", root);
     assert_int_equal(mkdir(path, 0755), 0);
-    assert_false(install_is_half_aside(&dir));
+    assert_false(install_set_aside_was_interrupted(&dir));
     snprintf(path, sizeof path, "%s/set-aside/log", root);
     assert_int_equal(rename(dir.log, path), 0);
-    assert_true(install_is_half_aside(&dir));
+    assert_true(install_set_aside_was_interrupted(&dir));
     assert_int_equal(install_set_aside(&dir, NULL), 0);
-    assert_false(install_is_half_aside(&dir));
+    assert_false(install_set_aside_was_interrupted(&dir));
     assert_true(is_there("set-aside/log/text"));
     assert_true(is_there("set-aside/store/text"));
     assert_false(is_there("set-aside-2"));
@@ -213,11 +213,11 @@ static void test_what_was_set_aside_comes_back(void **state)
 {
     struct error error = {0};
     (void)state;
-    assert_int_equal(install_take_back(&dir, &error), ERR_NOT_FOUND);
+    assert_int_equal(install_restore_set_aside(&dir, &error), ERR_NOT_FOUND);
     assert_int_equal(install_set_aside(&dir, NULL), 0);
     write_text(dir.store, "nothing yet");
     write_text(dir.log, "nothing yet");
-    assert_int_equal(install_take_back(&dir, &error), 0);
+    assert_int_equal(install_restore_set_aside(&dir, &error), 0);
     expect_text(dir.store, "old");
     expect_text(dir.log, "old");
     assert_false(is_there("set-aside"));
@@ -230,7 +230,7 @@ static void test_a_command_that_broke_off_is_told(void **state)
     assert_int_equal(install_check(&dir, &error), 0);
     assert_int_equal(install_begin_work(&dir, "recover", &error), 0);
     assert_int_equal(install_check(&dir, &error), ERR_CONFLICT);
-    assert_non_null(strstr(error.text, "`postoffice recover' has broken off"));
+    assert_non_null(strstr(error.text, "`postoffice recover' was interrupted"));
     assert_int_equal(install_end_work(&dir, &error), 0);
     assert_false(install_is_unfinished(&dir));
 }

@@ -74,9 +74,9 @@ int pair_tear_down(void **state)
     return 0;
 }
 
-struct transport_figures figures_of(const struct station *station)
+struct transport_statistics figures_of(const struct station *station)
 {
-    return transport_figures(station->transport);
+    return transport_statistics(station->transport);
 }
 
 struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
@@ -105,7 +105,7 @@ int come_in(enum frame_channel purpose)
 
 void send_some(struct station *from, uint64_t to, size_t length)
 {
-    for (unsigned channel = 0; channel < LANES; channel++) {
+    for (unsigned channel = 0; channel < CHANNELS; channel++) {
         enum frame_channel kind = (enum frame_channel)channel;
         if (transport_queued(from->transport, to, kind) < 200 * 1024)
             assert_int_equal(station_send(from, to, kind, length), 0);

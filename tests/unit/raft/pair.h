@@ -22,7 +22,7 @@ int pair_set_up_with_tls(void **state);
 int pair_tear_down(void **state);
 void open_both(void);
 void meet(void); /* They know each other, and all lanes are open. */
-struct transport_figures figures_of(const struct station *station);
+struct transport_statistics figures_of(const struct station *station);
 /* As somebody who knows the secret of station one. */
 struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
                                      enum frame_channel purpose);

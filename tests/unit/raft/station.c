@@ -163,7 +163,7 @@ static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
 {
     struct station *station = context;
     assert_true(transport_connected(station->transport, peer, channel));
-    assert_true(handshake_means(peer, raft_id));
+    assert_true(handshake_matches(peer, raft_id));
     station->connects++;
 }
 
@@ -242,11 +242,11 @@ void station_add(struct station *station, struct station *other)
 
 static bool sees(const struct station *station, const struct station *other)
 {
-    for (unsigned channel = 0; channel < LANES; channel++)
+    for (unsigned channel = 0; channel < CHANNELS; channel++)
         if (!transport_connected(station->transport, other->options.raft_id,
                                  (enum frame_channel)channel))
             return false;
-    return transport_figures(station->transport).guests >= LANES;
+    return transport_statistics(station->transport).inbounds >= CHANNELS;
 }
 
 static bool have_met(void *context)

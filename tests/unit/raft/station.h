@@ -11,10 +11,10 @@ struct station {
     struct transport *transport;
     struct transport_options options;
     struct error error;
-    uint64_t sent[LANES];     /* Number of the last frame. */
-    uint64_t received[LANES]; /* The same; they must come one by one, */
-    bool gaps;                /* unless this is set: then only rising. */
-    uint64_t pings;           /* That came. */
+    uint64_t sent[CHANNELS];     /* Number of the last frame. */
+    uint64_t received[CHANNELS]; /* The same; they must come one by one, */
+    bool gaps;                   /* unless this is set: then only rising. */
+    uint64_t pings;              /* That came. */
     uint64_t last_from;
     struct frame_stamp last_stamp;
     uint64_t connects;

@@ -107,7 +107,7 @@ static void test_all_must_be_reached(void **state)
     assert_int_equal(tell(&three[0], &three[1], &id), 0);
     assert_int_equal(id, 0);
     assert_true(bootstrap_describe_wait(&three[1], &error));
-    assert_non_null(strstr(error.text, "node 3 is not reached"));
+    assert_non_null(strstr(error.text, "node 3 cannot be reached"));
     bootstrap_init_done(&three[0], 1, 100, founded);
     assert_int_equal(tell(&three[0], &three[1], &id), 0);
     assert_true(id == founded);
@@ -157,7 +157,7 @@ static void test_what_is_lacking_is_named(void **state)
     /* Its cluster may be one of several, which must not be thrown away. */
     bootstrap_set_peer(&own, 1, true, true);
     assert_true(bootstrap_describe_wait(&own, &error));
-    assert_non_null(strstr(error.text, "/api/cluster there tells"));
+    assert_non_null(strstr(error.text, "its /api/cluster shows"));
     assert_null(strstr(error.text, "move"));
     bootstrap_init_done(&alone, 1, 0, 77);
     assert_int_equal(tell(&alone, &own, &id), ERR_CONFLICT);
@@ -197,9 +197,23 @@ static void test_strangers_are_refused(void **state)
     assert_false(bootstrap_sender_waits(slice_of(statement, 7)));
 }
 
+static void test_golden_message(void **state)
+{
+    const uint8_t golden[BOOTSTRAP_MESSAGE_BYTES] = {
+        [0] = 1, [1] = 4, [9] = 5, [17] = 6};
+    uint8_t message[BOOTSTRAP_MESSAGE_BYTES];
+    struct bootstrap node;
+    (void)state;
+    bootstrap_init_done(&node, 1, 5, 6);
+    node.list = 4;
+    bootstrap_encode(&node, message);
+    assert_memory_equal(message, golden, sizeof golden);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_golden_message),
         cmocka_unit_test(test_all_come_to_the_same_id),
         cmocka_unit_test(test_a_late_one_follows),
         cmocka_unit_test(test_a_lost_one_does_not),

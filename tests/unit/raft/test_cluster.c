@@ -251,7 +251,7 @@ static void test_recycling_bounds_the_disk(void **state)
     shell_init(&shell, directory);
     shell.options.applied_index = 10;
     assert_int_equal(shell_open(&shell), ERR_CORRUPT);
-    assert_non_null(strstr(shell.error.text, "entries are missing between"));
+    assert_non_null(strstr(shell.error.text, "entries in between are missing"));
 }
 
 static void fill_and_close(uint64_t count)
@@ -302,7 +302,7 @@ static void test_what_is_missing_is_named(void **state)
     expect_refusal(0, 1, ERR_CORRUPT, "segment 2 of the log is missing");
     run("mv %s/gone %s/log/segment-0000000002");
     run("mv %s/log/segment-0000000001 %s/gone");
-    expect_refusal(0, 1, ERR_CORRUPT, "entries are missing between");
+    expect_refusal(0, 1, ERR_CORRUPT, "entries in between are missing");
     run("mv %s/gone %s/log/segment-0000000001");
     run("truncate -s 40000 %s/log/segment-0000000001");
     expect_refusal(0, 1, ERR_CORRUPT, "was made with");

@@ -79,7 +79,7 @@ static void test_a_missing_state_is_named(void **state)
     make_home(path);
     shell_init(&shell, path);
     assert_int_equal(shell_open(&shell), ERR_CORRUPT);
-    assert_non_null(strstr(shell.error.text, "entries are missing between"));
+    assert_non_null(strstr(shell.error.text, "entries in between are missing"));
 }
 
 int main(void)

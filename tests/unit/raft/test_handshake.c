@@ -128,7 +128,7 @@ static void expect_refused(struct pair pair, const char *dialer_words,
 static void test_members_find_each_other(void **state)
 {
     (void)state;
-    for (unsigned purpose = 0; purpose < LANES; purpose++) {
+    for (unsigned purpose = 0; purpose < CHANNELS; purpose++) {
         struct pair pair = pair_of();
         pair.dialer_options.purpose = (enum frame_channel)purpose;
         pair_run(&pair);
@@ -556,10 +556,10 @@ static void test_half_a_handshake_has_its_words(void **state)
     size_t used = 0;
     pair_begin(&pair);
     handshake_interrupted(&pair.listener, &error);
-    assert_string_equal(error.text, "it went away without a word");
+    assert_string_equal(error.text, "it disconnected without a hello");
     handshake_receive(&pair.listener, slice_text("POS"), &used, &error);
     handshake_interrupted(&pair.listener, &error);
-    assert_non_null(strstr(error.text, "midst of its hello"));
+    assert_non_null(strstr(error.text, "during its hello"));
     pair_begin(&pair);
     carry(&pair, &pair.dialer, &pair.listener, &pair.listener_rc, &error);
     carry(&pair, &pair.listener, &pair.dialer, &pair.dialer_rc, &error);

@@ -18,9 +18,9 @@ static void settle(uint64_t instance, uint64_t now)
     for (unsigned i = 0; i < LINES; i++) {
         assert_true(identity_found(&member, instance, now, ALIVE));
         assert_int_equal(identity_holder(&member, instance, now, ALIVE), 0);
-        identity_enters(&member, instance, now);
+        identity_connected(&member, instance, now);
     }
-    assert_false(identity_doubts(&member));
+    assert_false(identity_needs_redial(&member));
 }
 
 static int begin(void **state)
@@ -35,7 +35,7 @@ static void test_a_copy_gives_way_while_the_member_speaks(void **state)
 {
     (void)state;
     for (uint64_t now = 5000; now < 60000; now += 700) {
-        identity_speaks(&member, OLD, now);
+        identity_heard(&member, OLD, now);
         assert_int_equal(identity_holder(&member, NEW, now + 600, ALIVE), OLD);
     }
 }
@@ -45,7 +45,7 @@ static void test_a_restarted_member_comes_in_at_once(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < LINES; i++) {
-        identity_leaves(&member, OLD);
+        identity_disconnected(&member, OLD);
         identity_lost(&member, OLD);
     }
     assert_int_equal(identity_holder(&member, NEW, 5001, ALIVE), 0);
@@ -58,12 +58,13 @@ static void test_silent_lines_lock_nobody_out(void **state)
     (void)state;
     assert_int_equal(identity_holder(&member, NEW, 5900, ALIVE), OLD);
     assert_int_equal(identity_holder(&member, NEW, 6000, ALIVE), 0);
-    identity_enters(&member, NEW, 6000);
-    assert_true(identity_doubts(&member)); /* Who is at the address now? */
+    identity_connected(&member, NEW, 6000);
+    assert_true(
+        identity_needs_redial(&member)); /* Who is at the address now? */
     assert_true(identity_found(&member, NEW, 6001, ALIVE));
-    assert_false(identity_doubts(&member));
+    assert_false(identity_needs_redial(&member));
     /* The old lines end one by one, and change nothing. */
-    identity_leaves(&member, OLD);
+    identity_disconnected(&member, OLD);
     identity_lost(&member, OLD);
     assert_int_equal(identity_holder(&member, OLD, 6002, ALIVE), NEW);
 }
@@ -72,10 +73,10 @@ static void test_silent_lines_lock_nobody_out(void **state)
 static void test_who_was_replaced_stays_out(void **state)
 {
     (void)state;
-    identity_enters(&member, NEW, 9000);
+    identity_connected(&member, NEW, 9000);
     assert_true(identity_found(&member, NEW, 9001, ALIVE));
-    identity_speaks(&member, OLD, 9500); /* Its last words, from a buffer. */
-    identity_speaks(&member, NEW, 9600);
+    identity_heard(&member, OLD, 9500); /* Its last words, from a buffer. */
+    identity_heard(&member, NEW, 9600);
     assert_int_equal(identity_holder(&member, OLD, 9700, ALIVE), NEW);
     assert_false(identity_found(&member, OLD, 9700, ALIVE));
 }
@@ -84,13 +85,13 @@ static void test_who_was_replaced_stays_out(void **state)
 static void test_the_address_settles_who_it_is(void **state)
 {
     (void)state;
-    identity_enters(&member, NEW, 6500);
-    assert_true(identity_doubts(&member));
+    identity_connected(&member, NEW, 6500);
+    assert_true(identity_needs_redial(&member));
     for (unsigned i = 0; i < LINES; i++)
         identity_lost(&member, OLD); /* To dial anew. */
     assert_true(identity_found(&member, OLD, 6510, ALIVE));
-    assert_true(identity_doubts(&member)); /* So that the copy is cut. */
-    identity_leaves(&member, NEW);
+    assert_true(identity_needs_redial(&member)); /* So that the copy is cut. */
+    identity_disconnected(&member, NEW);
     assert_int_equal(identity_holder(&member, OLD, 6520, ALIVE), 0);
     assert_int_equal(identity_holder(&member, NEW, 6520, ALIVE), OLD);
 }
@@ -100,10 +101,10 @@ static void test_without_an_address_the_first_one_stays(void **state)
 {
     (void)state;
     member = (struct identity){0};
-    identity_enters(&member, OLD, 100);
+    identity_connected(&member, OLD, 100);
     assert_int_equal(identity_holder(&member, NEW, 200, ALIVE), OLD);
-    assert_true(identity_is_heard(&member, OLD, 200, ALIVE));
-    assert_false(identity_is_heard(&member, NEW, 200, ALIVE));
+    assert_true(identity_is_speaking(&member, OLD, 200, ALIVE));
+    assert_false(identity_is_speaking(&member, NEW, 200, ALIVE));
     assert_int_equal(identity_holder(&member, OLD, 200, ALIVE), 0);
     assert_int_equal(identity_holder(&member, 0, 200, ALIVE), 0);
 }
@@ -113,15 +114,15 @@ static void test_one_refusal_proves_nothing(void **state)
 {
     (void)state;
     struct identity_refusals refusals = {0};
-    assert_false(identity_is_double(&refusals, 100, ALIVE));
+    assert_false(identity_is_duplicate(&refusals, 100, ALIVE));
     for (uint64_t now = 50000; now < 50000 + ALIVE; now += 300)
         identity_refused(&refusals, now, ALIVE);
-    assert_false(identity_is_double(&refusals, 50950, ALIVE));
+    assert_false(identity_is_duplicate(&refusals, 50950, ALIVE));
     identity_refused(&refusals, 50000 + ALIVE, ALIVE);
-    assert_true(identity_is_double(&refusals, 51100, ALIVE));
-    assert_false(identity_is_double(&refusals, 60000, ALIVE));
+    assert_true(identity_is_duplicate(&refusals, 51100, ALIVE));
+    assert_false(identity_is_duplicate(&refusals, 60000, ALIVE));
     identity_refused(&refusals, 60000, ALIVE);
-    assert_false(identity_is_double(&refusals, 60000, ALIVE));
+    assert_false(identity_is_duplicate(&refusals, 60000, ALIVE));
 }
 
 int main(void)

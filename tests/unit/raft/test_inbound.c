@@ -24,16 +24,16 @@ static void test_a_silent_guest_is_cut(void **state)
     one.options.times.idle_ms = SHORT_MS;
     open_both();
     int fd = come_in(CHANNEL_CONTROL);
-    assert_int_equal(figures_of(&one).guests, 1);
+    assert_int_equal(figures_of(&one).inbounds, 1);
     stranger_run_until_cut(&loop, fd);
-    assert_int_equal(figures_of(&one).guests, 0);
+    assert_int_equal(figures_of(&one).inbounds, 0);
     close(fd);
 }
 
 static bool no_strangers(void *context)
 {
     const struct station *station = context;
-    return figures_of(station).strangers == 0;
+    return figures_of(station).handshakes == 0;
 }
 
 static void test_half_a_handshake_is_cut(void **state)
@@ -51,7 +51,7 @@ static void test_half_a_handshake_is_cut(void **state)
     stranger_send(fd, hello.data, hello.length);
     stranger_run_until_cut(&loop, fd);
     close(fd);
-    assert_int_equal(figures_of(&one).strangers_refused, 1);
+    assert_int_equal(figures_of(&one).handshakes_refused, 1);
 }
 
 static size_t frame_bytes(const struct frame *frame, uint8_t *bytes)
@@ -113,7 +113,7 @@ static void expect_cut(enum frame_channel channel, const void *bytes,
     stranger_run_until_cut(&loop, fd);
     assert_int_equal(figures_of(&one).frames_refused, refused + 1);
     assert_int_equal(figures_of(&one).frames_received, 0);
-    assert_int_equal(figures_of(&one).guests, 0);
+    assert_int_equal(figures_of(&one).inbounds, 0);
     close(fd);
 }
 
@@ -137,7 +137,7 @@ static void test_a_damaged_frame_ends_the_connection(void **state)
         bytes[i] = (uint8_t)rand_r(&seed);
     expect_cut(CHANNEL_CALLS, bytes, sizeof bytes);
     /* One address, one window, one line. */
-    assert_int_equal(figures_of(&one).complaints, 1);
+    assert_int_equal(figures_of(&one).warnings, 1);
 }
 
 static void test_a_member_that_dials_again_replaces_itself(void **state)
@@ -146,10 +146,10 @@ static void test_a_member_that_dials_again_replaces_itself(void **state)
     open_both();
     int first = come_in(CHANNEL_CONTROL);
     int other_lane = come_in(CHANNEL_CALLS);
-    assert_int_equal(figures_of(&one).guests, 2);
+    assert_int_equal(figures_of(&one).inbounds, 2);
     int second = come_in(CHANNEL_CONTROL);
     stranger_run_until_cut(&loop, first);
-    assert_int_equal(figures_of(&one).guests, 2);
+    assert_int_equal(figures_of(&one).inbounds, 2);
     close(first);
     close(second);
     close(other_lane);
@@ -172,15 +172,15 @@ static void test_garbage_harms_nobody(void **state)
         send_some(&one, TWO, 2000);
         send_some(&two, ONE, 2000);
         uv_run(&loop, UV_RUN_NOWAIT);
-        assert_true(figures_of(&one).strangers <= BOUND_HANDSHAKES);
+        assert_true(figures_of(&one).handshakes <= BOUND_HANDSHAKES);
     }
     for (unsigned i = 0; i < CROWD; i++) {
         stranger_run_until_cut(&loop, fds[i]);
         close(fds[i]);
     }
     run_until_all_arrived();
-    assert_int_equal(figures_of(&one).strangers_refused, CROWD);
-    assert_int_equal(figures_of(&one).complaints, 1);
+    assert_int_equal(figures_of(&one).handshakes_refused, CROWD);
+    assert_int_equal(figures_of(&one).warnings, 1);
     assert_int_equal(one.disconnects + two.disconnects, 0);
 }
 
@@ -195,14 +195,14 @@ static void test_a_crowd_of_strangers_keeps_no_member_out(void **state)
         fds[i] = stranger_dial(transport_port(one.transport));
         uv_run(&loop, UV_RUN_NOWAIT);
     }
-    while (figures_of(&one).strangers < BOUND_HANDSHAKES)
+    while (figures_of(&one).handshakes < BOUND_HANDSHAKES)
         uv_run(&loop, UV_RUN_ONCE);
     station_add(&one, &two);
     station_add(&two, &one);
     station_run_until_met(&one, &two);
-    assert_true(figures_of(&one).strangers <= BOUND_HANDSHAKES);
+    assert_true(figures_of(&one).handshakes <= BOUND_HANDSHAKES);
     stranger_run_until_cut(&loop, fds[0]);
-    assert_int_equal(figures_of(&one).complaints, 1);
+    assert_int_equal(figures_of(&one).warnings, 1);
     for (unsigned i = 0; i < CROWD; i++)
         close(fds[i]);
     station_run_until(&loop, no_strangers, &one);
@@ -211,7 +211,7 @@ static void test_a_crowd_of_strangers_keeps_no_member_out(void **state)
 static bool has_refused_five(void *context)
 {
     const struct station *station = context;
-    return figures_of(station).strangers_refused >= 5;
+    return figures_of(station).handshakes_refused >= 5;
 }
 
 static void test_a_wrong_secret_keeps_out(void **state)
@@ -222,11 +222,11 @@ static void test_a_wrong_secret_keeps_out(void **state)
     station_add(&two, &one);
     station_run_until(&loop, has_refused_five, &one);
     assert_int_equal(two.connects, 0);
-    assert_int_equal(figures_of(&one).guests, 0);
+    assert_int_equal(figures_of(&one).inbounds, 0);
     assert_int_equal(station_send(&two, ONE, CHANNEL_CONTROL, 0),
                      ERR_UNAVAILABLE);
-    assert_int_equal(figures_of(&one).complaints, 1);
-    assert_int_equal(figures_of(&two).complaints, 1);
+    assert_int_equal(figures_of(&one).warnings, 1);
+    assert_int_equal(figures_of(&two).warnings, 1);
 }
 
 static void test_another_cluster_keeps_out(void **state)

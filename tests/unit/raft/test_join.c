@@ -263,9 +263,35 @@ static void test_a_member_sees_that_a_visitor_has_gone(void **state)
     wire_close(&wire);
 }
 
+/* Newer versions may add flags and fields, which this one ignores. */
+static void test_golden_request(void **state)
+{
+    uint8_t golden[] = {1, 3, 3, 2, 0, 7, 0, 0, 0, 0,   0,   12,  0,   0,
+                        0, 0, 0, 0, 0, 3, 0, 0, 0, 'a', ':', '1', 0xff};
+    const struct join_request request = {.type = JOIN_PROBE,
+                                         .raft_id = 7 << 16 | 2,
+                                         .empty = true,
+                                         .damaged = true,
+                                         .last_index = 12,
+                                         .address = "a:1"};
+    struct encoder out = {0};
+    struct join_request found;
+    (void)state;
+    join_request_encode(&out, &request);
+    assert_int_equal(out.length, sizeof golden - 1);
+    assert_memory_equal(out.data, golden, out.length);
+    encoder_close(&out);
+    golden[0] = 2;
+    golden[2] = 0x82;
+    assert_true(join_request_decode(slice_of(golden, sizeof golden), &found));
+    assert_true(found.damaged && !found.empty);
+    assert_string_equal(found.address, "a:1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_golden_request),
         cmocka_unit_test(test_a_member_sees_that_a_visitor_has_gone),
         cmocka_unit_test(test_a_request_is_answered_with_words),
         cmocka_unit_test(test_a_state_comes_behind_the_answer),

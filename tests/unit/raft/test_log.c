@@ -202,7 +202,7 @@ static void test_a_payload_of_zeros_is_whole(void **state)
     struct segment_content content;
     struct segment_header header = {.number = 9, .log_id = 5, .bytes = BYTES};
     int place = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    assert_int_equal(segment_file_make(place, &header, 0, NULL, &error), 0);
+    assert_int_equal(segment_file_create(place, &header, 0, NULL, &error), 0);
     struct segment_cursor cursor = segment_begin(&header);
     struct slice payload = slice_of(zeros, LENGTH);
     struct record record = {.index = 1,

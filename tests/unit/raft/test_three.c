@@ -901,7 +901,7 @@ static void test_answers_that_are_lost_are_unknown(void **state)
     struct cluster *asked = trio.members[1].cluster;
     struct buffer *body = entry_copy(slice_text("an answer to that"));
     for (unsigned i = 0; i < asked->transport->peers_count; i++)
-        lane_restart(&asked->transport->peers[i]->lanes[CHANNEL_CALLS]);
+        channel_restart(&asked->transport->peers[i]->channels[CHANNEL_CALLS]);
     assert_int_equal(cluster_answer(asked, &caller, body), ERR_UNAVAILABLE);
     trio_run_until(&trio, is_answered, "the end of a request");
     assert_int_equal(answers[0].rc, ERR_UNKNOWN_OUTCOME);

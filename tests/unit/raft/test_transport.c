@@ -136,7 +136,7 @@ static void test_the_stamp_travels(void **state)
 static bool one_has_lost_two(void *context)
 {
     (void)context;
-    return one.disconnects == LANES;
+    return one.disconnects == CHANNELS;
 }
 
 static void test_a_peer_restarts(void **state)
@@ -162,7 +162,7 @@ static void test_a_peer_restarts(void **state)
         run_until_all_arrived();
     }
     /* One address and one window: one line in the log. */
-    assert_true(figures_of(&one).complaints <= 2);
+    assert_true(figures_of(&one).warnings <= 2);
 }
 
 static void test_a_silent_line_is_kept_by_pings(void **state)
@@ -173,7 +173,7 @@ static void test_a_silent_line_is_kept_by_pings(void **state)
     meet();
     station_run_ms(&loop, SHORT_MS * 3);
     assert_int_equal(one.disconnects + two.disconnects, 0);
-    assert_int_equal(figures_of(&one).guests, LANES);
+    assert_int_equal(figures_of(&one).inbounds, CHANNELS);
     assert_true(one.pings > 0 && two.pings > 0);
     send_some(&one, TWO, 10);
     run_until_all_arrived();
@@ -239,10 +239,10 @@ static void test_a_peer_moves_during_a_look_up(void **state)
     uv_run(&loop, UV_RUN_NOWAIT);
     assert_int_equal(
         transport_set_peer(one.transport, TWO, "127.0.0.1:9", &one.error), 0);
-    while (figures_of(&one).dials < 3 * LANES)
+    while (figures_of(&one).dials < 3 * CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(one.connects, 0);
-    assert_int_equal(figures_of(&two).guests, 0);
+    assert_int_equal(figures_of(&two).inbounds, 0);
 }
 
 /* Whoever dials can be dialed: that is not left to the next try. */
@@ -257,7 +257,7 @@ static void test_a_peer_that_comes_is_dialed_at_once(void **state)
     snprintf(address, sizeof address, "127.0.0.1:%u",
              transport_port(two.transport));
     station_close(&two);
-    while (figures_of(&one).dials < LANES)
+    while (figures_of(&one).dials < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
     station_run_ms(&loop, 20);
     assert_int_equal(one.connects, 0);
@@ -356,7 +356,7 @@ static void test_peers_are_bounded(void **state)
 
 /* A member 2 that is a bare socket: its three lines are through, and nothing
  * is read from them. */
-static void meet_stranger(int fds[LANES], int *listener)
+static void meet_stranger(int fds[CHANNELS], int *listener)
 {
     uint16_t port;
     char address[32];
@@ -368,24 +368,24 @@ static void meet_stranger(int fds[LANES], int *listener)
     assert_int_equal(
         transport_set_peer(one.transport, TWO, address, &one.error), 0);
     /* In the order in which they were dialed: that of the lanes. */
-    for (unsigned i = 0; i < LANES; i++)
+    for (unsigned i = 0; i < CHANNELS; i++)
         fds[i] =
             stranger_shake(&loop, *listener, &options, one.options.credentials);
-    while (one.connects < LANES)
+    while (one.connects < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
 }
 
-static void close_stranger(int fds[LANES], int listener)
+static void close_stranger(int fds[CHANNELS], int listener)
 {
     close(listener);
-    for (unsigned i = 0; i < LANES; i++)
+    for (unsigned i = 0; i < CHANNELS; i++)
         close(fds[i]);
 }
 
 static void test_what_does_not_fit_is_dropped(void **state)
 {
     (void)state;
-    int fds[LANES];
+    int fds[CHANNELS];
     int listener;
     int rc = 0;
     meet_stranger(fds, &listener);
@@ -419,7 +419,7 @@ static void test_what_does_not_fit_is_dropped(void **state)
 static void test_heartbeats_are_bounded_too(void **state)
 {
     (void)state;
-    int fds[LANES];
+    int fds[CHANNELS];
     int listener;
     meet_stranger(fds, &listener);
     int rc = 0;
@@ -427,7 +427,7 @@ static void test_heartbeats_are_bounded_too(void **state)
         rc = station_send(&one, TWO, CHANNEL_CONTROL, 0);
     assert_int_equal(rc, ERR_BUSY);
     assert_true(transport_queued(one.transport, TWO, CHANNEL_CONTROL) <=
-                BOUND_SMALL_QUEUE_BYTES);
+                BOUND_CONTROL_QUEUE_BYTES);
     close_stranger(fds, listener);
 }
 
@@ -440,7 +440,7 @@ static bool is_lost(void *context)
 static void test_a_peer_that_takes_nothing_is_cut(void **state)
 {
     (void)state;
-    int fds[LANES];
+    int fds[CHANNELS];
     int listener;
     one.options.times.idle_ms = SHORT_MS;
     meet_stranger(fds, &listener);
@@ -463,7 +463,7 @@ static void test_a_peer_that_takes_nothing_is_cut(void **state)
 static void test_a_slow_peer_is_kept(void **state)
 {
     (void)state;
-    int fds[LANES];
+    int fds[CHANNELS];
     int listener;
     one.options.times.idle_ms = SLOW_MS;
     meet_stranger(fds, &listener);
@@ -480,7 +480,7 @@ static void test_a_slow_peer_is_kept(void **state)
 static void test_a_listener_that_speaks_is_cut(void **state)
 {
     (void)state;
-    int fds[LANES];
+    int fds[CHANNELS];
     int listener;
     meet_stranger(fds, &listener);
     stranger_send(fds[CHANNEL_CONTROL], "x", 1);

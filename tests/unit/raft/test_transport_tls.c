@@ -14,7 +14,7 @@
 static bool encrypts(const struct station *from, const struct station *to)
 {
     bool all = true;
-    for (unsigned channel = 0; channel < LANES; channel++)
+    for (unsigned channel = 0; channel < CHANNELS; channel++)
         all &= transport_encrypts(from->transport, to->options.raft_id,
                                   (enum frame_channel)channel);
     return all;
@@ -79,8 +79,8 @@ static void test_plain_is_for_one_connection(void **state)
 static bool both_have_refused(void *context)
 {
     (void)context;
-    return figures_of(&one).strangers_refused >= LANES &&
-           figures_of(&two).strangers_refused >= LANES;
+    return figures_of(&one).handshakes_refused >= CHANNELS &&
+           figures_of(&two).handshakes_refused >= CHANNELS;
 }
 
 static void expect_no_meeting(void)
@@ -90,7 +90,7 @@ static void expect_no_meeting(void)
     station_add(&two, &one);
     station_run_until(&loop, both_have_refused, NULL);
     assert_int_equal(one.connects + two.connects, 0);
-    assert_int_equal(figures_of(&one).guests + figures_of(&two).guests, 0);
+    assert_int_equal(figures_of(&one).inbounds + figures_of(&two).inbounds, 0);
 }
 
 static void test_who_requires_it_takes_nothing_plain(void **state)
@@ -99,12 +99,12 @@ static void test_who_requires_it_takes_nothing_plain(void **state)
     take_tls(&one, SECURE_REQUIRE, "127.0.0.1");
     open_both();
     station_add(&two, &one);
-    while (figures_of(&one).strangers_refused < LANES)
+    while (figures_of(&one).handshakes_refused < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(two.connects, 0);
     /* Nor does it say anything plain. */
     station_add(&one, &two);
-    while (figures_of(&two).strangers_refused < LANES)
+    while (figures_of(&two).handshakes_refused < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(one.connects, 0);
 }
@@ -140,7 +140,7 @@ static void test_a_new_node_needs_a_sound_certificate_only(void **state)
     take_tls(&two, SECURE_REQUIRE, "10.0.0.9");
     open_both();
     station_add(&two, &one);
-    while (figures_of(&one).guests < LANES)
+    while (figures_of(&one).inbounds < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
 }
 
@@ -175,10 +175,10 @@ static void test_new_certificates_leave_connections_alone(void **state)
     station_close(&one);
     assert_int_equal(station_open(&one), 0);
     station_add(&one, &two);
-    uint64_t refused = figures_of(&two).strangers_refused;
-    while (figures_of(&two).strangers_refused < refused + LANES)
+    uint64_t refused = figures_of(&two).handshakes_refused;
+    while (figures_of(&two).handshakes_refused < refused + CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(figures_of(&two).guests, 0);
+    assert_int_equal(figures_of(&two).inbounds, 0);
 }
 
 #define ON_LOOP(test)                                                          \

@@ -183,9 +183,35 @@ static void test_a_peek_changes_nothing(void **state)
     close(bytes);
 }
 
+static void test_golden_slot(void **state)
+{
+    const struct vote vote = {.stage = VOTE_SERVING,
+                              .term = 3,
+                              .vote = 4,
+                              .log_id = 5,
+                              .node_id = 6,
+                              .incarnation = 7,
+                              .nonce = 8,
+                              .promise_ms = 9};
+    const uint8_t golden[SLOT - 8] = {
+        'P',      'O',      'S',      'T',      'V',      'O',
+        'T',      'E',      [8] = 1,  [12] = 2, [16] = 1, [24] = 3,
+        [32] = 4, [40] = 5, [48] = 6, [52] = 7, [56] = 8, [64] = 9};
+    uint8_t slot[SLOT];
+    struct vote_file *made;
+    (void)state;
+    assert_int_equal(vote_create(directory, &vote, &made, NULL), 0);
+    vote_close(made);
+    int file = openat(directory, "vote", O_RDONLY | O_CLOEXEC);
+    assert_int_equal(read(file, slot, sizeof slot), sizeof slot);
+    close(file);
+    assert_memory_equal(slot, golden, sizeof golden);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_golden_slot, make, clean),
         cmocka_unit_test_setup_teardown(test_what_is_written_is_read, make,
                                         clean),
         cmocka_unit_test_setup_teardown(test_one_bad_slot_is_repaired, make,

@@ -93,6 +93,15 @@ static void choose_address(struct trio_member *member)
              ntohs(address.sin_port));
 }
 
+/* The kernel may offer a port again that nobody listens on yet. */
+static bool is_taken(const struct trio_member *member)
+{
+    for (unsigned i = 0; i < member->number; i++)
+        if (strcmp(member->trio->members[i].address, member->address) == 0)
+            return true;
+    return false;
+}
+
 void trio_init(struct trio *trio)
 {
     memset(trio, 0, sizeof *trio);
@@ -105,7 +114,9 @@ void trio_init(struct trio *trio)
          * writes must not make one of these do so. */
         assert_true(
             temporary_directory(member->directory, sizeof member->directory));
-        choose_address(member);
+        do
+            choose_address(member);
+        while (is_taken(member));
         trio->addresses[i] = (struct cluster_address){
             .node_id = i + 1, .address = member->address};
     }

@@ -226,19 +226,19 @@ static enum origin_action carry_out(struct world *world,
         return origin_deleted(origin, delete (world), now_ms);
     case ORIGIN_FORGET:
         forget(world);
-        return origin_go_on(origin, now_ms);
-    case ORIGIN_PAUSE:
-        return origin_go_on(origin, now_ms);
-    case ORIGIN_REST:
+        return origin_continue(origin, now_ms);
+    case ORIGIN_YIELD:
+        return origin_continue(origin, now_ms);
+    case ORIGIN_WAIT:
         break;
     }
-    return ORIGIN_REST;
+    return ORIGIN_WAIT;
 }
 
 static void poll(struct world *world)
 {
     enum origin_action action = origin_poll(&world->origin, world->now_ms);
-    while (action != ORIGIN_REST) {
+    while (action != ORIGIN_WAIT) {
         bool dies = world->faults && chance(world, 2);
         action = carry_out(world, action, dies);
         if (dies) {
@@ -371,10 +371,10 @@ static void test_rubbish_is_told(void **state)
         const char *answer;
         const char *words;
     } samples[] = {
-        {"nul", "no list of messages in JSON"},
-        {"<html>", "no list of messages in JSON"},
-        {"{\"error\": 1}", "no list of messages in JSON"},
-        {"[1]", "an entry is no object with id, topic and payload"},
+        {"nul", "not a list of messages in JSON"},
+        {"<html>", "not a list of messages in JSON"},
+        {"{\"error\": 1}", "not a list of messages in JSON"},
+        {"[1]", "an entry is not an object with id, topic and payload"},
         {"[{\"topic\": \"a\", \"payload\": 1}]", "an entry has no id"},
         {"[{\"id\": \"..\", \"topic\": \"a\", \"payload\": 1}]",
          "an entry has no id"},
@@ -384,14 +384,14 @@ static void test_rubbish_is_told(void **state)
          "\"attributes\": {\"n\": 1}}]",
          "entry 5: attributes.n is invalid: a text is expected"},
         {"[{\"id\": 5, \"bulk\": true, \"payload\": 1}]",
-         "entry 5: is a bulk, but its payload is no list"},
+         "entry 5: is a bulk, but its payload is not a list"},
         {"[{\"id\": 5, \"bulk\": true, \"payload\": [{\"topic\": \"a\"}, 1]}]",
          "entry 5: message 1 of 2: payload can't be blank"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++) {
         struct origin origin;
-        assert_int_equal(receive(&origin, samples[i].answer), ORIGIN_REST);
+        assert_int_equal(receive(&origin, samples[i].answer), ORIGIN_WAIT);
         if (strstr(origin.last_error, samples[i].words) == NULL)
             fail_msg("%s: %s", samples[i].answer, origin.last_error);
         origin_close(&origin);
@@ -425,7 +425,7 @@ static void poll_deaf_host(struct origin *origin, const char *deaf,
                         "{\"id\": 5, \"topic\": \"a\", \"payload\": 1}]");
     *ret_published = 0;
     *ret_deleted = 0;
-    while (action != ORIGIN_REST) {
+    while (action != ORIGIN_WAIT) {
         if (action == ORIGIN_PUBLISH) {
             origin->entry.messages[0].published = true;
             ++*ret_published;
@@ -490,11 +490,11 @@ static void test_a_giant_bulk_is_not_read(void **state)
         encoder_bytes(&answer, slice_text(",0"));
     encoder_print(&answer,
                   "]}, {\"id\": 2, \"topic\": \"a\", \"payload\": 1}]");
-    assert_int_equal(receive(&origin, encoder_text(&answer)), ORIGIN_PAUSE);
-    assert_int_equal(origin_go_on(&origin, 1000), ORIGIN_PUBLISH);
+    assert_int_equal(receive(&origin, encoder_text(&answer)), ORIGIN_YIELD);
+    assert_int_equal(origin_continue(&origin, 1000), ORIGIN_PUBLISH);
     origin.entry.messages[0].published = true;
     assert_int_equal(origin_published(&origin, 1000), ORIGIN_DELETE);
-    assert_int_equal(origin_deleted(&origin, &answered, 1000), ORIGIN_REST);
+    assert_int_equal(origin_deleted(&origin, &answered, 1000), ORIGIN_WAIT);
     assert_string_equal(origin.last_error,
                         "entry 1: is a bulk of more than 100,000 messages");
     encoder_close(&answer);
@@ -510,7 +510,7 @@ static void test_failures_make_it_wait_longer(void **state)
     for (size_t i = 0; i < sizeof seconds / sizeof *seconds; i++) {
         origin_poll(&origin, 1000);
         assert_int_equal(origin_listed(&origin, &refused, false, 1000),
-                         ORIGIN_REST);
+                         ORIGIN_WAIT);
         assert_int_equal(origin.next_poll_ms, 1000 + seconds[i] * 1000);
         assert_string_equal(origin.last_error, "the answer was 500");
     }
