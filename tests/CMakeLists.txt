@@ -74,13 +74,13 @@ target_compile_definitions(cli_test_options PRIVATE
 # world's own cluster, and functions of the guard, of delivery and of the store
 # are wrapped, so that each rule can be turned off.
 # The naive model is that of the storage tests.
-file(GLOB retelling_sources CONFIGURE_DEPENDS sim/retelling*.c)
-add_library(sim_model STATIC ${retelling_sources} unit/storage/fixture.c
+file(GLOB sim_model_sources CONFIGURE_DEPENDS sim/model*.c)
+add_library(sim_model STATIC ${sim_model_sources} unit/storage/fixture.c
     ${naive_sources})
 target_compile_definitions(sim_model PRIVATE NAIVE_MESSAGES_MAX=1600)
 target_link_libraries(sim_model PUBLIC storage PkgConfig::CMOCKA)
 file(GLOB sim_sources CONFIGURE_DEPENDS sim/*.c)
-list(REMOVE_ITEM sim_sources ${retelling_sources})
+list(REMOVE_ITEM sim_sources ${sim_model_sources})
 add_executable(sim ${sim_sources} ${CMAKE_SOURCE_DIR}/src/state/proposer.c
     ${CMAKE_SOURCE_DIR}/src/state/log_clock.c
     ${CMAKE_SOURCE_DIR}/src/state/state_check.c

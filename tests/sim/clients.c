@@ -11,12 +11,12 @@
 #include <string.h>
 
 enum {
-    PATIENCE_MS = 700,
+    DECISION_MS = 700,
     FINALS = 2,
     ANSWER_OK = 0,
 };
 
-/* A request on its way to a node, or its answer on the way back. */
+/* A request on its way to a node, or the answer on its way back. */
 struct call {
     struct event event;
     struct client *client;
@@ -37,7 +37,7 @@ static void plan(struct client *client, void (*run)(struct event *event),
 }
 
 static void on_step(struct event *event);
-static void on_patience(struct event *event);
+static void on_timeout(struct event *event);
 
 static bool is_operator(const struct client *client)
 {
@@ -48,7 +48,7 @@ static bool is_operator(const struct client *client)
 
 static void on_answer(struct event *event);
 
-/* May be lost on the way. */
+/* The answer may be lost. */
 static void reply(struct client *client, uint32_t tries, int code, uint64_t id)
 {
     struct world *world = client->world;
@@ -76,11 +76,11 @@ static void on_done(void *context, uint64_t token, int code, uint64_t index,
         id = result->id;
         if (code == ERR_EXISTS) {
             client->world->result->totals.replayed +=
-                client->deed == DEED_PUBLISH;
+                client->action == ACTION_PUBLISH;
             code = 0;
         }
-        /* It may be gone, or decided already: that is an answer. */
-        if (client->deed > DEED_PUBLISHER)
+        /* It may be gone or already decided, which also is an answer. */
+        if (client->action > ACTION_PUBLISHER)
             code = 0;
     }
     reply(client, (uint32_t)token, code, id);
@@ -100,8 +100,9 @@ static void encode_messages(struct node *node, const struct client *client,
                                                client->count);
     for (uint32_t i = 0; i < client->count; i++) {
         uint64_t token = client->token + i;
-        likeness_encode(out, &node->world->chronicle->tokens[token].likeness,
-                        topic_id, token);
+        message_spec_encode(out,
+                            &node->world->ledger->tokens[token].message_spec,
+                            topic_id, token);
     }
     command_end(out, begun);
 }
@@ -109,7 +110,7 @@ static void encode_messages(struct node *node, const struct client *client,
 static void encode(struct node *node, const struct client *client,
                    uint32_t topic_id, struct encoder *out)
 {
-    if (client->deed == DEED_PUBLISH)
+    if (client->action == ACTION_PUBLISH)
         encode_messages(node, client, topic_id, out);
     else
         operator_encode(node, client, topic_id, out);
@@ -121,17 +122,19 @@ static void on_request(struct event *event)
     struct client *client = call->client;
     struct node *node = event->owner;
     char name[8];
-    bool current = call->tries == client->tries && client->deed != DEED_NONE;
+    bool current =
+        call->tries == client->tries && client->action != ACTION_NONE;
     uint32_t tries = call->tries;
     free(call);
     if (!current)
-        return; /* The client has gone on: its connection is closed. */
+        return; /* The client has given up, and closed its connection. */
     int code = proposer_check(node->proposer, 0);
     snprintf(name, sizeof name, "t%u", client->topic);
     const struct topic *topic =
         catalog_topic_named(node->catalog, slice_text(name));
     if (code == 0 && topic == NULL &&
-        (client->deed == DEED_PUBLISH || client->deed == DEED_PUBLISHER))
+        (client->action == ACTION_PUBLISH ||
+         client->action == ACTION_PUBLISHER))
         code = ERR_NOT_FOUND;
     if (code != 0) {
         reply(client, tries, code == ERR_NOT_FOUND ? code : ERR_UNAVAILABLE, 0);
@@ -152,7 +155,7 @@ static void try_now(struct client *client)
     struct world *world = client->world;
     struct dice *dice = &world->dice;
     struct node *node = &world->nodes[dice_below(dice, world->count)];
-    /* Mostly whom the others name as the leader. */
+    /* Usually picks the leader, as a redirect would. */
     for (unsigned i = 0; i < world->count && dice_chance(dice, 800); i++)
         if (world->nodes[i].up && world->nodes[i].leading_term != 0)
             node = &world->nodes[i];
@@ -160,31 +163,31 @@ static void try_now(struct client *client)
     client->waiting = true;
     trace(world, TRACE_REQUEST, client->number, node->id, client->token,
           client->tries);
-    plan(client, on_patience, PATIENCE_MS);
+    plan(client, on_timeout, DECISION_MS);
     if (!node->up || (!world->quiet && dice_chance(dice, 20)))
         return;
     struct call *call = memory_new_zeroed(1, sizeof *call);
     call->event.run = on_request;
     call->client = client;
     call->tries = client->tries;
-    node_plan(node, &call->event, dice_between(dice, 1, 4));
+    node_schedule(node, &call->event, dice_between(dice, 1, 4));
 }
 
 static void finish(struct client *client, uint64_t id)
 {
     struct world *world = client->world;
-    if (client->deed == DEED_PUBLISH) {
+    if (client->action == ACTION_PUBLISH) {
         oracle_acknowledged(world, client->token, client->count, id);
         client->finals += world->quiet;
     } else {
         operator_check(client);
     }
-    client->deed = DEED_NONE;
+    client->action = ACTION_NONE;
     client->uncertain = false;
 }
 
-/* Tries again, or lets it be. */
-static void go_on(struct client *client, int code)
+/* Retries, or gives up. */
+static void retry(struct client *client, int code)
 {
     struct world *world = client->world;
     bool unknown = code == ERR_UNKNOWN_OUTCOME;
@@ -193,22 +196,22 @@ static void go_on(struct client *client, int code)
         client->uncertain = true;
         world->result->totals.unknown++;
     }
-    if (unknown && client->deed == DEED_PUBLISH && !client->keyed &&
+    if (unknown && client->action == ACTION_PUBLISH && !client->keyed &&
         dice_chance(&world->dice, 500)) {
-        client->deed = DEED_NONE;
+        client->action = ACTION_NONE;
         client->uncertain = false;
     }
     plan(client, on_step, dice_between(&world->dice, 5, 120));
 }
 
-static void on_patience(struct event *event)
+static void on_timeout(struct event *event)
 {
     struct call *call = (struct call *)event;
     struct client *client = call->client;
     bool current = client->waiting && call->tries == client->tries;
     free(call);
     if (current)
-        go_on(client, ERR_UNKNOWN_OUTCOME);
+        retry(client, ERR_UNKNOWN_OUTCOME);
 }
 
 static void on_answer(struct event *event)
@@ -225,9 +228,9 @@ static void on_answer(struct event *event)
           id, 0);
     if (code == ANSWER_OK) {
         finish(client, id);
-        go_on(client, 0);
+        retry(client, 0);
     } else {
-        go_on(client, code);
+        retry(client, code);
     }
 }
 
@@ -239,7 +242,7 @@ static bool begin_publish(struct client *client)
     if ((world->quiet && client->finals >= FINALS) ||
         clients->next_token + BATCH_COUNT_MAX >= TOKENS_MAX)
         return false;
-    client->deed = DEED_PUBLISH;
+    client->action = ACTION_PUBLISH;
     client->topic = (uint32_t)dice_between(dice, 1, OPERATOR_TOPICS);
     client->count = dice_chance(dice, 700)
                         ? 1
@@ -248,11 +251,11 @@ static bool begin_publish(struct client *client)
     client->token = clients->next_token;
     clients->next_token += client->count;
     for (uint32_t i = 0; i < client->count; i++) {
-        struct chronicle_token *token =
-            &world->chronicle->tokens[client->token + i];
+        struct ledger_token *token = &world->ledger->tokens[client->token + i];
         token->keyed = client->keyed;
         token->topic_id = client->topic;
-        token->likeness = likeness_draw(dice, WALL_MS + world->timeline.now_ms);
+        token->message_spec =
+            message_spec_draw(dice, WALL_MS + world->timeline.now_ms);
     }
     return true;
 }
@@ -265,7 +268,7 @@ static void on_step(struct event *event)
     free(call);
     if (client->waiting)
         return;
-    bool busy = client->deed != DEED_NONE;
+    bool busy = client->action != ACTION_NONE;
     if (!busy && !world->clients.still)
         busy = is_operator(client) ? operator_begin(client)
                                    : begin_publish(client);
@@ -291,18 +294,18 @@ void clients_start(struct world *world)
     }
 }
 
-bool clients_are_done(const struct world *world, char *words, size_t size)
+bool clients_are_done(const struct world *world, char *text, size_t size)
 {
     const struct clients *clients = &world->clients;
     for (uint32_t i = 0; i < clients->count; i++)
-        if (clients->clients[i].deed != DEED_NONE ||
+        if (clients->clients[i].action != ACTION_NONE ||
             clients->clients[i].finals < FINALS) {
-            snprintf(words, size, "client %u is not served", i);
+            snprintf(text, size, "client %u is not served", i);
             return false;
         }
-    if (clients->clients[CLIENTS_MAX].deed != DEED_NONE) {
-        snprintf(words, size, "the operator is not served");
+    if (clients->clients[CLIENTS_MAX].action != ACTION_NONE) {
+        snprintf(text, size, "the operator is not served");
         return false;
     }
-    return operator_is_done(world, words, size);
+    return operator_is_done(world, text, size);
 }

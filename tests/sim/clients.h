@@ -1,77 +1,77 @@
-/* clients.h - who publishes, and an operator.
+/* clients.h - the clients that publish, and an operator.
  *
- * A client sends one request at a time to any node, and waits so long. When it
- * cannot know what came of it, it tries again on another node: with the same
- * key always, without one sometimes, which may store it twice. What the
- * operator asks for is drawn in operator.c. */
+ * A client sends one request at a time to any node, and waits until a timeout. After an
+ * unknown outcome it retries on another node: always if it has an idempotency key, and
+ * sometimes without one, which may store the message twice. operator.c draws the operator's
+ * actions. */
 #ifndef POSTOFFICE_TESTS_SIM_CLIENTS_H
 #define POSTOFFICE_TESTS_SIM_CLIENTS_H
 
-#include "wishes.h"
+#include "workload.h"
 
 #include <stddef.h>
 
 struct node;
 struct world;
 
-enum { CLIENTS_MAX = 4, BATCH_COUNT_MAX = 4, WISHES_MAX = 9 };
+enum { CLIENTS_MAX = 4, BATCH_COUNT_MAX = 4, SPECS_MAX = 9 };
 
-enum deed {
-    DEED_NONE, /* Idle. */
-    DEED_PUBLISH,
-    DEED_TOPIC,
-    DEED_PUBLISHER,
-    /* Of something that is there, or was. */
-    DEED_UPDATE,
-    DEED_PAUSE,
-    DEED_RESUME,
-    DEED_DELETE,
-    DEED_UPDATE_TOPIC,
-    DEED_DELETE_TOPIC,
-    DEED_RETRY,
-    DEED_DISCARD,
-    DEED_RETRY_ALL, /* In one state at one publisher. */
-    DEED_DISCARD_ALL,
-    DEED_REPLAY,
-    DEED_CANCEL,
+enum action {
+    ACTION_NONE, /* Idle. */
+    ACTION_PUBLISH,
+    ACTION_TOPIC,
+    ACTION_PUBLISHER,
+    /* The rest act on something that exists, or existed. */
+    ACTION_UPDATE,
+    ACTION_PAUSE,
+    ACTION_RESUME,
+    ACTION_DELETE,
+    ACTION_UPDATE_TOPIC,
+    ACTION_DELETE_TOPIC,
+    ACTION_RETRY,
+    ACTION_DISCARD,
+    ACTION_RETRY_ALL, /* All in one state at one publisher. */
+    ACTION_DISCARD_ALL,
+    ACTION_REPLAY,
+    ACTION_CANCEL,
 };
 
 struct client {
     struct world *world;
     uint32_t number;
-    enum deed deed;
-    uint32_t tries; /* Of this deed; counts on. */
+    enum action action;
+    uint32_t tries; /* Numbers the tries; it is never reset. */
     bool waiting;   /* For an answer to the last try. */
     bool uncertain; /* An earlier try may have been carried out. */
-    /* What is to be done. */
+    /* The current action. */
     uint32_t topic; /* Its number, from 1. */
     uint64_t token; /* Of the first message. */
     uint32_t count;
     bool keyed;
-    uint32_t publisher; /* Its id, or which one to make. */
-    uint64_t message;   /* To be decided on. */
+    uint32_t publisher; /* Its id, or which one to create. */
+    uint64_t message;   /* To retry or discard. */
     enum delivery_state state;
     uint32_t replay;
     uint8_t filter;
     bool any_state;
-    bool discards; /* The replay does, once the cluster's level is reached. */
+    bool discards; /* The replay discards, once the feature level allows it. */
     bool force;
-    uint32_t retention_seconds; /* 0: as the node says. */
-    uint32_t finals;            /* Done in quiet times. */
+    uint32_t retention_seconds; /* 0: the node's default. */
+    uint32_t finals;            /* Actions completed since the faults ended. */
 };
 
 struct clients {
     struct client clients[CLIENTS_MAX + 1]; /* The last is the operator. */
     uint32_t count;
-    bool still; /* Nobody begins anything. */
+    bool still; /* No client starts an action. */
     uint64_t next_token;
     uint32_t publishers_made;
     uint32_t updates;
-    struct wish wishes[WISHES_MAX]; /* Of publishers, by their id. */
+    struct publisher_spec specs[SPECS_MAX]; /* By publisher id. */
 };
 
 void clients_start(struct world *world);
-/* Nobody waits, and each has published since the faults ended. */
-bool clients_are_done(const struct world *world, char *words, size_t size);
+/* Returns whether no client waits, and each has published since the faults ended. */
+bool clients_are_done(const struct world *world, char *text, size_t size);
 
 #endif

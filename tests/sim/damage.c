@@ -13,15 +13,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- Doing it ---- */
+/* ---- Causing damage ---- */
 
-/* A single wrong byte would be put right. */
+/* Changes several bytes, because a single one would be repaired. */
 bool damage_log_between(struct node *node, uint64_t first, uint64_t last)
 {
     struct disk *disk = &node->disk;
     struct dice *dice = &node->world->dice;
-    if (first > last || shelf_at(&disk->durable, first) == NULL ||
-        shelf_at(&disk->durable, last) == NULL)
+    if (first > last || entry_array_at(&disk->durable, first) == NULL ||
+        entry_array_at(&disk->durable, last) == NULL)
         return false;
     struct entry entry = disk->durable.items[dice_between(dice, first, last)];
     if (entry.payload.length == 0 || entry.type != ENTRY_COMMAND)
@@ -38,7 +38,7 @@ bool damage_log_between(struct node *node, uint64_t first, uint64_t last)
     return true;
 }
 
-/* In the payload of a message that the file has somewhere. */
+/* Flips a bit in some message's payload in the store's file. */
 static bool flip_in_store(struct node *node)
 {
     static const char text[] = "\"kind\":\"";
@@ -100,9 +100,9 @@ void damage_old_entry(struct node *node)
     trace(node->world, TRACE_DAMAGE, node->id, DAMAGE_LOG, 0, 0);
 }
 
-/* ---- Finding it ---- */
+/* ---- Finding damage ---- */
 
-struct surrender {
+struct abandon_state {
     struct event event;
     struct node *node;
     uint64_t boot;
@@ -113,32 +113,34 @@ static void give_up(struct node *node)
     trace(node->world, TRACE_GIVES_UP, node->id, node->damage, 0, 0);
     node->world->result->totals.found++;
     node_wipe(node);
-    node_join_anew(node);
+    node_join_empty(node);
 }
 
-static void on_surrender(struct event *event)
+static void on_abandon_state(struct event *event)
 {
-    struct surrender *surrender = (struct surrender *)event;
-    struct node *node = surrender->node;
-    bool lives = node->up && node->boot == surrender->boot;
+    struct abandon_state *abandon_state = (struct abandon_state *)event;
+    struct node *node = abandon_state->node;
+    bool is_current = node->up && node->boot == abandon_state->boot;
     free(event);
-    if (!lives)
+    if (!is_current)
         return;
     damage_leave(node);
 }
 
-/* As soon as the event at hand is over. */
-static void surrender(struct node *node)
+/* Gives the state up once the current event is over. */
+static void abandon_state(struct node *node)
 {
     struct world *world = node->world;
     if (node->gives_up)
         return;
     node->gives_up = true;
-    struct surrender *surrender = memory_new_zeroed(1, sizeof *surrender);
-    surrender->event.run = on_surrender;
-    surrender->node = node;
-    surrender->boot = node->boot;
-    timeline_add(&world->timeline, &surrender->event, world->timeline.now_ms);
+    struct abandon_state *abandon_state =
+        memory_new_zeroed(1, sizeof *abandon_state);
+    abandon_state->event.run = on_abandon_state;
+    abandon_state->node = node;
+    abandon_state->boot = node->boot;
+    timeline_add(&world->timeline, &abandon_state->event,
+                 world->timeline.now_ms);
 }
 
 void damage_met(struct node *node, const struct error *error)
@@ -148,17 +150,17 @@ void damage_met(struct node *node, const struct error *error)
         oracle_violate(world, "node %u: %s", node->id, error->text);
         return;
     }
-    surrender(node);
+    abandon_state(node);
 }
 
-/* Recovery finds it (journal.h); this is what it must not come to. */
-void damage_look_at_log(struct node *node)
+/* Recovery finds the damage (journal.h). Only the mutant gives up the state for it. */
+void damage_check_log(struct node *node)
 {
-    const struct shelf *shelf = &node->disk.durable;
+    const struct entry_array *entry_array = &node->disk.durable;
     if (mutant_now != MUTANT_DAMAGE_COSTS_ALL)
         return;
-    for (uint64_t i = shelf->base + 1; i <= shelf->last; i++)
-        if (damage_is_in(&shelf->items[i])) {
+    for (uint64_t i = entry_array->base + 1; i <= entry_array->last; i++)
+        if (damage_is_in(&entry_array->items[i])) {
             give_up(node);
             return;
         }
@@ -211,13 +213,14 @@ void damage_scrub(struct node *node)
         return;
     bool wrong = is_wrong(node);
     if (wrong && !node->differs)
-        oracle_violate(node->world, "node %u takes its sound state for wrong",
+        oracle_violate(node->world,
+                       "node %u judges its correct state to be wrong",
                        node->id);
     if (node->damage != DAMAGE_RARE || (node->differs && !wrong))
         return;
-    node->leaves = true;
+    node->asks_to_leave = true;
     if (mutant_now == MUTANT_LEAVE_UNASKED)
-        surrender(node);
+        abandon_state(node);
 }
 
 void damage_leave(struct node *node)
@@ -227,7 +230,7 @@ void damage_leave(struct node *node)
     node_boot(node);
 }
 
-void damage_look_at_store(struct node *node)
+void damage_check_store(struct node *node)
 {
     struct error error = {0};
     struct view *view = NULL;
@@ -241,5 +244,5 @@ void damage_look_at_store(struct node *node)
     if (rc != 0)
         damage_met(node, &error);
     else
-        node->damage = DAMAGE_NONE; /* It was in a page that is free. */
+        node->damage = DAMAGE_NONE; /* The damage was in a free page. */
 }

@@ -1,5 +1,4 @@
-/* dice.h - chance, all from one seed: the same numbers on every machine
- * (splitmix64). */
+/* dice.h - random numbers from one seed, the same on every machine (splitmix64). */
 #ifndef POSTOFFICE_TESTS_SIM_DICE_H
 #define POSTOFFICE_TESTS_SIM_DICE_H
 
@@ -19,7 +18,7 @@ static inline uint64_t dice_bits(struct dice *dice)
     return bits ^ bits >> 31;
 }
 
-/* 0 to limit - 1. */
+/* Returns 0 to limit - 1. */
 static inline uint64_t dice_below(struct dice *dice, uint64_t limit)
 {
     assert(limit > 0);

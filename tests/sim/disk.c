@@ -9,44 +9,49 @@
 
 enum { WAIT_MS = 10 };
 
-/* ---- Shelves ---- */
+/* ---- Entry arrays ---- */
 
-const struct entry *shelf_at(const struct shelf *shelf, uint64_t index)
+const struct entry *entry_array_at(const struct entry_array *entry_array,
+                                   uint64_t index)
 {
-    bool there = index > shelf->base && index <= shelf->last;
-    return there ? &shelf->items[index] : NULL;
+    bool there = index > entry_array->base && index <= entry_array->last;
+    return there ? &entry_array->items[index] : NULL;
 }
 
-static void shelf_cut(struct shelf *shelf, uint64_t first)
+static void entry_array_cut(struct entry_array *entry_array, uint64_t first)
 {
-    for (; shelf->last >= first && shelf->last > shelf->base; shelf->last--)
-        entry_unref(&shelf->items[shelf->last]);
+    for (; entry_array->last >= first && entry_array->last > entry_array->base;
+         entry_array->last--)
+        entry_unref(&entry_array->items[entry_array->last]);
 }
 
-static void shelf_put(struct shelf *shelf, const struct entry *entry)
+static void entry_array_put(struct entry_array *entry_array,
+                            const struct entry *entry)
 {
-    shelf_cut(shelf, entry->index);
-    if (entry->index >= shelf->capacity) {
-        shelf->capacity = (entry->index + 64) * 2;
-        shelf->items =
-            memory_resize(shelf->items, shelf->capacity * sizeof *shelf->items);
+    entry_array_cut(entry_array, entry->index);
+    if (entry->index >= entry_array->capacity) {
+        entry_array->capacity = (entry->index + 64) * 2;
+        entry_array->items =
+            memory_resize(entry_array->items,
+                          entry_array->capacity * sizeof *entry_array->items);
     }
-    shelf->items[entry->index] = *entry;
+    entry_array->items[entry->index] = *entry;
     entry_ref(entry);
-    shelf->last = entry->index;
+    entry_array->last = entry->index;
 }
 
-static void shelf_forget(struct shelf *shelf, uint64_t base)
+static void entry_array_forget(struct entry_array *entry_array, uint64_t base)
 {
-    for (; shelf->base < base && shelf->base < shelf->last; shelf->base++)
-        entry_unref(&shelf->items[shelf->base + 1]);
+    for (; entry_array->base < base && entry_array->base < entry_array->last;
+         entry_array->base++)
+        entry_unref(&entry_array->items[entry_array->base + 1]);
 }
 
-static void shelf_close(struct shelf *shelf)
+static void entry_array_close(struct entry_array *entry_array)
 {
-    shelf_cut(shelf, 0);
-    free(shelf->items);
-    *shelf = (struct shelf){0};
+    entry_array_cut(entry_array, 0);
+    free(entry_array->items);
+    *entry_array = (struct entry_array){0};
 }
 
 /* ---- Writes ---- */
@@ -75,7 +80,7 @@ static void free_write(struct write *write)
     free(write);
 }
 
-/* The first `count` entries of a write reach the disk. */
+/* Makes the first `count` entries of a write durable. */
 static void reach(struct disk *disk, const struct write *write, size_t count)
 {
     if (write->is_vote) {
@@ -84,10 +89,10 @@ static void reach(struct disk *disk, const struct write *write, size_t count)
         return;
     }
     for (size_t i = 0; i < count; i++)
-        shelf_put(&disk->durable, &write->entries[i]);
+        entry_array_put(&disk->durable, &write->entries[i]);
 }
 
-/* The process hears of it later: it may stand still. */
+/* The process learns of it later, since it may be paused. */
 struct written {
     struct event event;
     bool failed;
@@ -107,7 +112,7 @@ static void on_written(struct event *event)
     free(written);
 }
 
-/* The oldest write ends: the machine's doing, whatever the process does. */
+/* The oldest write completes, whatever the process does meanwhile. */
 struct ending {
     struct event event;
     struct disk *disk;
@@ -148,7 +153,7 @@ static void end_oldest(struct disk *disk)
     timeline_add(&node->world->timeline, &written->event, 0);
 }
 
-/* Without the next segment it has to wait, and so has a vote behind it. */
+/* Without the next segment the write waits, and so does a vote after it. */
 static bool ends(struct disk *disk, const struct write *write)
 {
     return disk->failing || journal_write(disk->node, write);
@@ -158,9 +163,9 @@ static void on_ending(struct event *event)
 {
     struct ending *ending = (struct ending *)event;
     struct disk *disk = ending->disk;
-    bool lives = ending->boot == disk->node->boot && disk->queue != NULL;
+    bool is_current = ending->boot == disk->node->boot && disk->queue != NULL;
     free(ending);
-    if (!lives)
+    if (!is_current)
         return;
     uint64_t now = disk->node->world->timeline.now_ms;
     if (now >= disk->stalled_until_ms && ends(disk, disk->queue))
@@ -191,7 +196,7 @@ void disk_append(struct disk *disk, uint64_t generation,
     write->entries = entries;
     write->count = count;
     for (size_t i = 0; i < count; i++)
-        shelf_put(&disk->written, &entries[i]);
+        entry_array_put(&disk->written, &entries[i]);
     queue_write(disk, write);
 }
 
@@ -204,13 +209,14 @@ void disk_vote(struct disk *disk, uint64_t term, uint64_t vote)
     queue_write(disk, write);
 }
 
-void disk_found(struct disk *disk, uint64_t log_id, const struct entry *first)
+void disk_create_log(struct disk *disk, uint64_t log_id,
+                     const struct entry *first)
 {
     disk->log_id = log_id;
     disk->term = 1;
-    shelf_put(&disk->durable, first);
-    shelf_put(&disk->written, first);
-    journal_found(disk->node, log_id, first);
+    entry_array_put(&disk->durable, first);
+    entry_array_put(&disk->written, first);
+    journal_create(disk->node, log_id, first);
 }
 
 /* ---- Crashes ---- */
@@ -226,10 +232,10 @@ void disk_crash(struct disk *disk)
         reach(disk, oldest, count);
     while (disk->queue != NULL)
         free_write(take_write(disk));
-    shelf_cut(&disk->written, 0);
+    entry_array_cut(&disk->written, 0);
     disk->written.base = disk->written.last = disk->durable.base;
     for (uint64_t i = disk->durable.base + 1; i <= disk->durable.last; i++)
-        shelf_put(&disk->written, &disk->durable.items[i]);
+        entry_array_put(&disk->written, &disk->durable.items[i]);
 }
 
 void disk_forget(struct disk *disk, const struct log_base *base)
@@ -238,13 +244,13 @@ void disk_forget(struct disk *disk, const struct log_base *base)
         buffer_ref(base->configuration);
     buffer_unref(disk->base.configuration);
     disk->base = *base;
-    shelf_forget(&disk->durable, base->index);
-    shelf_forget(&disk->written, base->index);
+    entry_array_forget(&disk->durable, base->index);
+    entry_array_forget(&disk->written, base->index);
 }
 
 void disk_replace(struct disk *disk, const struct entry *entry)
 {
-    struct shelf *shelves[] = {&disk->durable, &disk->written};
+    struct entry_array *shelves[] = {&disk->durable, &disk->written};
     for (unsigned i = 0; i < 2; i++) {
         struct entry *old = &shelves[i]->items[entry->index];
         entry_ref(entry);
@@ -256,8 +262,8 @@ void disk_replace(struct disk *disk, const struct entry *entry)
 void disk_cut(struct disk *disk, uint64_t first)
 {
     journal_cut(disk->node, first);
-    shelf_cut(&disk->durable, first);
-    shelf_cut(&disk->written, first);
+    entry_array_cut(&disk->durable, first);
+    entry_array_cut(&disk->written, first);
     disk->cut = true;
 }
 
@@ -269,8 +275,8 @@ void disk_wipe(struct disk *disk)
                          .lost = disk->durable};
     assert(disk->queue == NULL);
     journal_remove(disk->node);
-    shelf_close(&disk->lost);
-    shelf_close(&disk->written);
+    entry_array_close(&disk->lost);
+    entry_array_close(&disk->written);
     buffer_unref(disk->base.configuration);
     *disk = empty;
     disk->queue_end = &disk->queue;
@@ -279,8 +285,8 @@ void disk_wipe(struct disk *disk)
 void disk_rebase(struct disk *disk, uint64_t log_id,
                  const struct log_base *base)
 {
-    shelf_close(&disk->durable);
-    shelf_close(&disk->written);
+    entry_array_close(&disk->durable);
+    entry_array_close(&disk->written);
     buffer_unref(disk->base.configuration);
     disk->log_id = log_id;
     disk->copied = true;
@@ -289,7 +295,7 @@ void disk_rebase(struct disk *disk, uint64_t log_id,
     disk->durable.base = disk->durable.last = base->index;
     disk->written.base = disk->written.last = base->index;
     journal_remove(disk->node);
-    journal_found_behind(disk->node, log_id, base);
+    journal_create_after(disk->node, log_id, base);
 }
 
 void disk_close(struct disk *disk)
@@ -298,7 +304,7 @@ void disk_close(struct disk *disk)
         free_write(take_write(disk));
     journal_remove(disk->node);
     buffer_unref(disk->base.configuration);
-    shelf_close(&disk->durable);
-    shelf_close(&disk->written);
-    shelf_close(&disk->lost);
+    entry_array_close(&disk->durable);
+    entry_array_close(&disk->written);
+    entry_array_close(&disk->lost);
 }

@@ -14,7 +14,7 @@ struct fault {
     struct event event;
     struct world *world;
     unsigned node;
-    uint64_t gap_ms; /* Between two faults, about. */
+    uint64_t gap_ms; /* The usual time between two faults. */
 };
 
 static struct node *any_node(struct world *world)
@@ -22,7 +22,7 @@ static struct node *any_node(struct world *world)
     return &world->nodes[dice_below(&world->dice, world->count)];
 }
 
-/* Preferably: it hurts most. */
+/* Prefers the leader, where a fault hurts most. */
 static struct node *leader_or_any(struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++)
@@ -76,14 +76,14 @@ static void crash_all(struct world *world)
             crash(&world->nodes[i], dice_between(&world->dice, 5, 900));
 }
 
-/* SIGSTOP, or a virtual machine that stalls. */
+/* Is like SIGSTOP, or a virtual machine that stalls. */
 static void pause_one(struct world *world)
 {
     struct node *node = leader_or_any(world);
     if (!node->up || node->suspended_until_ms > world->timeline.now_ms)
         return;
     world->result->totals.pauses++;
-    /* Now and then long enough for others to join, and to miss their leader. */
+    /* Sometimes long enough for others to join and to miss their leader. */
     uint64_t most = dice_chance(&world->dice, 80) ? 8000 : 1500;
     uint64_t ms = dice_between(&world->dice, 50, most);
     if (dice_chance(&world->dice, 200)) {
@@ -111,9 +111,9 @@ static void disturb_disk(struct world *world)
     else
         node->disk.stalled_until_ms =
             world->timeline.now_ms + dice_between(dice, 50, 1500);
-    bool spared = world->roams ? world->leaving == 0 && !node->away &&
-                                     members_can_lose(world, node)
-                               : gone < (world->count - 1) / 2;
+    bool spared = world->members_change ? world->leaving == 0 && !node->away &&
+                                              members_can_lose(world, node)
+                                        : gone < (world->count - 1) / 2;
     if (dice_chance(dice, 60) && spared && !node->disk.failing) {
         node->disk.failing = true;
         world->result->totals.failures++;
@@ -122,11 +122,11 @@ static void disturb_disk(struct world *world)
           node->disk.stalled_until_ms, 0);
 }
 
-/* Whoever else is there, or damaged, too: the store has it. */
+/* This is safe whichever nodes are down or damaged: the store has the entry. */
 static void damage_log(struct world *world)
 {
     struct node *node = any_node(world);
-    if (world->roams && !node->gone && !node->away)
+    if (world->members_change && !node->gone && !node->away)
         damage_old_entry(node);
 }
 
@@ -153,7 +153,7 @@ static void cut(struct world *world, unsigned from, unsigned to)
     trace(world, TRACE_CUT, from + 1, to + 1, 1, 0);
 }
 
-/* Two sides, one link, or one node; in one direction or both. */
+/* Separates two sides, one link or one node, in one direction or both. */
 static void partition(struct world *world)
 {
     struct dice *dice = &world->dice;
@@ -190,20 +190,18 @@ static void hand_over(struct world *world)
         struct node *node = &world->nodes[i];
         if (node->up && node->leading_term != 0 &&
             node->paused_until_ms <= world->timeline.now_ms)
-            node_give_away(node);
+            node_begin_handover(node);
     }
 }
 
-static void change_mood(struct world *world)
+static void change_mode(struct world *world)
 {
     uint64_t id = dice_between(&world->dice, 1, PUBLISHERS_MAX);
-    world->receivers.moods[id] =
-        (enum receiver_mood)dice_below(&world->dice, RECEIVER_MOODS);
+    world->receivers.modes[id] =
+        (enum receiver_mode)dice_below(&world->dice, RECEIVER_MODES);
 }
 
-/* The same members once more, as when an address is announced: a CHANGE, by
- * the rules for one. */
-void faults_state_members(struct world *world)
+void faults_restate_members(struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
@@ -230,7 +228,7 @@ void faults_state_members(struct world *world)
     }
 }
 
-/* ---- By chance ---- */
+/* ---- Random faults ---- */
 
 static void on_fault(struct event *event)
 {
@@ -255,11 +253,11 @@ static void on_fault(struct event *event)
     else if (kind < 83)
         hand_over(world);
     else if (kind < 91)
-        faults_state_members(world);
+        faults_restate_members(world);
     else if (kind < 94)
         damage_log(world);
     else
-        change_mood(world);
+        change_mode(world);
     timeline_add(&world->timeline, event,
                  world->timeline.now_ms +
                      dice_between(dice, 1, 2 * fault->gap_ms));
@@ -277,7 +275,7 @@ void faults_start(struct world *world)
     world->network.doubled = dice_below(dice, 60);
     world->network.late = dice_below(dice, 80);
     for (unsigned id = 0; id <= PUBLISHERS_MAX; id++)
-        change_mood(world);
+        change_mode(world);
     timeline_add(&world->timeline, &fault->event,
                  world->timeline.now_ms + dice_between(dice, 500, 1500));
 }

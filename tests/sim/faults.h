@@ -1,4 +1,4 @@
-/* faults.h - what goes wrong, and when: by chance, until all is to heal. */
+/* faults.h - injects random faults until the world heals. */
 #ifndef POSTOFFICE_TESTS_SIM_FAULTS_H
 #define POSTOFFICE_TESTS_SIM_FAULTS_H
 
@@ -6,9 +6,9 @@
 
 struct world;
 
-/* Chooses how bad this run is, and plans the first fault. */
+/* Chooses the run's severity, and schedules the first fault. */
 void faults_start(struct world *world);
-/* Whoever leads writes the same members down once more: a CHANGE, by the rules for one. */
-void faults_state_members(struct world *world);
+/* Makes the leader submit a CHANGE that restates the same members. */
+void faults_restate_members(struct world *world);
 
 #endif

@@ -14,7 +14,7 @@ static struct {
     enum space space;
     bool stopped;
     struct dice *dice;   /* NULL: no call is to fail. */
-    uint64_t calls_left; /* They succeed before one fails. */
+    uint64_t calls_left; /* Calls that succeed before one fails. */
 } files;
 
 void files_use(enum space space)

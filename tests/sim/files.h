@@ -10,12 +10,12 @@ enum { SEGMENT_BYTES = 32 * 1024 };
 
 enum space { SPACE_PLENTY, SPACE_SHORT, SPACE_NONE };
 
-/* From now on calls succeed, as far as there is space. */
+/* Lets calls succeed from now on, as far as there is space. */
 void files_use(enum space space);
-/* One of the next calls fails. Usually the power is gone, and all later ones fail too;
- * otherwise it is a single error of the disk. */
+/* Makes one of the next calls fail. Usually that is a power cut, and all later calls fail too;
+ * otherwise it is a single disk error. */
 void files_fail_soon(struct dice *dice);
-/* All calls fail and change nothing: the process has ended. */
+/* Makes all calls fail without effect, because the process has ended. */
 void files_stop(void);
 
 #endif

@@ -1,7 +1,7 @@
-/* The rules of raft/guard, each of which can be taken out.
+/* The rules of raft/guard, each of which can be switched off.
  *
- * The linker leads every call of a guard here (--wrap), so that the code
- * under test has no hooks. Without its mutant each does what it always does. */
+ * The linker redirects every call of a guard here (--wrap), so the code under test needs no
+ * hooks. Without its mutant, each wrapper calls the real rule. */
 #include "mutants.h"
 
 #include "raft/guard.h"

@@ -39,7 +39,7 @@ static struct journal *take(struct node *node)
     return journal;
 }
 
-/* ---- Making one ---- */
+/* ---- Creating ---- */
 
 static int directory_of(struct node *node)
 {
@@ -71,7 +71,7 @@ static struct vote vote_of(const struct node *node, uint64_t term,
                          .node_id = node->id};
 }
 
-/* Makes the vote file of a new log, whatever space there is. */
+/* Creates the vote file of a new log, regardless of space. */
 static void begin_files(struct node *node, uint64_t log_id)
 {
     struct error error = {0};
@@ -83,8 +83,8 @@ static void begin_files(struct node *node, uint64_t log_id)
     vote_close(file);
 }
 
-void journal_found(struct node *node, uint64_t log_id,
-                   const struct entry *first)
+void journal_create(struct node *node, uint64_t log_id,
+                    const struct entry *first)
 {
     struct error error = {0};
     struct entry entry = *first;
@@ -95,7 +95,7 @@ void journal_found(struct node *node, uint64_t log_id,
            &error);
 }
 
-void journal_found_behind(struct node *node, uint64_t log_id,
+void journal_create_after(struct node *node, uint64_t log_id,
                           const struct log_base *base)
 {
     struct error error = {0};
@@ -206,17 +206,18 @@ static void check_length(struct node *node, uint64_t applied_index)
                        node->id, positions->count);
 }
 
-/* Its beginning may lie before what the disk still counts: whole segments are freed. */
+/* The log may begin earlier than the disk counts, because only whole segments are freed. */
 static int compare(struct node *node, const struct log_found *found,
                    struct error *error)
 {
-    const struct shelf *shelf = &node->disk.durable;
+    const struct entry_array *entry_array = &node->disk.durable;
     const struct positions *positions = log_positions(node->disk.journal.log);
-    bool same = found->base.index <= shelf->base &&
-                positions_last(positions) == shelf->last;
-    for (uint64_t i = shelf->base + 1; same && i <= shelf->last; i++)
-        same = positions_term(positions, i) == shelf->items[i].term;
-    /* Where the end was lost, entries may show that it had replaced. */
+    bool same = found->base.index <= entry_array->base &&
+                positions_last(positions) == entry_array->last;
+    for (uint64_t i = entry_array->base + 1; same && i <= entry_array->last;
+         i++)
+        same = positions_term(positions, i) == entry_array->items[i].term;
+    /* If the end was lost, entries that it had replaced may reappear. */
     if (!same && node->damage == DAMAGE_SHORT_LOG)
         return error_set(error, ERR_CORRUPT, "the log's end is lost");
     if (!same)
@@ -225,7 +226,8 @@ static int compare(struct node *node, const struct log_found *found,
                        "to %lu",
                        node->id, (unsigned long)found->base.index,
                        (unsigned long)positions_last(positions),
-                       (unsigned long)shelf->base, (unsigned long)shelf->last);
+                       (unsigned long)entry_array->base,
+                       (unsigned long)entry_array->last);
     return 0;
 }
 
@@ -301,7 +303,7 @@ bool journal_write(struct node *node, const struct write *write)
     return true;
 }
 
-/* Starts the process again, which ends while it recovers the log. */
+/* Starts the process again, and ends it during recovery. */
 static void break_recovery(struct node *node)
 {
     struct log_found found = {0};

@@ -4,8 +4,8 @@
  *   disk.c, when a write ends --> log --> files in memory
  *   a crash --> any call fails, also during recovery --> recovery says what is left
  *
- * What the disk counts as durable must be what recovery finds. Space may be short, so
- * that no further segment is to be made, or gone. */
+ * Recovery must find exactly what the disk counts as durable. Space may be too short for
+ * another segment, or gone altogether. */
 #ifndef POSTOFFICE_TESTS_SIM_JOURNAL_H
 #define POSTOFFICE_TESTS_SIM_JOURNAL_H
 
@@ -20,45 +20,44 @@ struct write;
 struct journal {
     int directory; /* File descriptor + 1; 0: none. */
     uint64_t log_id;
-    struct log *log;             /* While the process runs; NULL. */
-    struct vote_file *vote_file; /* The same. */
+    struct log *log;             /* NULL while the process is down. */
+    struct vote_file *vote_file; /* Likewise. */
     struct vote vote;            /* As the last start found it. */
     enum space space;
     bool damaged;
 };
 
-/* A new log; durable. */
-void journal_found(struct node *node, uint64_t log_id,
-                   const struct entry *first);
-void journal_found_behind(struct node *node, uint64_t log_id,
+/* These create a new log, durably. */
+void journal_create(struct node *node, uint64_t log_id,
+                    const struct entry *first);
+void journal_create_after(struct node *node, uint64_t log_id,
                           const struct log_base *base);
 void journal_remove(struct node *node);
 void journal_close(struct node *node);
 
-/* At the start: recovers the log beside a store that has entries up to applied_index, and
- * compares it with the disk's durable entries. The caller closes *ret. Errors: as
- * log_open(). */
+/* Recovers the log at the start, beside a store that has the entries up to applied_index, and
+ * compares it with the disk's durable entries. The caller closes *ret. Errors: as log_open(). */
 int journal_open(struct node *node, uint64_t applied_index,
                  struct log_found *ret, struct error *error);
-/* False: it has to wait for the next segment, and so does all behind it. */
+/* Returns false if the write, and all later ones, must wait for the next segment. */
 bool journal_write(struct node *node, const struct write *write);
-/* The process ends, and `write` (NULL: none) was under way. Returns how many of its
- * entries are there; 1 for a vote that is. */
+/* Ends the process during `write` (NULL: none). Returns how many of its entries survive, or 1
+ * for a vote that does. */
 size_t journal_crash(struct node *node, const struct write *write);
-/* Where the log would begin if entries up to this index were not needed; 0: as it does. */
+/* Returns where the log would begin without the entries up to this index; 0: where it does now. */
 uint64_t journal_begins_at(struct node *node, uint64_t index);
-/* Entries up to this index are no longer needed. */
+/* Drops the segments that hold only entries up to this index. */
 void journal_trim(struct node *node, uint64_t index);
-/* As log_has_room(), after the preparer has had its turn. */
+/* Is like log_has_room(), after the preparer has run. */
 bool journal_has_room(struct node *node, size_t bytes, size_t reserve);
 bool journal_no_space(const struct node *node);
 
-/* As the log's reader: several entries from there on. */
+/* Reads entries as the log reader does. */
 struct log_read *journal_read(const struct node *node, uint64_t first,
                               size_t count);
-/* Several bytes of an entry change. */
+/* Changes several bytes of an entry. */
 void journal_damage(struct node *node, uint64_t index);
-/* Entries from there on are gone; the process is down. */
+/* Destroys the entries from `first` on. The process must be down. */
 void journal_cut(struct node *node, uint64_t first);
 
 #endif

@@ -1,7 +1,7 @@
 /* Runs seeds of the simulated world: one with a trace, or many on all cores. */
 #include "base/logger.h"
-#include "crew.h"
 #include "directory.h"
+#include "runner.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -23,11 +23,11 @@ static void usage(FILE *to)
         "rules that can be turned off:\n");
     for (int i = 1; i < MUTANT_COUNT; i++)
         fprintf(to, "    %-22s %s\n", mutant_name((enum mutant)i),
-                mutant_words((enum mutant)i));
+                mutant_description((enum mutant)i));
 }
 
 struct arguments {
-    struct crew_options crew;
+    struct runner_options runner;
     uint64_t seed;
     bool one;
     bool trace;
@@ -51,19 +51,19 @@ static void read_choice(struct arguments *arguments, int option)
 {
     switch (option) {
     case 'm':
-        arguments->crew.mutant = mutant_named(optarg);
-        if (arguments->crew.mutant != MUTANT_COUNT)
+        arguments->runner.mutant = mutant_named(optarg);
+        if (arguments->runner.mutant != MUTANT_COUNT)
             return;
         break;
     case 'x':
-        arguments->crew.script = sim_script_named(optarg);
-        if (arguments->crew.script != NULL)
+        arguments->runner.script = sim_script_named(optarg);
+        if (arguments->runner.script != NULL)
             return;
         break;
     case 'b':
-        arguments->crew.members =
+        arguments->runner.members =
             strcmp(optarg, "stay") == 0 ? MEMBERS_STAY : MEMBERS_CHANGE;
-        if (arguments->crew.members == MEMBERS_STAY ||
+        if (arguments->runner.members == MEMBERS_STAY ||
             strcmp(optarg, "change") == 0)
             return;
         break;
@@ -99,16 +99,16 @@ static void read_arguments(int argc, char **argv, struct arguments *arguments)
     bool seeds = false;
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         if (option == 'n') {
-            arguments->crew.seeds = number(optarg);
+            arguments->runner.seeds = number(optarg);
             seeds = true;
         } else if (option == 'f') {
-            arguments->crew.from = number(optarg);
+            arguments->runner.from = number(optarg);
         } else if (option == 't') {
-            arguments->crew.seconds = number(optarg);
+            arguments->runner.seconds = number(optarg);
         } else if (option == 'c') {
-            arguments->crew.nodes = (unsigned)number(optarg);
+            arguments->runner.nodes = (unsigned)number(optarg);
         } else if (option == 'j') {
-            arguments->crew.jobs = (unsigned)number(optarg);
+            arguments->runner.jobs = (unsigned)number(optarg);
         } else if (option == 's') {
             arguments->seed = number(optarg);
             arguments->one = true;
@@ -122,19 +122,19 @@ static void read_arguments(int argc, char **argv, struct arguments *arguments)
             read_choice(arguments, option);
         }
     }
-    if (!seeds && arguments->crew.seconds != 0)
-        arguments->crew.seeds = UINT64_MAX;
-    if (optind < argc || arguments->crew.nodes > 5 ||
-        arguments->crew.jobs == 0 || arguments->crew.jobs > 64) {
+    if (!seeds && arguments->runner.seconds != 0)
+        arguments->runner.seeds = UINT64_MAX;
+    if (optind < argc || arguments->runner.nodes > 5 ||
+        arguments->runner.jobs == 0 || arguments->runner.jobs > 64) {
         usage(stderr);
         exit(2);
     }
-    arguments->crew.first_red = arguments->expect_red;
+    arguments->runner.first_red = arguments->expect_red;
 }
 
 static void print_totals(const struct sim_totals *totals)
 {
-#define X(name, words) printf("    %12" PRIu64 " %s\n", totals->name, words);
+#define X(name, text) printf("    %12" PRIu64 " %s\n", totals->name, text);
     SIM_TOTALS(X)
 #undef X
 }
@@ -146,14 +146,15 @@ static int run_one(const struct arguments *arguments)
     directory_make(directory, sizeof directory);
     const struct sim_options options = {
         .seed = arguments->seed,
-        .nodes = crew_nodes(&arguments->crew, arguments->seed),
-        .roams = crew_roams(&arguments->crew, arguments->seed),
-        .mutant = arguments->crew.mutant,
+        .nodes = runner_nodes(&arguments->runner, arguments->seed),
+        .members_change =
+            runner_changes_members(&arguments->runner, arguments->seed),
+        .mutant = arguments->runner.mutant,
         .trace = arguments->trace,
         .directory = directory,
     };
-    if (arguments->crew.script != NULL)
-        arguments->crew.script(&options, &result);
+    if (arguments->runner.script != NULL)
+        arguments->runner.script(&options, &result);
     else
         sim_run(&options, &result);
     directory_remove(directory);
@@ -168,25 +169,25 @@ static int run_one(const struct arguments *arguments)
 
 static int run_many(const struct arguments *arguments)
 {
-    struct crew_report report;
-    const struct crew_options *crew = &arguments->crew;
-    crew_run(crew, &report);
+    struct runner_report report;
+    const struct runner_options *runner = &arguments->runner;
+    runner_run(runner, &report);
     if (arguments->twice) {
-        struct crew_report again;
-        crew_run(crew, &again);
+        struct runner_report again;
+        runner_run(runner, &again);
         if (again.hash != report.hash) {
             printf("the same seeds have other traces the second time\n");
             return 1;
         }
     }
-    if (crew->mutant == MUTANT_NONE)
+    if (runner->mutant == MUTANT_NONE)
         print_totals(&report.totals);
-    bool whole = crew->mutant == MUTANT_NONE;
+    bool whole = runner->mutant == MUTANT_NONE;
     if (whole)
         printf("traces %016" PRIx64 "\n", report.hash);
     printf("%" PRIu64 " seeds from %" PRIu64 "%s%s: %" PRIu64 " red\n",
-           report.seeds, crew->from, whole ? "" : " without the rule: ",
-           whole ? "" : mutant_words(crew->mutant), report.red);
+           report.seeds, runner->from, whole ? "" : " without the rule: ",
+           whole ? "" : mutant_description(runner->mutant), report.red);
     return arguments->expect_red ? report.red == 0 : report.red != 0;
 }
 
@@ -195,15 +196,15 @@ int main(int argc, char **argv)
     const char *shown = getenv("POSTOFFICE_SIM_COMMAND");
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
     struct arguments arguments = {
-        .crew = {.from = 1,
-                 .seeds = 100,
-                 .jobs = cores < 1    ? 1
-                         : cores > 64 ? 64
-                                      : (unsigned)cores,
-                 .command = shown != NULL ? shown : argv[0]},
+        .runner = {.from = 1,
+                   .seeds = 100,
+                   .jobs = cores < 1    ? 1
+                           : cores > 64 ? 64
+                                        : (unsigned)cores,
+                   .command = shown != NULL ? shown : argv[0]},
     };
     read_arguments(argc, argv, &arguments);
-    /* Nothing: what goes wrong in there is told by the oracles. */
+    /* Log nothing: the oracles report what goes wrong. */
     logger_setup((enum logger_level)LOGGER_LEVELS, LOGGER_TEXT);
     bool red = arguments.one ? run_one(&arguments) : run_many(&arguments);
     if (arguments.one && arguments.expect_red)

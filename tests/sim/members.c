@@ -10,9 +10,9 @@
 #include <stdlib.h>
 
 enum {
-    GAP_MS = 900, /* Between two changes, about. */
-    ASK_MS = 60,  /* How often somebody asks for what is to be done. */
-    GUEST_MS = 1500,
+    GAP_MS = 900, /* The usual time between two changes. */
+    ASK_MS = 60,  /* How often the operator repeats a request. */
+    IMPOSTOR_MS = 1500,
     SWITCH_OFF_MS = 1500, /* After a removal. */
 };
 
@@ -20,8 +20,8 @@ struct task {
     struct event event;
     struct world *world;
     unsigned number;
-    bool told; /* A machine that it can be switched off. */
-    bool off;  /* It was so, when somebody last looked. */
+    bool told; /* The machine was told that it can be switched off. */
+    bool off;  /* It was off at the last check. */
 };
 
 static void plan(struct world *world, void (*run)(struct event *event),
@@ -35,17 +35,17 @@ static void plan(struct world *world, void (*run)(struct event *event),
                  world->timeline.now_ms + delay_ms);
 }
 
-/* ---- Who can be missed ---- */
+/* ---- Which members can be spared ---- */
 
-/* The newest configuration that a disk has; its holder closes it. */
+/* Decodes the newest configuration on a disk. The caller closes it. */
 static bool newest_configuration(const struct node *node,
                                  struct raft_configuration *ret)
 {
-    const struct shelf *shelf = &node->disk.written;
+    const struct entry_array *entry_array = &node->disk.written;
     const struct buffer *bytes = node->disk.base.configuration;
-    for (uint64_t i = shelf->last; i > shelf->base; i--)
-        if (shelf->items[i].type == ENTRY_CHANGE) {
-            bytes = shelf->items[i].buffer;
+    for (uint64_t i = entry_array->last; i > entry_array->base; i--)
+        if (entry_array->items[i].type == ENTRY_CHANGE) {
+            bytes = entry_array->items[i].buffer;
             break;
         }
     if (bytes == NULL)
@@ -61,8 +61,8 @@ static bool is_sound(const struct node *node, uint64_t raft_id)
            !node->gone && !node->disk.failing && node->damage == DAMAGE_NONE;
 }
 
-/* With learners, too: they may be voters in a moment. `left`: it is to leave
- * the configuration, too. */
+/* Also counts with the learners, which may be voters in a moment. `left`: the node leaves the
+ * configuration, too. */
 static bool keeps_majority(struct world *world,
                            const struct raft_configuration *configuration,
                            const struct node *without, bool left)
@@ -144,14 +144,14 @@ static struct node *leader_of(struct world *world)
     return leader;
 }
 
-/* ---- What happens to them ---- */
+/* ---- Changes ---- */
 
-/* Another machine says that it is this one. Were it not known at the moment, the
- * other would get in. */
+/* Returns whether another machine claims this one's id. It would get in if this one were not a
+ * member at that moment. */
 static bool is_imitated(const struct node *node)
 {
-    const struct node *guest = &node->world->nodes[MEMBERS_MAX];
-    return guest->up && guest->id == node->id;
+    const struct node *impostor = &node->world->nodes[MEMBERS_MAX];
+    return impostor->up && impostor->id == node->id;
 }
 
 static void lose_volume(struct world *world)
@@ -182,7 +182,7 @@ struct node *members_add(struct world *world)
     node_init(node, world, world->count);
     world->count++;
     world->result->totals.added++;
-    node_join_anew(node);
+    node_join_empty(node);
     node_boot(node);
     return node;
 }
@@ -199,8 +199,8 @@ static bool has_sound_voter(const struct node *leader,
     return false;
 }
 
-/* Returns whether a machine has lost its disk, or is about to. The leader may still take
- * it to be there, and let another member go. */
+/* Returns whether a machine has lost its disk, or is about to. The leader may still think that
+ * it is up, and remove another member. */
 static bool is_one_lost(const struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++) {
@@ -213,8 +213,8 @@ static bool is_one_lost(const struct world *world)
     return false;
 }
 
-/* In what only a scrub finds, as long as a voter is left that can give the others a copy:
- * then they leave one after the other. */
+/* Causes damage that only a scrub finds, as long as a voter remains that can send snapshots.
+ * The damaged members then leave one by one. */
 static void damage_rarely_read(struct world *world)
 {
     struct node *node = &world->nodes[dice_below(&world->dice, world->count)];
@@ -224,7 +224,7 @@ static void damage_rarely_read(struct world *world)
         !has_sound_voter(leader, node) ||
         (is_one_lost(world) && !can_miss(world, node, true)))
         return;
-    /* Only a majority can find another state, so one member has it at a time. */
+    /* Only a majority can detect a divergent state, so one member has it at a time. */
     bool differs = dice_chance(&world->dice, 400);
     for (unsigned i = 0; i < world->count; i++)
         differs &= !world->nodes[i].differs;
@@ -248,8 +248,7 @@ static unsigned members_left(const struct world *world)
     return count;
 }
 
-/* It may have been told that it was removed, and have stopped by itself; and be
- * back already. */
+/* The node may have learnt of its removal and stopped, and may be back already. */
 static void on_switch_off(struct event *event)
 {
     struct task *task = (struct task *)event;
@@ -261,7 +260,7 @@ static void on_switch_off(struct event *event)
     node->away = true;
 }
 
-/* Returns whether the leader says that it is gone. */
+/* Returns whether the leader says that the member is removed. */
 static bool ask_to_remove(struct world *world, struct node *leaving)
 {
     struct node *leader = leader_of(world);
@@ -270,7 +269,7 @@ static bool ask_to_remove(struct world *world, struct node *leaving)
     if (leader == NULL)
         return false;
     if (leader == leaving && !leader->transfer.active)
-        node_give_away(leader);
+        node_begin_handover(leader);
     else if (leader->replica != NULL && leader != leaving)
         rc = replica_remove(leader->replica, node_clock_ms(leader), leaving->id,
                             &error);
@@ -278,15 +277,15 @@ static bool ask_to_remove(struct world *world, struct node *leaving)
     return rc == 0 || rc == ERR_NOT_FOUND;
 }
 
-/* The operator asks until it is done. A machine that was emptied would ask to be
- * taken in again: it is switched off first. */
+/* The operator asks until it is done. An emptied machine would ask to join again, so it is
+ * switched off first. */
 static void on_ask(struct event *event)
 {
     struct task *task = (struct task *)event;
     struct world *world = task->world;
     struct node *leaving = &world->nodes[task->number];
     bool gone = ask_to_remove(world, leaving);
-    /* What it has last asked for may still have been on its way. */
+    /* Its last request may still have been in flight. */
     if (gone && task->off) {
         free(event);
         world->leaving = 0;
@@ -313,8 +312,7 @@ static void remove_machine(struct world *world)
     plan(world, on_ask, node->number, 1);
 }
 
-/* One that was removed comes back, with what it had: it is told to begin anew;
- * or empty. */
+/* Brings a removed machine back: empty, or with its old data, which it is then told to give up. */
 static void bring_back(struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++) {
@@ -325,7 +323,7 @@ static void bring_back(struct world *world)
         node->gone = false;
         world->result->totals.returned++;
         node_wipe(node);
-        node_join_anew(node);
+        node_join_empty(node);
         node_boot(node);
         return;
     }
@@ -344,7 +342,7 @@ static void move_machine(struct world *world)
     start_in(node, dice_between(&world->dice, 1, 300));
 }
 
-/* Only a former life of the machine. */
+/* Returns whether the leader knows only a former incarnation of the machine. */
 static bool has_former(const struct node *leader, const struct node *node)
 {
     for (unsigned i = 0; i < replica_members(leader->replica); i++) {
@@ -370,40 +368,40 @@ void members_refused(struct node *node)
 
 /* ---- A mistyped id ---- */
 
-static void on_guest_leaves(struct event *event)
+static void on_impostor_leaves(struct event *event)
 {
     struct world *world = ((struct task *)event)->world;
-    struct node *guest = &world->nodes[MEMBERS_MAX];
+    struct node *impostor = &world->nodes[MEMBERS_MAX];
     free(event);
-    node_crash(guest);
-    guest->away = true;
+    node_crash(impostor);
+    impostor->away = true;
 }
 
-/* An empty machine says that it is a node that just reboots, or not. */
-static void invite_guest(struct world *world)
+/* Starts an empty machine with the id of a node that may or may not be rebooting. */
+static void start_impostor(struct world *world)
 {
-    struct node *guest = &world->nodes[MEMBERS_MAX];
+    struct node *impostor = &world->nodes[MEMBERS_MAX];
     struct node *other = &world->nodes[dice_below(&world->dice, world->count)];
-    if (guest->up || other->away || other->disk.log_id == 0 ||
+    if (impostor->up || other->away || other->disk.log_id == 0 ||
         other->damage != DAMAGE_NONE || world->leaving == other->id)
         return;
-    if (guest->world == NULL)
-        node_init(guest, world, MEMBERS_MAX);
-    guest->away = false;
-    guest->id = other->id;
-    node_join_anew(guest);
-    node_boot(guest);
+    if (impostor->world == NULL)
+        node_init(impostor, world, MEMBERS_MAX);
+    impostor->away = false;
+    impostor->id = other->id;
+    node_join_empty(impostor);
+    node_boot(impostor);
     world->result->totals.mistyped++;
     if (other->up) {
         node_crash(other);
-        start_in(other, dice_between(&world->dice, 300, GUEST_MS));
+        start_in(other, dice_between(&world->dice, 300, IMPOSTOR_MS));
     }
-    plan(world, on_guest_leaves, 0, GUEST_MS);
+    plan(world, on_impostor_leaves, 0, IMPOSTOR_MS);
 }
 
-/* ---- By chance ---- */
+/* ---- Random changes ---- */
 
-/* Whether members may change: what comes must fit to the cluster's level. */
+/* Returns whether members may change: a new one must support the cluster's feature level. */
 static bool is_ready(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -436,7 +434,7 @@ static void on_change(struct event *event)
         else if (kind < 88)
             move_machine(world);
         else
-            invite_guest(world);
+            start_impostor(world);
     }
     timeline_add(&world->timeline, event,
                  world->timeline.now_ms + dice_between(dice, 1, 2 * GAP_MS));
@@ -444,7 +442,7 @@ static void on_change(struct event *event)
 
 void members_start(struct world *world)
 {
-    if (world->roams)
+    if (world->members_change)
         plan(world, on_change, 0, dice_between(&world->dice, 500, 1500));
 }
 
@@ -452,10 +450,10 @@ void members_start(struct world *world)
 
 void members_heal(struct world *world)
 {
-    struct node *guest = &world->nodes[MEMBERS_MAX];
-    if (guest->up)
-        node_crash(guest);
-    for (unsigned i = 0; world->roams && i < world->count; i++) {
+    struct node *impostor = &world->nodes[MEMBERS_MAX];
+    if (impostor->up)
+        node_crash(impostor);
+    for (unsigned i = 0; world->members_change && i < world->count; i++) {
         struct node *node = &world->nodes[i];
         node->disk.failing = false;
         if (!node->gone || node->away)
@@ -465,7 +463,7 @@ void members_heal(struct world *world)
     }
 }
 
-/* Of two voters each is needed: neither may leave. */
+/* With two voters both are needed, so neither may leave. */
 static bool stays_damaged(const struct node *leader, const struct node *node)
 {
     unsigned voters = 0;
@@ -474,15 +472,15 @@ static bool stays_damaged(const struct node *leader, const struct node *node)
     return node->damage == DAMAGE_RARE && voters <= 2;
 }
 
-bool members_are_settled(const struct world *world, char *words, size_t size)
+bool members_are_settled(const struct world *world, char *text, size_t size)
 {
     struct node *leader = leader_of((struct world *)world);
     unsigned wanted = 0;
     unsigned voters = 0;
-    if (!world->roams)
+    if (!world->members_change)
         return true;
     if (leader == NULL || world->leaving != 0) {
-        snprintf(words, size,
+        snprintf(text, size,
                  leader == NULL ? "nobody leads" : "a member does not leave");
         return false;
     }
@@ -491,7 +489,7 @@ bool members_are_settled(const struct world *world, char *words, size_t size)
         if (node->damage == DAMAGE_NONE || node->away ||
             stays_damaged(leader, node))
             continue;
-        snprintf(words, size, "node %u is damaged", i + 1);
+        snprintf(text, size, "node %u is damaged", i + 1);
         return false;
     }
     for (unsigned i = 0; i < world->count; i++)
@@ -505,7 +503,7 @@ bool members_are_settled(const struct world *world, char *words, size_t size)
     }
     if (voters == wanted && replica_members(leader->replica) == wanted)
         return true;
-    snprintf(words, size, "%u of %u members are voters where they should be",
+    snprintf(text, size, "%u of %u members are voters where they should be",
              voters, wanted);
     return false;
 }

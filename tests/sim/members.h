@@ -1,9 +1,8 @@
-/* members.h - who comes and goes: machines that are added, removed, moved to
- * another address or emptied, and one that says that it is another.
+/* members.h - membership faults: machines are added, removed, moved or emptied, and one has a
+ * mistyped id.
  *
- * Like a careful operator, nobody takes away what the others cannot do
- * without: of every configuration that some log has, a majority of the voters
- * stays sound. */
+ * Like a careful operator, it takes away nothing that the others need: in every configuration
+ * that some log has, a majority of the voters stays healthy. */
 #ifndef POSTOFFICE_TESTS_SIM_MEMBERS_H
 #define POSTOFFICE_TESTS_SIM_MEMBERS_H
 
@@ -14,19 +13,18 @@ struct node;
 struct world;
 
 void members_start(struct world *world);
-/* What has begun is brought to its end, and nobody is missing then. */
+/* Completes the changes in progress, so that no member is missing. */
 void members_heal(struct world *world);
-/* The configuration has whom it should, all of them as voters. */
-bool members_are_settled(const struct world *world, char *words, size_t size);
+/* Returns whether the configuration has the expected members, all as voters. */
+bool members_are_settled(const struct world *world, char *text, size_t size);
 
-/* Whether the cluster can do without this machine's volume. */
+/* Returns whether the cluster can do without this machine's volume. */
 bool members_can_lose(const struct world *world, const struct node *node);
-/* A further machine, which asks to be taken in. */
+/* Starts another machine, which asks to join. */
 struct node *members_add(struct world *world);
-/* An empty machine is refused: somebody reads why, and removes the member that
- * is no more. */
+/* Plays an operator who reads why an empty machine is refused, and removes the dead member. */
 void members_refused(struct node *node);
-/* The machine comes back with an empty volume, in a while. */
+/* Makes the machine return later with an empty volume. */
 void members_empty(struct node *node);
 
 #endif

@@ -5,13 +5,13 @@
 enum mutant mutant_now;
 
 static const char *const names[] = {
-#define X(name, text, words) text,
+#define X(name, flag, description) flag,
     MUTANTS(X)
 #undef X
 };
 
 static const char *const descriptions[] = {
-#define X(name, text, words) words,
+#define X(name, flag, description) description,
     MUTANTS(X)
 #undef X
 };
@@ -29,7 +29,7 @@ const char *mutant_name(enum mutant mutant)
     return names[mutant];
 }
 
-const char *mutant_words(enum mutant mutant)
+const char *mutant_description(enum mutant mutant)
 {
     return descriptions[mutant];
 }

@@ -1,12 +1,11 @@
 /* mutants.h - rules that can be turned off, to see that the oracles notice.
  *
- * A rule of raft/guard is taken out at link time (guards.c), and so is one of
- * src/delivery or storage (deliveries.c); others where the world stands between
- * the parts. Not here are rules that nothing in this world can miss: B6 (with
- * B5 the core's commit index never goes back), B8 (the packaged core ignores
- * such results itself, or they cost an election), the one term of a leave to
- * disturb (who is asked to lead lacks the barrier behind which the lease begins
- * again), B9, B11 and B13 (what leads to them is never asked for).
+ * The linker replaces the rules of raft/guard (guards.c), and those of src/delivery and
+ * storage (deliveries.c). The others are turned off where the simulation connects the parts.
+ * Some rules have no mutant, because no run would miss them: B6 (with B5 the core's commit
+ * index never goes back); B8 (the packaged core ignores such results, or they cost an
+ * election); the limit of a disruptive election to one term (the transfer's target lacks the
+ * barrier after which the lease resumes); B9, B11 and B13 (their triggers never occur).
  * tests/unit/raft has a case for each. */
 #ifndef POSTOFFICE_TESTS_SIM_MUTANTS_H
 #define POSTOFFICE_TESTS_SIM_MUTANTS_H
@@ -14,18 +13,18 @@
 #define MUTANTS(X)                                                             \
     X(NONE, "none", "all rules hold")                                          \
     X(ACKNOWLEDGE_EARLY, "acknowledge-early",                                  \
-      "entries are told durable before they are")                              \
+      "entries are reported durable too early")                                \
     X(FORGET_VOTES, "forget-votes", "votes are not persisted")                 \
     X(IGNORE_LEASE, "ignore-lease", "a leader sends without a lease")          \
     X(TRANSFER_KEEPS_LEASE, "transfer-keeps-lease",                            \
       "the lease holds while another is asked to lead")                        \
     X(FORGET_PROMISE, "forget-promise",                                        \
-      "who follows a leader gives its vote to others")                         \
+      "a follower of a live leader votes for others")                          \
     X(ASK_BEFORE_DRAINED, "ask-before-drained",                                \
       "another is asked to lead before all is settled")                        \
     X(FORGET_DOUBT, "forget-doubt", "a new leader forgets what is in doubt")   \
     X(NO_TAKEOVER, "no-takeover", "a new leader sends before its takeover")    \
-    X(GRANTS_UNSEEN, "grants-unseen", "what is proposed counts as granted")    \
+    X(GRANTS_UNSEEN, "grants-unseen", "a proposed grant counts as applied")    \
     X(OLD_ANSWERS, "old-answers", "answers to an earlier epoch count")         \
     X(OLD_REQUESTS, "old-requests", "requests of an earlier epoch go out")     \
     X(KEEP_TOO_LITTLE, "keep-too-little",                                      \
@@ -34,70 +33,70 @@
     X(STRICT_IGNORED, "strict-ignored", "a leader knows no strict order")      \
     X(KEY_IGNORED, "key-ignored", "a leader knows no order by key")            \
     X(UNPARK_EARLY, "unpark-early",                                            \
-      "what is parked is opened while its key is under way")                   \
-    X(POISON_IGNORED, "poison-ignored", "what should block is given up")       \
+      "a parked message is opened while its key is in flight")                 \
+    X(POISON_IGNORED, "poison-ignored",                                        \
+      "a message that should block is given up")                               \
     X(AMBIGUOUS_RESENT, "ambiguous-resent",                                    \
-      "what may have arrived is sent again under at_most_once")                \
+      "a message that may have arrived is sent again under at_most_once")      \
     X(REPEAT_UNMARKED, "repeat-unmarked",                                      \
-      "what met a stale connection is sent again unmarked")                    \
+      "a request on a stale connection is repeated unmarked")                  \
     X(DOUBT_UNREAD, "doubt-unread",                                            \
-      "what got no answer is sent again unmarked")                             \
+      "an unanswered request is repeated unmarked")                            \
     X(HALF_DELIVERED, "half-delivered", "half a message counts as delivered")  \
     X(RATE_IGNORED, "rate-ignored", "a rate limits nothing")                   \
-    X(RETRY_AFTER_IGNORED, "retry-after-ignored",                              \
-      "who asks to be left alone is not")                                      \
+    X(RETRY_AFTER_IGNORED, "retry-after-ignored", "Retry-After is ignored")    \
     X(WAITING_UNASKED, "waiting-unasked",                                      \
-      "what waits for a connection goes out whatever came since")              \
-    X(PAUSE_IGNORED, "pause-ignored", "what is granted is sent in a pause")    \
+      "a request that waited for a connection is sent unchecked")              \
+    X(PAUSE_IGNORED, "pause-ignored",                                          \
+      "granted messages are sent during a pause")                              \
     X(DECISION_DROPPED, "decision-dropped",                                    \
-      "a leader does not hear what a person decides")                          \
+      "a leader ignores an operator's retry or discard")                       \
     X(OUTAGE_COUNTED, "outage-counted", "an outage uses up attempts")          \
     X(FAILURE_UNCOUNTED, "failure-uncounted", "no failure uses up an attempt") \
-    X(RELEASE_EARLY, "release-early", "what is scheduled comes early")         \
-    X(RELEASE_LATE, "release-late", "what is scheduled comes late")            \
+    X(RELEASE_EARLY, "release-early", "scheduled messages come early")         \
+    X(RELEASE_LATE, "release-late", "scheduled messages come late")            \
     X(REPLAY_SKIPS, "replay-skips",                                            \
       "a replay leaves out the last that it should send")                      \
-    X(REPLAY_UNMARKED, "replay-unmarked", "what is replayed does not say so")  \
+    X(REPLAY_UNMARKED, "replay-unmarked", "replayed messages are not marked")  \
     X(CANCEL_IGNORED, "cancel-ignored", "a cancelled replay goes on")          \
     X(RETENTION_UNASKED, "retention-unasked",                                  \
-      "retention lets go of what publishers still need")                       \
-    X(RETENTION_IDLE, "retention-idle", "retention lets go of nothing")        \
+      "retention removes what publishers still need")                          \
+    X(RETENTION_IDLE, "retention-idle", "retention removes nothing")           \
     X(PURGE_LEAVES, "purge-leaves",                                            \
       "outcomes of a deleted publisher are left behind")                       \
     X(DELETION_UNHEARD, "deletion-unheard",                                    \
       "a leader goes on sending to a deleted publisher")                       \
-    X(COUNTERS_DRIFT, "counters-drift",                                        \
-      "what was discarded counts as backlog")                                  \
+    X(COUNTERS_DRIFT, "counters-drift", "discarded messages count as backlog") \
     X(DEFERRED_LOST, "deferred-lost",                                          \
       "what is applied during a commit is not written")                        \
     X(LEVEL_UNASKED, "level-unasked",                                          \
       "absent members are taken to know the next feature level")               \
-    X(SAME_LIFE, "same-life", "who has lost its volume goes on as before")     \
+    X(SAME_LIFE, "same-life",                                                  \
+      "a member that lost its volume keeps its incarnation")                   \
     X(MISTYPED, "mistyped", "an empty node evicts the one whose id it has")    \
-    X(EXCHANGE, "exchange", "a new life takes the place of the former one")    \
+    X(EXCHANGE, "exchange", "one change swaps an incarnation for the next")    \
     X(TWO_VOTERS, "two-voters", "a change makes voters of all learners")       \
     X(PROMOTE_EARLY, "promote-early", "a learner votes before it has all")     \
     X(CHANGE_EARLY, "change-early",                                            \
       "members change before the leader has committed anything")               \
     X(EMPTIED_FOUND, "emptied-found",                                          \
-      "who has lost everything founds a cluster without the rest")             \
-    X(COPY_CUT, "copy-cut", "a copy that breaks off counts as whole")          \
+      "emptied members bootstrap without the rest")                            \
+    X(COPY_CUT, "copy-cut", "a truncated snapshot counts as whole")            \
     X(DAMAGE_UNSEEN, "damage-unseen", "a damaged log is used as it is")        \
-    X(COPY_FORGETS, "copy-forgets",                                            \
-      "a copy takes the place of a log that has more")                         \
-    X(SERVE_ABSENT, "serve-absent", "who has gone gets what it had asked for") \
-    X(STALE_VERDICT, "stale-verdict",                                          \
-      "a leader that stood still says who is a member")                        \
+    X(COPY_FORGETS, "copy-forgets", "a snapshot replaces a longer log")        \
+    X(SERVE_ABSENT, "serve-absent",                                            \
+      "a node that has disconnected is admitted")                              \
+    X(STALE_VERDICT, "stale-verdict", "a paused leader says who is a member")  \
     X(DAMAGE_COSTS_ALL, "damage-costs-all",                                    \
       "a damaged entry of the log costs a node its whole state")               \
     X(LEAVE_UNASKED, "leave-unasked",                                          \
       "a damaged member leaves without asking")                                \
     X(LAGGING_COUNTS, "lagging-counts",                                        \
-      "who lacks the log counts when a member is removed")                     \
+      "a voter without the log counts when a member is removed")               \
     X(SHORT_WAITS, "short-waits",                                              \
       "a log waits for the next segment while the disk is short")              \
     X(STALE_READ, "stale-read",                                                \
-      "what was read back is sent in a later leadership")                      \
+      "entries read from disk are sent in a later leadership")                 \
     X(ONE_SLOT, "one-slot", "a vote is written to one slot of its file")       \
     X(LONG_START, "long-start", "a start loads the whole log")                 \
     X(SUSPEND_LEADER, "suspend-leader",                                        \
@@ -105,9 +104,9 @@
     X(MINORITY_JUDGES, "minority-judges",                                      \
       "one member with another state makes a node leave")                      \
     X(LAST_UNREADABLE, "last-unreadable",                                      \
-      "no copy makes up for the store's last entry in the log")                \
+      "no snapshot replaces an unreadable last entry")                         \
     X(DAMAGED_STAYS, "damaged-stays",                                          \
-      "a damaged leader keeps its office until its first entry is committed")  \
+      "a damaged leader leads until its first entry is committed")             \
     X(B1, "b1", "messages of an older term are stepped")                       \
     X(B2, "b2", "a leader without a barrier of its own")                       \
     X(B3, "b3", "a CHANGE anywhere in a message")                              \
@@ -121,18 +120,18 @@
     X(B15, "b15", "a leader takes entries of its own term")
 
 enum mutant {
-#define X(name, text, words) MUTANT_##name,
+#define X(name, flag, description) MUTANT_##name,
     MUTANTS(X)
 #undef X
         MUTANT_COUNT
 };
 
-/* MUTANT_COUNT: no such name. */
+/* Returns MUTANT_COUNT for an unknown name. */
 enum mutant mutant_named(const char *name);
 const char *mutant_name(enum mutant mutant);
-const char *mutant_words(enum mutant mutant);
+const char *mutant_description(enum mutant mutant);
 
-/* For the rules that are taken out at link time: of the whole process. */
+/* The process's mutant, for the rules that the linker replaces. */
 extern enum mutant mutant_now;
 
 #endif

@@ -11,15 +11,15 @@
 
 enum { LATE_MS = 600 };
 
-struct letter_between {
+struct packet_between {
     struct event event;
     struct node *to;
     unsigned from;
     uint64_t from_id; /* Raft id. */
-    char address[16]; /* Where it is. */
-    bool too_far;     /* What it lacks is no longer in the log. */
-    bool is_statement;
-    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
+    char address[16]; /* The sender's address. */
+    bool too_far; /* The receiver lacks entries that are gone from the log. */
+    bool is_bootstrap;
+    uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES];
     struct raft_message message;
     struct frame_stamp stamp;
     unsigned count;
@@ -28,87 +28,88 @@ struct letter_between {
 
 static void drop(struct event *event)
 {
-    struct letter_between *letter = (struct letter_between *)event;
-    for (unsigned i = 0; i < letter->count; i++)
-        entry_unref(&letter->entries[i]);
+    struct packet_between *packet = (struct packet_between *)event;
+    for (unsigned i = 0; i < packet->count; i++)
+        entry_unref(&packet->entries[i]);
 }
 
 static void on_arrival(struct event *event)
 {
-    struct letter_between *letter = (struct letter_between *)event;
-    if (letter->is_statement) {
-        node_hear(letter->to, letter->from, letter->statement);
+    struct packet_between *packet = (struct packet_between *)event;
+    if (packet->is_bootstrap) {
+        node_receive_bootstrap(packet->to, packet->from,
+                               packet->bootstrap_message);
     } else {
-        /* Its references go to the replica. */
-        letter->to->joining.behind |= letter->too_far;
-        if (letter->to->replica != NULL)
-            node_note_address(letter->to, letter->from_id, letter->address);
-        node_receive(letter->to, letter->from_id, &letter->message,
-                     &letter->stamp, letter->entries);
+        /* The replica takes its references. */
+        packet->to->joining.behind |= packet->too_far;
+        if (packet->to->replica != NULL)
+            node_note_address(packet->to, packet->from_id, packet->address);
+        node_receive(packet->to, packet->from_id, &packet->message,
+                     &packet->stamp, packet->entries);
     }
-    free(letter);
+    free(packet);
 }
 
-static struct letter_between *letter_between_new(unsigned count)
+static struct packet_between *packet_between_new(unsigned count)
 {
-    struct letter_between *letter =
-        memory_new(sizeof *letter + count * sizeof letter->entries[0]);
-    memset(letter, 0, sizeof *letter);
-    letter->event.run = on_arrival;
-    letter->event.drop = drop;
-    letter->count = count;
-    return letter;
+    struct packet_between *packet =
+        memory_new(sizeof *packet + count * sizeof packet->entries[0]);
+    memset(packet, 0, sizeof *packet);
+    packet->event.run = on_arrival;
+    packet->event.drop = drop;
+    packet->count = count;
+    return packet;
 }
 
-static struct letter_between *copy(const struct letter_between *letter)
+static struct packet_between *copy(const struct packet_between *packet)
 {
-    struct letter_between *other = letter_between_new(letter->count);
-    size_t size = sizeof *letter + letter->count * sizeof letter->entries[0];
-    memcpy(other, letter, size);
+    struct packet_between *other = packet_between_new(packet->count);
+    size_t size = sizeof *packet + packet->count * sizeof packet->entries[0];
+    memcpy(other, packet, size);
     for (unsigned i = 0; i < other->count; i++)
         entry_ref(&other->entries[i]);
     return other;
 }
 
-static void put(struct world *world, struct letter_between *letter)
+static void put(struct world *world, struct packet_between *packet)
 {
     struct dice *dice = &world->dice;
     uint64_t delay = dice_between(dice, 1, 5);
     if (dice_chance(dice, world->network.late))
         delay += dice_below(dice, LATE_MS);
-    letter->event.owner = letter->to;
-    letter->event.boot = letter->to->boot;
-    timeline_add(&world->timeline, &letter->event,
+    packet->event.owner = packet->to;
+    packet->event.boot = packet->to->boot;
+    timeline_add(&world->timeline, &packet->event,
                  world->timeline.now_ms + delay);
 }
 
 static bool passes(const struct network *network,
-                   const struct letter_between *letter)
+                   const struct packet_between *packet)
 {
-    enum raft_message_type type = letter->message.type;
-    enum pass pass = network->pass[letter->from][letter->to->number];
+    enum raft_message_type type = packet->message.type;
+    enum pass pass = network->pass[packet->from][packet->to->number];
     bool votes = type == RAFT_REQUEST_VOTE || type == RAFT_REQUEST_VOTE_RESULT;
-    return !network->cut[letter->from][letter->to->number] &&
+    return !network->cut[packet->from][packet->to->number] &&
            (pass == PASS_ALL || (pass == PASS_VOTES && votes) ||
-            (pass == PASS_NO_ENTRIES && letter->count == 0));
+            (pass == PASS_NO_ENTRIES && packet->count == 0));
 }
 
-/* Takes it. Who is down hears nothing, nor does a later life of it: its
- * connections are others. False: it does not arrive. */
-static bool post(struct world *world, struct letter_between *letter)
+/* Takes the packet. A node that is down does not get it, nor does its next process, which has
+ * other connections. Returns false if it will not arrive. */
+static bool post(struct world *world, struct packet_between *packet)
 {
     struct network *network = &world->network;
     struct dice *dice = &world->dice;
-    memcpy(letter->address, world->nodes[letter->from].address,
-           sizeof letter->address);
-    if (!letter->to->up || !passes(network, letter) ||
+    memcpy(packet->address, world->nodes[packet->from].address,
+           sizeof packet->address);
+    if (!packet->to->up || !passes(network, packet) ||
         dice_chance(dice, network->loss)) {
-        event_drop(&letter->event);
+        event_drop(&packet->event);
         return false;
     }
     if (dice_chance(dice, network->doubled))
-        put(world, copy(letter));
-    put(world, letter);
+        put(world, copy(packet));
+    put(world, packet);
     return true;
 }
 
@@ -120,19 +121,19 @@ static bool post_message(struct node *from, struct node *to,
     unsigned count = message->type == RAFT_APPEND_ENTRIES
                          ? message->append_entries.n_entries
                          : 0;
-    struct letter_between *letter = letter_between_new(count);
-    letter->to = to;
-    letter->from = from->number;
-    letter->from_id = from->disk.raft_id;
-    letter->message = *message;
-    letter->stamp = *stamp;
-    letter->too_far = message->type == RAFT_APPEND_ENTRIES &&
+    struct packet_between *packet = packet_between_new(count);
+    packet->to = to;
+    packet->from = from->number;
+    packet->from_id = from->disk.raft_id;
+    packet->message = *message;
+    packet->stamp = *stamp;
+    packet->too_far = message->type == RAFT_APPEND_ENTRIES &&
                       from->senders[to->number].too_far;
     for (unsigned i = 0; i < count; i++) {
-        letter->entries[i] = entries[i];
+        packet->entries[i] = entries[i];
         entry_ref(&entries[i]);
     }
-    return post(from->world, letter);
+    return post(from->world, packet);
 }
 
 /* ---- The log's entries: raft/sender.c ---- */
@@ -142,7 +143,7 @@ struct line {
     struct node *to;
 };
 
-/* Sometimes in two pieces, as large ones go. */
+/* Sometimes splits the entries in two, as happens with large ones. */
 static bool post_entries(const struct line *line, const struct frame *frame)
 {
     struct dice *dice = &line->from->world->dice;
@@ -177,8 +178,8 @@ static int send_frame(void *context, const struct frame *frame)
     return line->to->up && unnoticed ? 0 : -1;
 }
 
-static struct sender_context scene_of(const struct node *from,
-                                      struct line *line)
+static struct sender_context context_of(const struct node *from,
+                                        struct line *line)
 {
     return (struct sender_context){
         .replica = from->replica,
@@ -204,7 +205,7 @@ static void send_log(struct node *from, struct node *to,
                      const struct frame_stamp *stamp)
 {
     struct line line = {.from = from, .to = to};
-    struct sender_context scene = scene_of(from, &line);
+    struct sender_context sender_context = context_of(from, &line);
     struct sender *sender = &from->senders[to->number];
     struct frame_stamp now = *stamp;
     if (sender->raft_id != to->disk.raft_id) {
@@ -216,10 +217,10 @@ static void send_log(struct node *from, struct node *to,
         now = (struct frame_stamp){.time_ms = node_clock_ms(from),
                                    .promise_ms = ELECTION_MS};
     }
-    sender_send(sender, &scene, message, &now);
+    sender_send(sender, &sender_context, message, &now);
 }
 
-/* ---- Reading back ---- */
+/* ---- Reading from disk ---- */
 
 struct reading {
     struct event event;
@@ -237,14 +238,15 @@ static void on_read(struct event *event)
     struct reading *reading = (struct reading *)event;
     struct node *from = event->owner;
     struct line line = {.from = from, .to = &from->world->nodes[reading->to]};
-    struct sender_context scene = scene_of(from, &line);
+    struct sender_context sender_context = context_of(from, &line);
     uint64_t first = reading->read->first_index;
     from->reading = false;
     if (from->replica == NULL) {
         event_drop(event);
         return;
     }
-    if (!sender_take_read(&from->senders[reading->to], &scene, reading->read))
+    if (!sender_take_read(&from->senders[reading->to], &sender_context,
+                          reading->read))
         from->has_gap |=
             (mutant_now == MUTANT_LAST_UNREADABLE ? replica_compact
                                                   : replica_skip_unreadable)(
@@ -253,8 +255,8 @@ static void on_read(struct event *event)
     free(event);
 }
 
-/* What the disk has at this moment, committed or not: it comes later, whatever has
- * become of the log until then. */
+/* Reads what the disk has now, committed or not. The result arrives later, whatever has become
+ * of the log by then. */
 static struct log_read *read_entries(const struct node *from, uint64_t first)
 {
     enum { READ_MAX = 100 };
@@ -273,7 +275,7 @@ void network_read(struct node *from)
         uint64_t first = sender->wanted_index;
         if (first == 0)
             continue;
-        if (shelf_at(&from->disk.durable, first) == NULL) {
+        if (entry_array_at(&from->disk.durable, first) == NULL) {
             sender_lost(sender);
             continue;
         }
@@ -284,15 +286,15 @@ void network_read(struct node *from)
         reading->read = read_entries(from, first);
         sender->wanted_index = 0;
         from->reading = true;
-        node_plan(from, &reading->event,
-                  from->disk.slow ? dice_between(&world->dice, 5, 120)
-                                  : dice_below(&world->dice, 4));
+        node_schedule(from, &reading->event,
+                      from->disk.slow ? dice_between(&world->dice, 5, 120)
+                                      : dice_below(&world->dice, 4));
     }
 }
 
 /* ---- All messages ---- */
 
-/* NULL: nobody is there, or somebody else. */
+/* Returns NULL if nobody, or another node, is at that address. */
 static struct node *find_receiver(const struct node *from, uint64_t raft_id)
 {
     struct node *to = world_machine(from->world, raft_id);
@@ -323,7 +325,7 @@ void network_send(struct node *from, const struct raft_message *message,
 {
     struct world *world = from->world;
     struct node *to = find_receiver(from, message->server_id);
-    oracle_said(from, message);
+    oracle_message(from, message);
     trace(world, TRACE_SAY, from->id, message->server_id & 0xffff,
           message->type, index_in(message));
     if (to == NULL)
@@ -335,13 +337,15 @@ void network_send(struct node *from, const struct raft_message *message,
         (void)post_message(from, to, message, stamp, NULL);
 }
 
-void network_state(struct node *from, unsigned to,
-                   const uint8_t statement[BOOTSTRAP_MESSAGE_BYTES])
+void network_send_bootstrap(
+    struct node *from, unsigned to,
+    const uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES])
 {
-    struct letter_between *letter = letter_between_new(0);
-    letter->to = &from->world->nodes[to];
-    letter->from = from->number;
-    letter->is_statement = true;
-    memcpy(letter->statement, statement, BOOTSTRAP_MESSAGE_BYTES);
-    (void)post(from->world, letter);
+    struct packet_between *packet = packet_between_new(0);
+    packet->to = &from->world->nodes[to];
+    packet->from = from->number;
+    packet->is_bootstrap = true;
+    memcpy(packet->bootstrap_message, bootstrap_message,
+           BOOTSTRAP_MESSAGE_BYTES);
+    (void)post(from->world, packet);
 }

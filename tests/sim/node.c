@@ -13,11 +13,11 @@
 #include <string.h>
 
 enum {
-    TAIL_BYTES = 4000, /* So little that entries have to be read back. */
-    FOUNDING_MS = 50,
-    LATE_FOUNDER_MS = 2000,
-    FIRST_LIFE = 1 << 16,
-    CROWD = 2, /* So few that entries are held back, too. */
+    TAIL_BYTES = 4000, /* So small that entries must be read from disk. */
+    BOOTSTRAP_MS = 50,
+    LATE_MEMBER_MS = 2000,
+    FIRST_INCARNATION = 1 << 16,
+    CROWD = 2, /* So few that entries are also held back. */
     PPM = 1000000,
 };
 
@@ -69,7 +69,7 @@ uint64_t node_due_ms(const struct node *node, uint64_t clock_ms)
     uint64_t left = clock_ms > now ? clock_ms - now : 0;
     uint64_t most = left * (PPM + 50000) / PPM + 2;
     uint64_t due = node->world->timeline.now_ms;
-    /* The exact inverse, in a few steps: the rate is within a few percent. */
+    /* Finds the exact inverse in a few steps, since the drift is a few percent at most. */
     uint64_t low = due;
     uint64_t high = due + most;
     while (low < high) {
@@ -82,9 +82,9 @@ uint64_t node_due_ms(const struct node *node, uint64_t clock_ms)
     return low;
 }
 
-/* ---- Planning ---- */
+/* ---- Scheduling ---- */
 
-void node_plan(struct node *node, struct event *event, uint64_t delay_ms)
+void node_schedule(struct node *node, struct event *event, uint64_t delay_ms)
 {
     event->owner = node;
     event->boot = node->boot;
@@ -101,7 +101,7 @@ static void on_timer(struct event *event)
         replica_tick(node->replica, node_clock_ms(node));
 }
 
-/* Only ever earlier, as the real one. */
+/* Only moves the timer earlier, like the real one. */
 static void arm(struct node *node)
 {
     uint64_t due = node_due_ms(node, replica_deadline_ms(node->replica));
@@ -110,7 +110,7 @@ static void arm(struct node *node)
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_timer;
     node->armed_ms = due;
-    node_plan(node, event, due - node->world->timeline.now_ms);
+    node_schedule(node, event, due - node->world->timeline.now_ms);
 }
 
 /* ---- Effects ---- */
@@ -159,9 +159,9 @@ static bool hand_over_one(struct node *node)
     if (offer == REPLICA_NOTHING)
         return false;
     if (offer == REPLICA_ABSENT) {
-        found = shelf_at(&node->disk.durable, entry.index);
+        found = entry_array_at(&node->disk.durable, entry.index);
         if (found == NULL && node->world->options.mutant != MUTANT_NONE)
-            found = shelf_at(&node->disk.written, entry.index);
+            found = entry_array_at(&node->disk.written, entry.index);
         if (found == NULL) {
             oracle_violate(node->world, "node %u lacks committed entry %lu",
                            node->id, (unsigned long)entry.index);
@@ -194,7 +194,7 @@ void node_turn(struct node *node)
     if (journal_no_space(node))
         node_store_forget(node);
     perform(node);
-    oracle_look(node);
+    oracle_check(node);
     if (replica_failure(node->replica, &error) != 0)
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
     arm(node);
@@ -249,11 +249,11 @@ void node_entries_written(struct node *node, uint64_t generation)
         replica_persisted(node->replica, node_clock_ms(node), generation);
 }
 
-/* "This node cannot go on and stops." */
+/* The real node logs "this node cannot go on and stops". */
 void node_disk_failed(struct node *node)
 {
     trace(node->world, TRACE_GONE, node->id, 0, 0, 0);
-    if (node->world->roams && node->world->quiet) {
+    if (node->world->members_change && node->world->quiet) {
         members_empty(node); /* It gets a new disk. */
         return;
     }
@@ -261,19 +261,19 @@ void node_disk_failed(struct node *node)
     node_crash(node);
 }
 
-/* ---- Founding ---- */
+/* ---- Bootstrapping ---- */
 
-/* The first entry: all members are voters. */
+/* Makes the first entry, in which all members are voters. */
 static struct entry first_entry(const struct world *world)
 {
     struct raft_configuration configuration;
     struct raft_buffer bytes;
     char address[16];
     raft_configuration_init(&configuration);
-    for (unsigned i = 0; i < world->founders; i++) {
+    for (unsigned i = 0; i < world->initial_members; i++) {
         snprintf(address, sizeof address, "n%u:1", i + 1);
-        raft_configuration_add(&configuration, FIRST_LIFE | (i + 1), address,
-                               RAFT_VOTER);
+        raft_configuration_add(&configuration, FIRST_INCARNATION | (i + 1),
+                               address, RAFT_VOTER);
     }
     raft_configuration_encode(&configuration, &bytes);
     raft_configuration_close(&configuration);
@@ -290,7 +290,7 @@ static struct entry first_entry(const struct world *world)
 static void start_replica(struct node *node)
 {
     const struct disk *disk = &node->disk;
-    const struct shelf *shelf = &disk->durable;
+    const struct entry_array *entry_array = &disk->durable;
     struct error error = {0};
     const struct replica_options options = {
         .id = disk->raft_id,
@@ -303,10 +303,10 @@ static void start_replica(struct node *node)
     struct log_found found = {0};
     uint64_t applied = store_applied_index(node->store);
     int rc = journal_open(node, applied, &found, &error);
-    if (rc == 0 && shelf->last < applied)
-        rc = error_set(&error, ERR_CORRUPT,
-                       "the store has %lu, the log ends at %lu",
-                       (unsigned long)applied, (unsigned long)shelf->last);
+    if (rc == 0 && entry_array->last < applied)
+        rc = error_set(
+            &error, ERR_CORRUPT, "the store has %lu, the log ends at %lu",
+            (unsigned long)applied, (unsigned long)entry_array->last);
     if (rc != 0) {
         log_found_close(&found);
         damage_met(node, &error);
@@ -317,35 +317,36 @@ static void start_replica(struct node *node)
         .term = disk->term,
         .vote = disk->vote,
         .base = disk->base,
-        .entries = found.entries + (shelf->base - found.base.index),
-        .count = shelf->last - shelf->base,
+        .entries = found.entries + (entry_array->base - found.base.index),
+        .count = entry_array->last - entry_array->base,
         .applied_index = applied,
     };
     if (replica_new(&options, &start, &node->replica, &error) != 0)
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
     log_found_close(&found);
-    node->seen_commit = shelf->base > applied ? shelf->base : applied;
+    node->seen_commit =
+        entry_array->base > applied ? entry_array->base : applied;
 }
 
-static void tell_state(struct node *node, unsigned to)
+static void record_state(struct node *node, unsigned to)
 {
-    uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
-    bootstrap_encode(&node->bootstrap, statement);
-    network_state(node, to, statement);
+    uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES];
+    bootstrap_encode(&node->bootstrap, bootstrap_message);
+    network_send_bootstrap(node, to, bootstrap_message);
 }
 
-static void on_founding(struct event *event)
+static void on_bootstrap(struct event *event)
 {
     struct node *node = event->owner;
     free(event);
     if (node->replica != NULL || node->newcomer)
         return;
-    for (unsigned i = 0; i < node->world->founders; i++)
+    for (unsigned i = 0; i < node->world->initial_members; i++)
         if (i != node->number)
-            tell_state(node, i);
+            record_state(node, i);
     struct event *again = memory_new_zeroed(1, sizeof *again);
-    again->run = on_founding;
-    node_plan(node, again, FOUNDING_MS);
+    again->run = on_bootstrap;
+    node_schedule(node, again, BOOTSTRAP_MS);
 }
 
 static void found(struct node *node, uint64_t log_id)
@@ -353,28 +354,28 @@ static void found(struct node *node, uint64_t log_id)
     struct entry first = first_entry(node->world);
     trace(node->world, TRACE_FOUND, node->id, log_id, 0, 0);
     oracle_founded(node, log_id);
-    node->disk.raft_id = FIRST_LIFE | node->id;
-    disk_found(&node->disk, log_id, &first);
+    node->disk.raft_id = FIRST_INCARNATION | node->id;
+    disk_create_log(&node->disk, log_id, &first);
     entry_unref(&first);
     bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce, log_id);
     start_replica(node);
 }
 
-/* Others have a cluster, and this node cannot follow into it: it has lost what
- * it had. It may also only be late. */
-static void doubt_founding(struct node *node, int rc, const struct error *error)
+/* Others have a cluster that this node cannot follow: it has lost its data, or is only late. */
+static void check_missed_bootstrap(struct node *node, int rc,
+                                   const struct error *error)
 {
     uint64_t now = node->world->timeline.now_ms;
     uint64_t *since = &node->joining.waits_since_ms;
-    if (rc != 0 && !node->world->roams && node->disk.lost_id == 0)
+    if (rc != 0 && !node->world->members_change && node->disk.lost_id == 0)
         oracle_violate(node->world, "node %u hears: %s", node->id, error->text);
     *since = *since == 0 ? now : *since;
-    if (rc != 0 || now > *since + LATE_FOUNDER_MS)
-        node_join_anew(node);
+    if (rc != 0 || now > *since + LATE_MEMBER_MS)
+        node_join_empty(node);
 }
 
-/* Takes those who say nothing for members that agree. */
-static void mutate_founding(struct node *node, unsigned from)
+/* The mutant counts silent members as agreeing. */
+static void mutate_bootstrap(struct node *node, unsigned from)
 {
     struct bootstrap *bootstrap = &node->bootstrap;
     for (unsigned i = 0; node->disk.lost_id != 0 && i < bootstrap->count; i++)
@@ -383,52 +384,53 @@ static void mutate_founding(struct node *node, unsigned from)
             bootstrap->members[i].nonce = 1;
 }
 
-void node_hear(struct node *node, unsigned from, const uint8_t *statement)
+void node_receive_bootstrap(struct node *node, unsigned from,
+                            const uint8_t *bootstrap_message)
 {
-    struct slice bytes = slice_of(statement, BOOTSTRAP_MESSAGE_BYTES);
+    struct slice bytes = slice_of(bootstrap_message, BOOTSTRAP_MESSAGE_BYTES);
     struct error error = {0};
     uint64_t log_id = 0;
     if (node->newcomer)
         return;
     if (mutant_now == MUTANT_EMPTIED_FOUND)
-        mutate_founding(node, from);
+        mutate_bootstrap(node, from);
     int rc =
         bootstrap_receive(&node->bootstrap, from + 1, bytes, &log_id, &error);
     if (rc == 0 && log_id != 0 && node->replica == NULL)
         found(node, log_id);
     else if (rc != 0 ||
              (node->replica == NULL && !bootstrap_sender_waits(bytes)))
-        doubt_founding(node, rc, &error);
+        check_missed_bootstrap(node, rc, &error);
     if (bootstrap_sender_waits(bytes) && node->bootstrap.log_id != 0)
-        tell_state(node, from);
+        record_state(node, from);
 }
 
-static void begin_founding(struct node *node)
+static void begin_bootstrap(struct node *node)
 {
     struct world *world = node->world;
     struct cluster_address members[NODES_MAX];
     static const char *const addresses[NODES_MAX] = {"n1:1", "n2:1", "n3:1",
                                                      "n4:1", "n5:1"};
-    for (unsigned i = 0; i < world->founders; i++)
+    for (unsigned i = 0; i < world->initial_members; i++)
         members[i] =
             (struct cluster_address){.node_id = i + 1, .address = addresses[i]};
     node->joining.waits_since_ms = 0;
     if (node->disk.nonce == 0)
         node->disk.nonce = dice_bits(&world->dice) | 1;
     bootstrap_init(&node->bootstrap, node->id, node->disk.nonce, members,
-                   world->founders);
-    for (unsigned i = 0; i < world->founders; i++)
+                   world->initial_members);
+    for (unsigned i = 0; i < world->initial_members; i++)
         bootstrap_set_peer(&node->bootstrap, i + 1, true, false);
-    if (world->founders == 1) {
+    if (world->initial_members == 1) {
         found(node, node->disk.nonce);
         return;
     }
     struct event *event = memory_new_zeroed(1, sizeof *event);
-    event->run = on_founding;
-    node_plan(node, event, 1);
+    event->run = on_bootstrap;
+    node_schedule(node, event, 1);
 }
 
-/* ---- Life ---- */
+/* ---- Start and stop ---- */
 
 void node_init(struct node *node, struct world *world, unsigned number)
 {
@@ -451,17 +453,18 @@ void node_wipe(struct node *node)
     node_join_wipe(node);
     node->damage = DAMAGE_NONE;
     node->differs = false;
-    node->leaves = false;
+    node->asks_to_leave = false;
     node->newcomer = false;
-    /* Who began alone has to be told that there are others now. */
-    if (node->number >= node->world->founders || node->world->founders == 1)
-        node_join_anew(node);
+    /* A node that began alone must be told that there are others now. */
+    if (node->number >= node->world->initial_members ||
+        node->world->initial_members == 1)
+        node_join_empty(node);
 }
 
 void node_boot(struct node *node)
 {
     assert(!node->up && !node->gone && !node->away);
-    damage_look_at_log(node);
+    damage_check_log(node);
     node->up = true;
     node->gives_up = false;
     node->boot++;
@@ -479,7 +482,7 @@ void node_boot(struct node *node)
     if (node->gives_up || (node->disk.log_id == 0 && node->newcomer)) {
         bootstrap_init_done(&node->bootstrap, node->id, 0, 0);
     } else if (node->disk.log_id == 0) {
-        begin_founding(node);
+        begin_bootstrap(node);
     } else {
         bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce,
                             node->disk.log_id);

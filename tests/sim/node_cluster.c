@@ -1,6 +1,5 @@
-/* What proposer and leadership need of raft/cluster: taking entries, leading,
- * the lease, giving leadership away. The rules are those of cluster.c and
- * cluster_transfer.c; their shells are libuv's. */
+/* What proposer and leadership need of raft/cluster: submitting, leading, the lease, transfers.
+ * The rules are those of cluster.c and cluster_transfer.c, which need libuv. */
 #include "node.h"
 
 #include "base/memory.h"
@@ -86,7 +85,7 @@ static void on_undecided(struct event *event)
     proposer_expire(node->proposer, node_clock_ms(node));
     /* The timer did not run while the machine was suspended. */
     if (node->suspended_until_ms + UNDECIDED_MS > node->world->timeline.now_ms)
-        node_plan(node, event, UNDECIDED_MS);
+        node_schedule(node, event, UNDECIDED_MS);
     else
         free(event);
 }
@@ -101,7 +100,7 @@ static void depose(struct node *node)
     leadership_deposed(node->leadership);
     proposer_deposed(node->proposer, node_clock_ms(node));
     undecided->run = on_undecided;
-    node_plan(node, undecided, UNDECIDED_MS);
+    node_schedule(node, undecided, UNDECIDED_MS);
 }
 
 void node_lead_when_applied(struct node *node)
@@ -130,7 +129,7 @@ void node_announce(struct node *node)
     node_lead_when_applied(node);
 }
 
-/* ---- Giving away ---- */
+/* ---- Leadership transfer ---- */
 
 static void end_transfer(struct node *node, int code)
 {
@@ -144,7 +143,7 @@ static void end_transfer(struct node *node, int code)
                                 node_wall_ms(node));
 }
 
-/* The voter with most of the log. */
+/* Returns the voter with most of the log. */
 static uint64_t choose(const struct node *node)
 {
     uint64_t chosen = 0;
@@ -230,10 +229,10 @@ static void on_poll(struct event *event)
         begin_transfer(node);
     struct event *again = memory_new_zeroed(1, sizeof *again);
     again->run = on_poll;
-    node_plan(node, again, POLL_MS);
+    node_schedule(node, again, POLL_MS);
 }
 
-void node_give_away(struct node *node)
+void node_begin_handover(struct node *node)
 {
     if (!is_elected(node) || node->transfer.active ||
         leadership_transfer_begin(&node->leadership_transfer, node->leadership,
@@ -243,5 +242,5 @@ void node_give_away(struct node *node)
     node->world->result->totals.handovers++;
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_poll;
-    node_plan(node, event, 0);
+    node_schedule(node, event, 0);
 }

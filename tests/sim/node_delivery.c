@@ -63,7 +63,7 @@ static bool mutate(struct node *node, struct slice bytes, uint64_t token)
     struct premature *premature = memory_new_zeroed(1, sizeof *premature);
     premature->event.run = on_premature;
     premature->token = token;
-    node_plan(node, &premature->event, 0);
+    node_schedule(node, &premature->event, 0);
     return mutant == MUTANT_NO_TAKEOVER;
 }
 
@@ -73,7 +73,7 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     struct slice rest = command;
     struct command decoded;
     if (command_next(&rest, &decoded) == 0)
-        chronicle_proposed(node->world->chronicle, node, &decoded);
+        ledger_proposed(node->world->ledger, node, &decoded);
     if (mutate(node, command, token))
         return;
     struct encoder *out = proposer_begin(node->proposer);
@@ -131,7 +131,7 @@ static void port_read(void *context, const struct delivery_read *what)
                                       : catalog_applied_index(node->catalog));
 }
 
-/* ---- Requests, time and chance ---- */
+/* ---- Requests, time and randomness ---- */
 
 static void port_send(void *context, const struct delivery_send *send)
 {
@@ -141,7 +141,7 @@ static void port_send(void *context, const struct delivery_send *send)
     receivers_send(context, &wrong);
 }
 
-/* These come too late: the receivers take what was asked for. */
+/* Recalls come too late here: the receivers get what was dispatched. */
 static void port_recall(void *context, uint32_t publisher_id)
 {
     (void)context;
@@ -175,7 +175,7 @@ static void port_wake(void *context, uint64_t at_ms)
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_wake;
     node->wake_ms = now + delay;
-    node_plan(node, event, delay);
+    node_schedule(node, event, delay);
 }
 
 /* Work takes no time here, but now and then a turn ends early. */

@@ -1,11 +1,11 @@
-/* How a node gets a part in the log that it has not, or no more: what the door
- * and the start of the real one do.
+/* Joining and snapshots: stands in for raft/cluster_join.c, raft/cluster_admit.c and
+ * src/rebuild.
  *
- *   visit --> any member, which names the leader --> it decides
- *     --> copy of its state, in pieces --> ready --> restart puts it in place
+ *   join request --> any member, which names the leader --> it decides
+ *     --> snapshot, in pieces --> ready --> a restart installs it
  *
- * A copy that breaks off begins anew. A crash at any moment leaves the old
- * state or the new one. */
+ * An interrupted snapshot starts again. A crash at any moment leaves the old state or the new
+ * one. */
 #include "node.h"
 
 #include "base/codec.h"
@@ -23,21 +23,22 @@
 
 enum {
     MAP_BYTES = 16 << 20,
-    VISIT_MS = 150,
-    SILENCE_MS = 6 * ELECTION_MS, /* Then it asks why nobody speaks to it. */
+    ASK_EVERY_MS = 150,
+    SILENCE_MS =
+        6 * ELECTION_MS, /* Then the node asks whether it is still a member. */
     PIECES = 12,
     PIECE_MS = 12,
-    BREAKS = 15,       /* Of a thousand pieces. */
-    PATIENCE_MS = 400, /* So long a visit waits for what has to be decided. */
+    BREAKS = 15,       /* Per thousand pieces. */
+    DECISION_MS = 400, /* How long a join request waits for its verdict. */
     AGAIN_MS = 10,
-    GIVE_WAY_EVERY_MS = 3000,
+    STEP_DOWN_EVERY_MS = 3000,
 };
 
 enum verdict {
-    VERDICT_STATE,
-    VERDICT_MEMBER,
-    VERDICT_LATER,
-    VERDICT_ELSEWHERE,
+    VERDICT_SNAPSHOT,
+    VERDICT_ACCEPTED,
+    VERDICT_RETRY,
+    VERDICT_REDIRECT,
     VERDICT_REMOVED,
     VERDICT_REFUSED,
 };
@@ -68,26 +69,26 @@ static void drop_incoming(struct node *node)
     remove_store(path);
 }
 
-/* ---- The copy ---- */
+/* ---- The snapshot ---- */
 
-/* On its way: one event after the other. */
-struct parcel {
+/* A snapshot in transit, one piece per event. */
+struct transit {
     struct event event;
     struct node *from;
     uint64_t from_boot;
-    uint64_t visit;
+    uint64_t request;
     struct encoder bytes;
     size_t sent;
 };
 
-static void drop_parcel(struct event *event)
+static void drop_transit(struct event *event)
 {
-    encoder_close(&((struct parcel *)event)->bytes);
+    encoder_close(&((struct transit *)event)->bytes);
 }
 
-/* What raft needs besides the state: its place in the log. */
-static void encode_origin(struct encoder *out, const struct log_base *base,
-                          uint64_t log_id)
+/* Encodes the snapshot's metadata: its place in the log. */
+static void encode_meta(struct encoder *out, const struct log_base *base,
+                        uint64_t log_id)
 {
     encoder_u64(out, log_id);
     encoder_u64(out, base->term);
@@ -95,8 +96,8 @@ static void encode_origin(struct encoder *out, const struct log_base *base,
     encoder_string(out, buffer_slice(base->configuration));
 }
 
-static bool decode_origin(const struct copy_head *head, uint64_t *ret_log_id,
-                          struct log_base *ret)
+static bool decode_meta(const struct copy_head *head, uint64_t *ret_log_id,
+                        struct log_base *ret)
 {
     struct decoder from = decoder_of(head->origin);
     *ret_log_id = decoder_u64(&from);
@@ -128,7 +129,7 @@ static bool make_copy(struct node *node, struct encoder *bytes)
         !replica_base_at(node->replica, store_committed_index(node->store),
                          &base))
         return false;
-    encode_origin(&origin, &base, node->disk.log_id);
+    encode_meta(&origin, &base, node->disk.log_id);
     int rc = view_begin(node->store, &view, &error);
     if (rc == 0)
         rc = copy_send(view, node_wall_ms(node), encoder_slice(&origin),
@@ -141,12 +142,12 @@ static bool make_copy(struct node *node, struct encoder *bytes)
     return rc == 0;
 }
 
-/* Its own log must not know more of the cluster's log than the copy does: what
- * it has acknowledged would be forgotten. */
+/* The node's log must not reach beyond the snapshot, or it would forget what it has
+ * acknowledged. */
 static bool forgets_nothing(const struct node *node,
                             const struct log_base *base)
 {
-    const struct entry *own = shelf_at(&node->disk.durable, base->index);
+    const struct entry *own = entry_array_at(&node->disk.durable, base->index);
     return mutant_now == MUTANT_COPY_FORGETS ||
            (node->disk.durable.base < base->index &&
             (own == NULL || own->term != base->term));
@@ -159,8 +160,7 @@ static void drop_staged(struct node *node)
     node->joining.ready = false;
 }
 
-/* The process ends. Only now, when it acknowledges nothing more, can the logs be
- * compared; the copy has taken its time. */
+/* Ends the process. The logs can be compared only now, when it acknowledges nothing more. */
 static void on_restart(struct event *event)
 {
     struct node *node = event->owner;
@@ -177,7 +177,7 @@ static void on_restart(struct event *event)
     node_boot(node);
 }
 
-/* The connection has ended: whether all has come the loader knows. */
+/* The connection has ended. The loader knows whether everything came. */
 static void end_copy(struct node *node)
 {
     struct joining *joining = &node->joining;
@@ -191,13 +191,13 @@ static void end_copy(struct node *node)
         return;
     }
     const struct copy_head *head = copy_loader_head(joining->loader);
-    if (head == NULL || !decode_origin(head, &log_id, &base)) {
-        oracle_violate(node->world, "node %u: a copy without its origin",
+    if (head == NULL || !decode_meta(head, &log_id, &base)) {
+        oracle_violate(node->world, "node %u: a snapshot without metadata",
                        node->id);
         drop_incoming(node);
         return;
     }
-    oracle_copied(node, head);
+    oracle_snapshot(node, head);
     copy_loader_free(joining->loader);
     joining->loader = NULL;
     drop_staged(node);
@@ -205,42 +205,43 @@ static void end_copy(struct node *node)
     joining->log_id = log_id;
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_restart;
-    node_plan(node, event, dice_below(&node->world->dice, 30));
+    node_schedule(node, event, dice_below(&node->world->dice, 30));
 }
 
-static bool is_broken(const struct parcel *parcel, struct node *to)
+static bool is_broken(const struct transit *transit, struct node *to)
 {
-    const struct node *from = parcel->from;
+    const struct node *from = transit->from;
     struct world *world = to->world;
-    return !from->up || from->boot != parcel->from_boot ||
+    return !from->up || from->boot != transit->from_boot ||
            world->network.cut[from->number][to->number] ||
            (!world->quiet && dice_chance(&world->dice, BREAKS));
 }
 
 static void on_piece(struct event *event)
 {
-    struct parcel *parcel = (struct parcel *)event;
+    struct transit *transit = (struct transit *)event;
     struct node *node = event->owner;
     struct dice *dice = &node->world->dice;
     struct error error = {0};
-    if (node->joining.loader == NULL || parcel->visit != node->joining.visit) {
+    if (node->joining.loader == NULL ||
+        transit->request != node->joining.request) {
         event_drop(event);
         return;
     }
-    size_t left = parcel->bytes.length - parcel->sent;
-    size_t piece = dice_between(dice, 1, 2 * parcel->bytes.length / PIECES);
+    size_t left = transit->bytes.length - transit->sent;
+    size_t piece = dice_between(dice, 1, 2 * transit->bytes.length / PIECES);
     piece = piece < left ? piece : left;
-    bool broken = is_broken(parcel, node);
+    bool broken = is_broken(transit, node);
     if (!broken &&
         copy_loader_take(node->joining.loader,
-                         slice_of(parcel->bytes.data + parcel->sent, piece),
+                         slice_of(transit->bytes.data + transit->sent, piece),
                          &error) != 0) {
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
         broken = true;
     }
-    parcel->sent += piece;
-    if (!broken && parcel->sent < parcel->bytes.length) {
-        node_plan(node, event, dice_between(dice, 1, PIECE_MS));
+    transit->sent += piece;
+    if (!broken && transit->sent < transit->bytes.length) {
+        node_schedule(node, event, dice_between(dice, 1, PIECE_MS));
         return;
     }
     event_drop(event);
@@ -249,115 +250,117 @@ static void on_piece(struct event *event)
 
 /* ---- At the member ---- */
 
-struct visit {
+struct request {
     struct event event;
     uint64_t number;
-    struct node *visitor;
-    uint64_t visitor_boot;
+    struct node *requester;
+    uint64_t requester_boot;
     uint64_t raft_id;
     char address[16];
     bool empty;
-    bool leaves;
-    bool waits; /* Since the two times, by the clock of whom it visits. */
+    bool asks_to_leave;
+    bool waits; /* By the member's clock, like the next one. */
     uint64_t came_ms;
     uint64_t until_ms;
 };
 
-/* Back at the visitor. */
+/* The answer, at the asking node. */
 struct answer {
     struct event event;
-    uint64_t visit;
+    uint64_t request;
     enum verdict verdict;
     uint32_t leader;
 };
 
 static void on_answer(struct event *event);
 
-static void answer(struct node *node, const struct visit *visit,
+static void answer(struct node *node, const struct request *request,
                    enum verdict verdict)
 {
     struct world *world = node->world;
     struct answer *answer = memory_new_zeroed(1, sizeof *answer);
     answer->event.run = on_answer;
-    answer->event.owner = visit->visitor;
-    answer->event.boot = visit->visitor_boot;
-    answer->visit = visit->number;
+    answer->event.owner = request->requester;
+    answer->event.boot = request->requester_boot;
+    answer->request = request->number;
     answer->verdict = verdict;
-    if (verdict == VERDICT_ELSEWHERE)
+    if (verdict == VERDICT_REDIRECT)
         answer->leader =
             (uint32_t)(replica_status(node->replica).leader_id & 0xffff);
-    trace(world, TRACE_DOOR, node->id, visit->visitor->number + 1, verdict, 0);
+    trace(world, TRACE_JOIN, node->id, request->requester->number + 1, verdict,
+          0);
     timeline_add(&world->timeline, &answer->event,
                  world->timeline.now_ms + dice_between(&world->dice, 1, 4));
 }
 
-static void send_copy(struct node *node, const struct visit *visit)
+static void send_copy(struct node *node, const struct request *request)
 {
     struct world *world = node->world;
-    struct parcel *parcel = memory_new_zeroed(1, sizeof *parcel);
-    parcel->event.run = on_piece;
-    parcel->event.drop = drop_parcel;
-    parcel->event.owner = visit->visitor;
-    parcel->event.boot = visit->visitor_boot;
-    parcel->from = node;
-    parcel->from_boot = node->boot;
-    parcel->visit = visit->number;
-    if (!make_copy(node, &parcel->bytes)) {
-        event_drop(&parcel->event);
-        answer(node, visit, VERDICT_LATER);
+    struct transit *transit = memory_new_zeroed(1, sizeof *transit);
+    transit->event.run = on_piece;
+    transit->event.drop = drop_transit;
+    transit->event.owner = request->requester;
+    transit->event.boot = request->requester_boot;
+    transit->from = node;
+    transit->from_boot = node->boot;
+    transit->request = request->number;
+    if (!make_copy(node, &transit->bytes)) {
+        event_drop(&transit->event);
+        answer(node, request, VERDICT_RETRY);
         return;
     }
-    answer(node, visit, VERDICT_STATE);
-    timeline_add(&world->timeline, &parcel->event, world->timeline.now_ms + 6);
+    answer(node, request, VERDICT_SNAPSHOT);
+    timeline_add(&world->timeline, &transit->event, world->timeline.now_ms + 6);
 }
 
-static bool is_too_far(const struct node *node, const struct visit *visit)
+static bool is_too_far(const struct node *node, const struct request *request)
 {
-    const struct sender *sender = &node->senders[visit->visitor->number];
-    return sender->too_far && sender->raft_id == visit->raft_id;
+    const struct sender *sender = &node->senders[request->requester->number];
+    return sender->too_far && sender->raft_id == request->raft_id;
 }
 
-/* Returns false when it has to wait. */
-static bool admit(struct node *node, const struct visit *visit)
+/* Returns false if the request has to wait. */
+static bool admit(struct node *node, const struct request *request)
 {
-    const struct replica_newcomer newcomer = {.id = visit->raft_id,
-                                              .address = visit->address,
-                                              .empty = visit->empty,
-                                              .damaged = visit->leaves,
-                                              .asked_ms = visit->came_ms};
+    const struct replica_newcomer newcomer = {.id = request->raft_id,
+                                              .address = request->address,
+                                              .empty = request->empty,
+                                              .damaged = request->asks_to_leave,
+                                              .asked_ms = request->came_ms};
     struct error error = {0};
     int rc =
         replica_admit(node->replica, node_clock_ms(node), &newcomer, &error);
     switch (rc) {
     case 0:
-        if (visit->empty || is_too_far(node, visit))
-            send_copy(node, visit);
+        if (request->empty || is_too_far(node, request))
+            send_copy(node, request);
         else
-            answer(node, visit, VERDICT_MEMBER);
+            answer(node, request, VERDICT_ACCEPTED);
         break;
     case ERR_NOT_LEADER:
-        answer(node, visit, VERDICT_ELSEWHERE);
+        answer(node, request, VERDICT_REDIRECT);
         break;
     case ERR_NOT_FOUND:
-        answer(node, visit, VERDICT_REMOVED);
+        answer(node, request, VERDICT_REMOVED);
         break;
     case ERR_CONFLICT:
-        answer(node, visit, VERDICT_REFUSED);
+        answer(node, request, VERDICT_REFUSED);
         break;
     default:
-        if (node_clock_ms(node) < visit->until_ms)
+        if (node_clock_ms(node) < request->until_ms)
             return false;
-        answer(node, visit, VERDICT_LATER);
+        answer(node, request, VERDICT_RETRY);
         break;
     }
     return true;
 }
 
-/* Who is gone is served no more: its connection has closed. */
-static bool is_there(const struct visit *visit)
+/* A node that is gone is not served: its connection has closed. */
+static bool is_there(const struct request *request)
 {
     return mutant_now == MUTANT_SERVE_ABSENT ||
-           (visit->visitor->up && visit->visitor->boot == visit->visitor_boot);
+           (request->requester->up &&
+            request->requester->boot == request->requester_boot);
 }
 
 void node_note_address(struct node *node, uint64_t from, const char *address)
@@ -381,31 +384,31 @@ const char *node_reaches_at(const struct node *node, uint64_t raft_id)
                : address;
 }
 
-static void on_visit(struct event *event)
+static void on_join_request(struct event *event)
 {
-    struct visit *visit = (struct visit *)event;
+    struct request *request = (struct request *)event;
     struct node *node = event->owner;
-    if (!visit->waits) {
-        visit->waits = true;
-        visit->came_ms = node_clock_ms(node);
-        visit->until_ms = visit->came_ms + PATIENCE_MS;
+    if (!request->waits) {
+        request->waits = true;
+        request->came_ms = node_clock_ms(node);
+        request->until_ms = request->came_ms + DECISION_MS;
     }
-    if (!is_there(visit)) {
+    if (!is_there(request)) {
         free(event);
         return;
     }
-    /* Its program says what it knows as soon as it is there. */
-    if (visit->visitor->number != MEMBERS_MAX)
-        node_level_hear(node, visit->raft_id);
-    if (node->replica != NULL && !visit->empty)
-        node_note_address(node, visit->raft_id, visit->address);
-    if (node->replica != NULL && !admit(node, visit))
-        node_plan(node, event, AGAIN_MS);
+    /* The handshake tells the node's feature level. */
+    if (request->requester->number != MEMBERS_MAX)
+        node_level_hear(node, request->raft_id);
+    if (node->replica != NULL && !request->empty)
+        node_note_address(node, request->raft_id, request->address);
+    if (node->replica != NULL && !admit(node, request))
+        node_schedule(node, event, AGAIN_MS);
     else
         free(event);
 }
 
-/* ---- At the visitor ---- */
+/* ---- At the asking node ---- */
 
 static bool has_moved(const struct node *node)
 {
@@ -431,18 +434,20 @@ static bool wants_in(const struct node *node)
         return false;
     if (node->replica == NULL)
         return node->newcomer;
-    return lacks_something(node) || (node->leaves && node->leading_term == 0);
+    return lacks_something(node) ||
+           (node->asks_to_leave && node->leading_term == 0);
 }
 
-/* As src/node_health.c. */
-static void give_way(struct node *node)
+/* Steps down, as src/node_health.c does. */
+static void step_down(struct node *node)
 {
     uint64_t now = node_clock_ms(node);
-    if (!node->leaves ||
-        (node->gave_way_ms != 0 && now < node->gave_way_ms + GIVE_WAY_EVERY_MS))
+    if (!node->asks_to_leave ||
+        (node->stepped_down_ms != 0 &&
+         now < node->stepped_down_ms + STEP_DOWN_EVERY_MS))
         return;
-    node->gave_way_ms = now;
-    node_give_away(node);
+    node->stepped_down_ms = now;
+    node_begin_handover(node);
 }
 
 static struct node *choose(struct node *node)
@@ -454,33 +459,34 @@ static struct node *choose(struct node *node)
                        : &world->nodes[dice_below(&world->dice, world->count)];
 }
 
-void node_visit(struct node *node, struct node *to, uint64_t delay_ms)
+void node_ask(struct node *node, struct node *to, uint64_t delay_ms)
 {
     struct world *world = node->world;
-    struct visit *visit = memory_new_zeroed(1, sizeof *visit);
-    visit->event.run = on_visit;
-    visit->event.owner = to;
-    visit->event.boot = to->boot;
-    visit->number = ++node->joining.visit;
-    visit->visitor = node;
-    visit->visitor_boot = node->boot;
-    visit->raft_id = node->disk.raft_id;
-    visit->empty = node->replica == NULL;
-    visit->leaves = node->leaves && !visit->empty && !lacks_something(node);
-    memcpy(visit->address, node->address, sizeof visit->address);
-    timeline_add(&world->timeline, &visit->event,
+    struct request *request = memory_new_zeroed(1, sizeof *request);
+    request->event.run = on_join_request;
+    request->event.owner = to;
+    request->event.boot = to->boot;
+    request->number = ++node->joining.request;
+    request->requester = node;
+    request->requester_boot = node->boot;
+    request->raft_id = node->disk.raft_id;
+    request->empty = node->replica == NULL;
+    request->asks_to_leave =
+        node->asks_to_leave && !request->empty && !lacks_something(node);
+    memcpy(request->address, node->address, sizeof request->address);
+    timeline_add(&world->timeline, &request->event,
                  world->timeline.now_ms + delay_ms);
 }
 
-static void visit_one(struct node *node)
+static void ask_one(struct node *node)
 {
     struct world *world = node->world;
     struct node *to = choose(node);
     if (to != node && to->up && !world->network.cut[node->number][to->number])
-        node_visit(node, to, dice_between(&world->dice, 1, 4));
+        node_ask(node, to, dice_between(&world->dice, 1, 4));
 }
 
-/* A leader tells its own address to itself. */
+/* A leader that has moved asks itself. */
 static void state_address(struct node *node)
 {
     const struct replica_newcomer self = {.id = node->disk.raft_id,
@@ -493,14 +499,14 @@ static void state_address(struct node *node)
  * too, only an operator can tell it of the cluster (postoffice cluster add). */
 static bool is_stranded(const struct node *node)
 {
-    for (unsigned i = 0; i < node->world->founders; i++)
+    for (unsigned i = 0; i < node->world->initial_members; i++)
         if (i != node->number && !node->world->nodes[i].away)
             return false;
     return true;
 }
 
-/* A member that waits for others to found a cluster with, because it has lost
- * that there is one: nobody whom it asks may be left. */
+/* Invites a node that has lost its data and waits to bootstrap: none of the nodes that it asks
+ * may be left. */
 static void invite(struct node *node)
 {
     struct world *world = node->world;
@@ -513,7 +519,7 @@ static void invite(struct node *node)
             continue;
         if (other->up && other->replica == NULL && !other->newcomer &&
             !world->network.cut[node->number][other->number])
-            node_join_anew(other);
+            node_join_empty(other);
     }
 }
 
@@ -526,12 +532,13 @@ static void on_look(struct event *event)
         invite(node);
     if (node->replica != NULL &&
         replica_status(node->replica).state == RAFT_LEADER)
-        give_way(node);
+        step_down(node);
     if (node->leading_term != 0 && has_moved(node))
         state_address(node);
     else if (wants_in(node))
-        visit_one(node);
-    node_plan(node, event, dice_between(&node->world->dice, 1, 2 * VISIT_MS));
+        ask_one(node);
+    node_schedule(node, event,
+                  dice_between(&node->world->dice, 1, 2 * ASK_EVERY_MS));
 }
 
 static void begin_copy(struct node *node)
@@ -544,7 +551,7 @@ static void begin_copy(struct node *node)
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
 }
 
-/* It takes no part any more. */
+/* Stops a node that was removed. */
 static void stop_removed(struct node *node)
 {
     oracle_told_removed(node);
@@ -556,7 +563,7 @@ static void stop_removed(struct node *node)
 static void take_answer(struct node *node, const struct answer *answer)
 {
     switch (answer->verdict) {
-    case VERDICT_STATE:
+    case VERDICT_SNAPSHOT:
         if (node->number == MEMBERS_MAX)
             oracle_violate(node->world,
                            "an empty machine gets in as node %u, which is "
@@ -564,16 +571,16 @@ static void take_answer(struct node *node, const struct answer *answer)
                            node->id);
         begin_copy(node);
         break;
-    case VERDICT_MEMBER:
+    case VERDICT_ACCEPTED:
         node->joining.behind = false;
         break;
-    case VERDICT_ELSEWHERE:
+    case VERDICT_REDIRECT:
         node->joining.leader = answer->leader;
         break;
     case VERDICT_REMOVED:
         if (node->replica == NULL)
-            node_join_anew(node);
-        else if (node->leaves)
+            node_join_empty(node);
+        else if (node->asks_to_leave)
             damage_leave(node);
         else
             stop_removed(node);
@@ -581,7 +588,7 @@ static void take_answer(struct node *node, const struct answer *answer)
     case VERDICT_REFUSED:
         members_refused(node);
         break;
-    case VERDICT_LATER:
+    case VERDICT_RETRY:
         break;
     }
 }
@@ -590,14 +597,14 @@ static void on_answer(struct event *event)
 {
     struct node *node = event->owner;
     struct answer *answer = (struct answer *)event;
-    if (answer->visit == node->joining.visit)
+    if (answer->request == node->joining.request)
         take_answer(node, answer);
     free(event);
 }
 
-/* ---- Life ---- */
+/* ---- Start and stop ---- */
 
-void node_join_anew(struct node *node)
+void node_join_empty(struct node *node)
 {
     struct world *world = node->world;
     uint64_t incarnation = dice_between(&world->dice, 2, UINT32_MAX);
@@ -608,7 +615,7 @@ void node_join_anew(struct node *node)
         mutant_now == MUTANT_SAME_LIFE && node->disk.lost_id != 0
             ? node->disk.lost_id
             : incarnation << 16 | node->id;
-    trace(world, TRACE_LIFE, node->id, node->disk.raft_id >> 16, 0, 0);
+    trace(world, TRACE_INCARNATION, node->id, node->disk.raft_id >> 16, 0, 0);
 }
 
 static void put_in_place(struct node *node)
@@ -630,11 +637,12 @@ static void put_in_place(struct node *node)
 
 void node_join_boot(struct node *node)
 {
-    if (!node->world->roams)
+    if (!node->world->members_change)
         return;
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_look;
-    node_plan(node, event, dice_between(&node->world->dice, 1, VISIT_MS));
+    node_schedule(node, event,
+                  dice_between(&node->world->dice, 1, ASK_EVERY_MS));
     if (node->joining.ready)
         put_in_place(node);
     else

@@ -1,11 +1,11 @@
-/* The program that a node runs, which is exchanged when it restarts, and the
- * cluster's feature level, as src/leader/level_raise raises it. */
+/* The program that a node runs, which may be upgraded at a restart, and the cluster's feature
+ * level, as src/leader/level_raise raises it. */
 #include "node.h"
 
 #include "storage/model/feature_level.h"
 #include "world.h"
 
-/* Of its own, so that it changes nothing else in a run. */
+/* Uses its own random numbers, so that it changes nothing else in a run. */
 static bool is_upgraded(const struct node *node)
 {
     uint64_t chance = node->world->options.seed * 0x9e3779b97f4a7c15u +
@@ -19,9 +19,10 @@ static bool is_upgraded(const struct node *node)
 void node_level_boot(struct node *node)
 {
     if (node->program == 0)
-        node->program = node->world->options.seed % 4 == 0 || node->world->roams
-                            ? FEATURE_LEVEL_KNOWN
-                            : FEATURE_LEVEL_FIRST;
+        node->program =
+            node->world->options.seed % 4 == 0 || node->world->members_change
+                ? FEATURE_LEVEL_KNOWN
+                : FEATURE_LEVEL_FIRST;
     if (is_upgraded(node))
         node->program = FEATURE_LEVEL_KNOWN;
     memset(node->programs, 0, sizeof node->programs);

@@ -12,7 +12,7 @@
 enum {
     STEP_MS = 5,
     IDLE_MS = 400,
-    RETENTION_SECONDS = 3600, /* Of topics that say nothing of their own. */
+    RETENTION_SECONDS = 3600, /* For topics without their own retention. */
 };
 
 static int (*const find[NODE_JOBS])(struct maintenance_step *step,
@@ -73,7 +73,7 @@ void __wrap_command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
 
 struct scan {
     struct read read;
-    uint64_t seen; /* The entry behind which it looked. */
+    uint64_t seen; /* The entry as of which it has read. */
     struct maintenance_step step;
 };
 
@@ -83,7 +83,7 @@ static void scan_after(struct node *node, uint64_t delay_ms)
 {
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_maintenance;
-    node_plan(node, event, delay_ms);
+    node_schedule(node, event, delay_ms);
 }
 
 static void on_step(void *context, uint64_t token, int code, uint64_t index,
@@ -126,7 +126,7 @@ static void done(struct read *read)
         proposer_check(node->proposer, step.length) != 0) {
         scan_after(node, IDLE_MS);
     } else {
-        chronicle_looked(node, mine->seen, step);
+        ledger_record_read(node, mine->seen, step);
         proposer_add(node->proposer, step, on_step, node, 0);
     }
     encoder_close(&mine->step.commands);
@@ -157,7 +157,7 @@ static void on_maintenance(struct event *event)
 void node_maintenance_lead(struct node *node)
 {
     if (node->maintenance_works)
-        return; /* Of an earlier epoch, and they go on. */
+        return; /* The scans of an earlier epoch continue. */
     node->maintenance_works = true;
     memset(node->cursors, 0, sizeof node->cursors);
     scan_after(node, STEP_MS);

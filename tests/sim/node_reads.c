@@ -26,7 +26,7 @@ static void on_run(struct event *event)
     struct node *node = event->owner;
     struct dice *dice = &node->world->dice;
     struct view *view = NULL;
-    /* Too many are under way, at times. */
+    /* Sometimes too many reads are pending. */
     if (!node->world->quiet && dice_chance(dice, 20))
         read->code = error_set(&read->error, ERR_BUSY, "busy");
     else
@@ -39,13 +39,13 @@ static void on_run(struct event *event)
         read->code != ERR_NOT_FOUND)
         damage_met(node, &read->error);
     read->event.run = on_back;
-    node_plan(node, event, dice_below(dice, 4));
+    node_schedule(node, event, dice_below(dice, 4));
 }
 
 static void start(struct node *node, struct read *read)
 {
     read->event.run = on_run;
-    node_plan(node, &read->event, dice_below(&node->world->dice, 3));
+    node_schedule(node, &read->event, dice_below(&node->world->dice, 3));
 }
 
 void node_reads_submit(struct node *node, struct read *read, uint64_t index)

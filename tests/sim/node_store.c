@@ -12,19 +12,20 @@
 
 enum {
     MAP_BYTES = 16 << 20,
-    COMMIT_MS = 200,    /* At most, after something was applied. */
+    COMMIT_MS = 200,    /* At most, after an entry was applied. */
     COMMIT_SOON_MS = 8, /* When a reader waits. */
     SYNC_MS = 30,
     APPLY_SLOW_MS = 60,
     SHORT_LOG = 80,
-    COMPARED = 20, /* Commits of a thousand, with all that the model knows. */
+    COMPARED =
+        20, /* Per thousand commits, the store is compared with the model. */
 };
 
 static void plan_apply(struct node *node);
 
 /* ---- Commits ---- */
 
-/* What nobody needs, as this leader knows; else as the last one has told. */
+/* Returns the index up to which nobody needs the log, as this leader or the last one knows. */
 static uint64_t keep_index(struct node *node)
 {
     struct world *world = node->world;
@@ -42,12 +43,13 @@ void node_store_forget(struct node *node)
     uint64_t base = keep_index(node);
     if (world->short_logs && base + SHORT_LOG < index)
         base = index - SHORT_LOG;
-    /* Then nothing is kept for others, but whole segments go, or stay. */
+    /* Then nothing is kept for others, and only whole segments are freed. */
     if (journal_no_space(node))
         base = journal_begins_at(node, index);
     if (base > index)
         base = index;
-    if (base <= disk->base.index || shelf_at(&disk->durable, base) == NULL ||
+    if (base <= disk->base.index ||
+        entry_array_at(&disk->durable, base) == NULL ||
         !replica_compact(node->replica, node_clock_ms(node), index, base))
         return;
     struct log_base after = disk->base;
@@ -66,7 +68,7 @@ static void end_commit(struct node *node)
     if (store_commit_end(node->store, &error) != 0)
         damage_met(node, &error);
     else
-        chronicle_check_state(node->world->chronicle, node);
+        ledger_check_state(node->world->ledger, node);
     trace(node->world, TRACE_STORE, node->id,
           store_committed_index(node->store), 0, 0);
     node_reads_ready(node);
@@ -98,7 +100,7 @@ static void on_commit(struct event *event)
     node->committing = true;
     event = memory_new_zeroed(1, sizeof *event);
     event->run = on_commit_end;
-    node_plan(node, event, dice_below(&node->world->dice, SYNC_MS));
+    node_schedule(node, event, dice_below(&node->world->dice, SYNC_MS));
 }
 
 void node_store_plan_commit(struct node *node, bool soon)
@@ -108,7 +110,7 @@ void node_store_plan_commit(struct node *node, bool soon)
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_commit;
     node->commit_planned = true;
-    node_plan(
+    node_schedule(
         node, event,
         dice_below(&node->world->dice, soon ? COMMIT_SOON_MS : COMMIT_MS));
 }
@@ -151,8 +153,7 @@ static void on_apply(struct event *event)
         damage_met(node, &error);
     } else {
         trace(world, TRACE_APPLY, node->id, applying->entry.index, count, 0);
-        chronicle_applied(world->chronicle, node, &applying->entry, results,
-                          count);
+        ledger_applied(world->ledger, node, &applying->entry, results, count);
         notify_applied(node, &applying->entry, results, count, &arena);
         node_level_applied(node);
     }
@@ -176,7 +177,7 @@ static void plan_apply(struct node *node)
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_apply;
     node->applying_now = true;
-    node_plan(node, event, delay);
+    node_schedule(node, event, delay);
 }
 
 void node_apply(struct node *node, const struct entry *entry)
@@ -189,7 +190,7 @@ void node_apply(struct node *node, const struct entry *entry)
     plan_apply(node);
 }
 
-/* ---- Life ---- */
+/* ---- Start and stop ---- */
 
 void node_store_open(struct node *node)
 {
@@ -208,7 +209,7 @@ void node_store_open(struct node *node)
         damage_met(node, &error);
 }
 
-/* As kill -9 leaves it: what was not committed is gone. */
+/* Leaves the store as kill -9 does: uncommitted changes are gone. */
 void node_store_crash(struct node *node)
 {
     node_reads_drop(node);

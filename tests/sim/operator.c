@@ -9,47 +9,47 @@ enum {
     PUBLISHERS_FIRST = 3,
     PUBLISHERS = 8,
     PUBLISHERS_AT_ONCE = 6,
-    UPDATES_MAX = 12, /* Of all publishers; fewer than VERSIONS_MAX. */
-    REPLAYS = 20,     /* A few more, if one is asked for again and again. */
+    UPDATES_MAX =
+        12,       /* For all publishers together; fewer than VERSIONS_MAX. */
+    REPLAYS = 20, /* Retried requests may add a few. */
 };
 static_assert((int)REPLAYS < (int)REPLAYS_MAX, "all are remembered");
-static_assert((int)WISHES_MAX > (int)PUBLISHERS, "each has its wishes");
+static_assert((int)SPECS_MAX > (int)PUBLISHERS, "each has its options");
 static_assert((int)UPDATES_MAX < (int)VERSIONS_MAX,
               "all versions are remembered");
 
 static bool is_there(const struct world *world, uint32_t id)
 {
-    return id <= world->chronicle->publisher_count &&
-           world->chronicle->publishers[id].exists;
+    return id <= world->ledger->publisher_count &&
+           world->ledger->publishers[id].exists;
 }
 
-/* A publisher that waits for a person; 0: none does. */
+/* Returns a paused publisher; 0: none. */
 static uint32_t one_paused(const struct world *world)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    for (uint32_t id = 1; id <= chronicle->publisher_count; id++)
-        if (is_there(world, id) && chronicle->publishers[id].paused)
+    const struct ledger *ledger = world->ledger;
+    for (uint32_t id = 1; id <= ledger->publisher_count; id++)
+        if (is_there(world, id) && ledger->publishers[id].paused)
             return id;
     return 0;
 }
 
 static uint32_t one_ambiguous(const struct world *world)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    for (uint32_t id = 1; id <= chronicle->publisher_count; id++)
-        for (uint64_t p = 1; p <= chronicle->position; p++)
-            if (chronicle_has(chronicle, id, p) &&
-                chronicle_told(chronicle, id, p).state == TOLD_AMBIGUOUS)
+    const struct ledger *ledger = world->ledger;
+    for (uint32_t id = 1; id <= ledger->publisher_count; id++)
+        for (uint64_t p = 1; p <= ledger->position; p++)
+            if (ledger_has(ledger, id, p) &&
+                ledger_delivery(ledger, id, p).state == MODEL_AMBIGUOUS)
                 return id;
     return 0;
 }
 
 static bool topic_is_there(const struct world *world, uint32_t number)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    for (uint32_t id = 1; id <= chronicle->topic_count; id++)
-        if (chronicle->topics[id].exists &&
-            chronicle->topics[id].number == number)
+    const struct ledger *ledger = world->ledger;
+    for (uint32_t id = 1; id <= ledger->topic_count; id++)
+        if (ledger->topics[id].exists && ledger->topics[id].number == number)
             return true;
     return false;
 }
@@ -71,7 +71,7 @@ static uint32_t draw_retention(struct dice *dice)
     return seconds[dice_below(dice, sizeof seconds)];
 }
 
-/* Topics and the first publishers, which everybody needs. */
+/* Creates the topics and the first publishers, which all clients need. */
 static bool begin_first(struct client *client)
 {
     struct world *world = client->world;
@@ -79,32 +79,32 @@ static bool begin_first(struct client *client)
     for (uint32_t number = 1; number <= OPERATOR_TOPICS; number++) {
         if (topic_is_there(world, number))
             continue;
-        client->deed = DEED_TOPIC;
+        client->action = ACTION_TOPIC;
         client->topic = number;
         client->retention_seconds = draw_retention(&world->dice);
         return true;
     }
     if (!wants_publisher(world))
         return false;
-    client->deed = DEED_PUBLISHER;
+    client->action = ACTION_PUBLISHER;
     client->publisher = ++clients->publishers_made;
     client->topic = 1 + client->publisher % OPERATOR_TOPICS;
-    clients->wishes[client->publisher] = wish_draw(&world->dice);
+    clients->specs[client->publisher] = spec_draw(&world->dice);
     return true;
 }
 
-/* All that would never end by itself. */
+/* Resolves everything that would never end by itself. */
 static bool begin_last(struct client *client)
 {
     struct world *world = client->world;
     uint32_t paused = one_paused(world);
     uint32_t ambiguous = one_ambiguous(world);
     if (paused != 0) {
-        client->deed = DEED_RESUME;
+        client->action = ACTION_RESUME;
         client->publisher = paused;
     } else if (ambiguous != 0) {
-        client->deed =
-            dice_chance(&world->dice, 700) ? DEED_RETRY_ALL : DEED_DISCARD_ALL;
+        client->action = dice_chance(&world->dice, 700) ? ACTION_RETRY_ALL
+                                                        : ACTION_DISCARD_ALL;
         client->publisher = ambiguous;
         client->state = DELIVERY_AMBIGUOUS;
     }
@@ -115,27 +115,26 @@ static void begin_update(struct client *client)
 {
     struct world *world = client->world;
     struct clients *clients = &world->clients;
-    struct wish *wish = &clients->wishes[client->publisher];
+    struct publisher_spec *publisher_spec = &clients->specs[client->publisher];
     if (clients->updates == UPDATES_MAX)
         return;
     clients->updates++;
-    *wish = wish_change(&world->dice, wish);
-    client->deed = DEED_UPDATE;
+    *publisher_spec = spec_change(&world->dice, publisher_spec);
+    client->action = ACTION_UPDATE;
 }
 
-/* Somebody has scheduled the wrong thing. */
+/* Discards a scheduled message. */
 static bool begin_unschedule(struct client *client)
 {
     struct world *world = client->world;
-    uint64_t id =
-        dice_chance(&world->dice, 200)
-            ? retelling_scheduled(world->chronicle->retelling, UINT64_MAX)
-            : 0;
+    uint64_t id = dice_chance(&world->dice, 200)
+                      ? model_scheduled(world->ledger->model, UINT64_MAX)
+                      : 0;
     if (id == 0)
         return false;
     client->message = id;
     client->publisher = 0;
-    client->deed = DEED_DISCARD;
+    client->action = ACTION_DISCARD;
     return true;
 }
 
@@ -145,19 +144,19 @@ static void begin_decision(struct client *client)
         DELIVERY_RETRYING, DELIVERY_DEAD, DELIVERY_AMBIGUOUS,
         DELIVERY_DISCARDED};
     struct dice *dice = &client->world->dice;
-    uint64_t last = client->world->chronicle->position;
+    uint64_t last = client->world->ledger->position;
     if (last == 0 || begin_unschedule(client))
         return;
     client->message = dice_between(dice, 1, last);
     client->state = states[dice_below(dice, 4)];
     if (dice_chance(dice, 150))
         client->publisher = 0;
-    client->deed = dice_chance(dice, 650) ? DEED_RETRY : DEED_DISCARD;
+    client->action = dice_chance(dice, 650) ? ACTION_RETRY : ACTION_DISCARD;
     if (client->publisher != 0 && dice_chance(dice, 400))
-        client->deed =
+        client->action =
             dice_chance(dice, 800) || client->state == DELIVERY_DISCARDED
-                ? DEED_RETRY_ALL
-                : DEED_DISCARD_ALL;
+                ? ACTION_RETRY_ALL
+                : ACTION_DISCARD_ALL;
 }
 
 static void begin_replay(struct client *client)
@@ -166,9 +165,9 @@ static void begin_replay(struct client *client)
         DELIVERY_AMBIGUOUS, DELIVERY_DEAD, DELIVERY_DISCARDED,
         DELIVERY_DELIVERED, DELIVERY_FILTERED};
     struct world *world = client->world;
-    if (retelling_replays(world->chronicle->retelling) >= REPLAYS)
+    if (model_replays(world->ledger->model) >= REPLAYS)
         return;
-    client->replay = retelling_running_replay(world->chronicle->retelling);
+    client->replay = model_running_replay(world->ledger->model);
     client->state = states[dice_below(&world->dice, 5)];
     client->message = dice_below(&world->dice, 40);
     client->filter = dice_chance(&world->dice, 500)
@@ -176,12 +175,12 @@ static void begin_replay(struct client *client)
                          : 0;
     client->any_state = dice_chance(&world->dice, 250);
     client->discards = dice_chance(&world->dice, 500);
-    client->deed = client->replay != 0 && dice_chance(&world->dice, 500)
-                       ? DEED_CANCEL
-                       : DEED_REPLAY;
+    client->action = client->replay != 0 && dice_chance(&world->dice, 500)
+                         ? ACTION_CANCEL
+                         : ACTION_REPLAY;
 }
 
-/* To delete it is mostly refused, unless it is forced. */
+/* A deletion is usually refused, unless it is forced. */
 static void begin_topic(struct client *client)
 {
     struct world *world = client->world;
@@ -190,9 +189,9 @@ static void begin_topic(struct client *client)
     client->retention_seconds = draw_retention(dice);
     client->force = dice_chance(dice, 500);
     if (dice_chance(dice, 300))
-        client->deed = DEED_UPDATE_TOPIC;
-    else if (world->chronicle->topic_count + OPERATOR_TOPICS <= TOPICS_MAX)
-        client->deed = DEED_DELETE_TOPIC;
+        client->action = ACTION_UPDATE_TOPIC;
+    else if (world->ledger->topic_count + OPERATOR_TOPICS <= TOPICS_MAX)
+        client->action = ACTION_DELETE_TOPIC;
 }
 
 static void begin_any(struct client *client)
@@ -204,12 +203,12 @@ static void begin_any(struct client *client)
     if (!is_there(world, id))
         return;
     uint64_t choice = dice_below(dice, 1000);
-    if (world->chronicle->publishers[id].paused && choice < 300)
-        client->deed = DEED_RESUME;
+    if (world->ledger->publishers[id].paused && choice < 300)
+        client->action = ACTION_RESUME;
     else if (choice < 40)
-        client->deed = DEED_PAUSE;
+        client->action = ACTION_PAUSE;
     else if (choice < 50)
-        client->deed = DEED_DELETE;
+        client->action = ACTION_DELETE;
     else if (choice < 94)
         begin_update(client);
     else if (choice < 180)
@@ -228,29 +227,29 @@ bool operator_begin(struct client *client)
         else
             begin_last(client);
     }
-    return client->deed != DEED_NONE;
+    return client->action != ACTION_NONE;
 }
 
 void operator_check(const struct client *client)
 {
     struct world *world = client->world;
-    if (client->deed == DEED_CANCEL &&
-        retelling_replay_runs(world->chronicle->retelling, client->replay))
+    if (client->action == ACTION_CANCEL &&
+        model_replay_runs(world->ledger->model, client->replay))
         oracle_violate(world, "replay %u is cancelled and runs",
                        client->replay);
-    if (client->deed == DEED_DELETE && is_there(world, client->publisher))
+    if (client->action == ACTION_DELETE && is_there(world, client->publisher))
         oracle_violate(world, "publisher %u is deleted and there",
                        client->publisher);
 }
 
-bool operator_is_done(const struct world *world, char *words, size_t size)
+bool operator_is_done(const struct world *world, char *text, size_t size)
 {
     uint32_t paused = one_paused(world);
     uint32_t ambiguous = one_ambiguous(world);
     if (paused != 0)
-        snprintf(words, size, "publisher %u is paused", paused);
+        snprintf(text, size, "publisher %u is paused", paused);
     else if (ambiguous != 0)
-        snprintf(words, size, "something is ambiguous at publisher %u",
+        snprintf(text, size, "something is ambiguous at publisher %u",
                  ambiguous);
     return paused + ambiguous == 0;
 }

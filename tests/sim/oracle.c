@@ -39,8 +39,8 @@ void oracle_founded(struct node *node, uint64_t log_id)
                            node->id, i + 1);
 }
 
-/* One that is no more may have voted for itself after it was removed. */
-static bool lives_elsewhere(const struct node *node, uint64_t raft_id)
+/* A former incarnation may have voted for itself after it was removed. */
+static bool has_other_incarnation(const struct node *node, uint64_t raft_id)
 {
     for (unsigned i = 0; i < NODES_MAX; i++) {
         const struct node *other = &node->world->nodes[i];
@@ -62,20 +62,21 @@ static void check_vote(struct node *node, uint64_t term, uint64_t candidate)
     if (disk->term != term || disk->vote != candidate)
         oracle_violate(world, "node %u votes in term %lu unsaved", node->id,
                        (unsigned long)term);
-    if (vote->voter != disk->raft_id && lives_elsewhere(node, vote->voter))
-        oracle_violate(world, "two lives of node %u vote in term %lu", node->id,
-                       (unsigned long)term);
+    if (vote->voter != disk->raft_id &&
+        has_other_incarnation(node, vote->voter))
+        oracle_violate(world, "two incarnations of node %u vote in term %lu",
+                       node->id, (unsigned long)term);
     else if (vote->voter == disk->raft_id && vote->candidate != candidate)
         oracle_violate(world, "node %u votes twice in term %lu", node->id,
                        (unsigned long)term);
     *vote = (struct ballot){.voter = disk->raft_id, .candidate = candidate};
 }
 
-/* On disk, and not something else that is still to be cut off. */
+/* The entry must be on disk, and not one that is about to be truncated. */
 static void check_acknowledgement(struct node *node, uint64_t index)
 {
-    const struct entry *durable = shelf_at(&node->disk.durable, index);
-    const struct entry *written = shelf_at(&node->disk.written, index);
+    const struct entry *durable = entry_array_at(&node->disk.durable, index);
+    const struct entry *written = entry_array_at(&node->disk.written, index);
     if (index <= node->disk.durable.base)
         return;
     if (durable == NULL || written == NULL || durable->term != written->term)
@@ -84,7 +85,7 @@ static void check_acknowledgement(struct node *node, uint64_t index)
                        (unsigned long)node->disk.durable.last);
 }
 
-void oracle_said(struct node *node, const struct raft_message *message)
+void oracle_message(struct node *node, const struct raft_message *message)
 {
     const struct raft_request_vote_result *vote = &message->request_vote_result;
     const struct raft_append_entries_result *result =
@@ -107,11 +108,11 @@ void oracle_appends(struct node *node, const struct entry *entries,
     uint64_t first = entries[0].index;
     uint64_t last = node->disk.written.last;
     if (first > last + 1 || first <= node->disk.written.base)
-        oracle_violate(world, "node %u: entry %lu is written behind %lu",
+        oracle_violate(world, "node %u: entry %lu is written after %lu",
                        node->id, (unsigned long)first, (unsigned long)last);
     for (size_t i = 0; i < count; i++) {
-        const struct chronicle_entry *known =
-            chronicle_entry(world->chronicle, entries[i].index);
+        const struct ledger_entry *known =
+            ledger_entry(world->ledger, entries[i].index);
         if (entries[i].index != first + i)
             oracle_violate(world, "node %u: entries out of order", node->id);
         if (entries[i].index <= node->seen_commit && known->term != 0 &&
@@ -125,22 +126,23 @@ void oracle_appends(struct node *node, const struct entry *entries,
 
 /* ---- Commits ---- */
 
-/* What was lost since counts, too. */
+/* Also counts a volume that was lost since. */
 static bool had_durable(const struct disk *disk, uint64_t raft_id,
                         uint64_t index, uint64_t term)
 {
-    const struct shelf *shelf = disk->raft_id == raft_id   ? &disk->durable
-                                : disk->lost_id == raft_id ? &disk->lost
-                                                           : NULL;
-    if (shelf == NULL)
+    const struct entry_array *entry_array =
+        disk->raft_id == raft_id   ? &disk->durable
+        : disk->lost_id == raft_id ? &disk->lost
+                                   : NULL;
+    if (entry_array == NULL)
         return false;
-    if (shelf == &disk->lost ? disk->lost_cut : disk->cut)
+    if (entry_array == &disk->lost ? disk->lost_cut : disk->cut)
         return true;
-    const struct entry *entry = shelf_at(shelf, index);
-    return index <= shelf->base || (entry != NULL && entry->term == term);
+    const struct entry *entry = entry_array_at(entry_array, index);
+    return index <= entry_array->base || (entry != NULL && entry->term == term);
 }
 
-/* Whether a majority of the voters has this very entry on disk. */
+/* Returns whether a majority of the voters has exactly this entry on disk. */
 static bool is_on_majority(struct node *node, uint64_t index, uint64_t term)
 {
     const struct raft_configuration *configuration =
@@ -161,9 +163,9 @@ static bool is_on_majority(struct node *node, uint64_t index, uint64_t term)
 static void know_committed(struct node *node, uint64_t index)
 {
     struct world *world = node->world;
-    struct chronicle *chronicle = world->chronicle;
-    struct chronicle_entry *known = chronicle_entry(chronicle, index);
-    const struct entry *entry = shelf_at(&node->disk.written, index);
+    struct ledger *ledger = world->ledger;
+    struct ledger_entry *known = ledger_entry(ledger, index);
+    const struct entry *entry = entry_array_at(&node->disk.written, index);
     if (entry == NULL) {
         if (known->term == 0)
             oracle_violate(world, "node %u: committed entry %lu is nowhere",
@@ -175,7 +177,7 @@ static void know_committed(struct node *node, uint64_t index)
         known->checksum = entry->checksum;
         trace(world, TRACE_COMMIT, node->id, index, entry->term, 0);
         world->result->totals.entries++;
-        /* The first one is agreed upon by founding. */
+        /* Bootstrapping agrees on the first entry. */
         if (index > 1 && !is_on_majority(node, index, entry->term))
             oracle_violate(world,
                            "entry %lu is committed by node %u, and "
@@ -186,16 +188,17 @@ static void know_committed(struct node *node, uint64_t index)
         oracle_violate(world, "node %u has another committed entry %lu",
                        node->id, (unsigned long)index);
     }
-    if (index > chronicle->committed)
-        chronicle->committed = index;
+    if (index > ledger->committed)
+        ledger->committed = index;
 }
 
 void oracle_handed(struct node *node, const struct entry *entry)
 {
     struct world *world = node->world;
-    const struct chronicle_entry *known =
-        chronicle_entry(world->chronicle, entry->index);
-    const struct entry *durable = shelf_at(&node->disk.durable, entry->index);
+    const struct ledger_entry *known =
+        ledger_entry(world->ledger, entry->index);
+    const struct entry *durable =
+        entry_array_at(&node->disk.durable, entry->index);
     if (known->term != 0 &&
         (known->term != entry->term || known->checksum != entry->checksum))
         oracle_violate(world, "node %u hands over another entry %lu", node->id,
@@ -209,7 +212,7 @@ void oracle_handed(struct node *node, const struct entry *entry)
 
 /* ---- Leaders ---- */
 
-/* Nobody may be elected while another leader could trust in its lease. */
+/* Nobody may be elected while another leader could trust its lease. */
 static void check_leases(struct node *elected, uint64_t term)
 {
     struct world *world = elected->world;
@@ -240,21 +243,21 @@ static void note_state(struct node *node)
     trace(world, TRACE_STATE, node->id, status.state, status.term, 0);
     if (status.state != RAFT_LEADER || status.term >= TERMS_MAX)
         return;
-    uint64_t life = node->boot * SIM_NODES + node->number + 1;
+    uint64_t process = node->boot * SIM_NODES + node->number + 1;
     uint64_t *leader = &world->oracle.leader_of[status.term];
-    if (*leader != 0 && *leader != life)
+    if (*leader != 0 && *leader != process)
         oracle_violate(world, "term %lu has two leaders, the second node %u",
                        (unsigned long)status.term, node->id);
     if (*leader == 0)
         world->result->totals.elections++;
-    *leader = life;
+    *leader = process;
     if (status.term > world->oracle.elected_term) {
         world->oracle.elected_term = status.term;
         check_leases(node, status.term);
     }
 }
 
-/* The core's membership is that of the log, and only one is undecided. */
+/* The core's configuration must be that of the log, with at most one uncommitted. */
 static void check_membership(struct node *node)
 {
     const struct replica *replica = node->replica;
@@ -275,11 +278,11 @@ static void check_membership(struct node *node)
                        node->id);
 }
 
-void oracle_look(struct node *node)
+void oracle_check(struct node *node)
 {
     if (world_is_red(node->world) || node->replica == NULL)
         return;
-    /* What the core says may wait for a vote to be durable. */
+    /* The core's messages may still wait for a vote to be durable. */
     if (node->replica->holding)
         return;
     note_state(node);
@@ -292,7 +295,7 @@ void oracle_look(struct node *node)
         know_committed(node, ++node->seen_commit);
 }
 
-/* Its own barrier: an entry of its own term. */
+/* A leader must have committed an entry of its own term. */
 void oracle_leads(struct node *node, uint64_t term)
 {
     uint64_t commit = replica_status(node->replica).commit_index;
@@ -305,7 +308,7 @@ void oracle_leads(struct node *node, uint64_t term)
 void oracle_asked(struct node *node)
 {
     if (node->leadership_transfer.drained)
-        node->world->chronicle->drained_term = node->leading_term;
+        node->world->ledger->drained_term = node->leading_term;
 }
 
 void oracle_crashed(struct node *node)
@@ -319,7 +322,7 @@ void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count,
                          uint64_t id)
 {
     for (uint32_t i = 0; i < count; i++) {
-        struct chronicle_token *known = &world->chronicle->tokens[token + i];
+        struct ledger_token *known = &world->ledger->tokens[token + i];
         if (known->stored == 0 || (known->keyed && known->id != id + i))
             oracle_violate(world,
                            "token %lu is acknowledged as message %lu, "

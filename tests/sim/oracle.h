@@ -1,22 +1,22 @@
-/* oracle.h - what must hold at every moment, and at the end. The first thing
- * that does not is noted in words, and the run ends.
+/* oracle.h - the invariants, at every moment and at the end. The first violation is recorded
+ * and ends the run.
  *
- *   one leader a term, and only voters that were counted once
- *   nobody says what is not yet durable
- *   a commit is durable on a majority, and all logs agree on it
- *   one voter changes at a time, and gets a vote once it has everything; no
- *     two lives of one node vote; nobody is evicted (oracle_members.c)
+ *   one leader per term, and one vote per voter and term
+ *   no message claims what is not yet durable
+ *   a committed entry is durable on a majority, and all logs agree on it
+ *   one voter changes at a time, and is promoted only with the whole log; no two
+ *     incarnations of a node vote; no member is evicted (oracle_members.c)
  *   nothing is sent without a grant, beyond the window, by a leader that could
- *     have been replaced, before its own takeover; nothing twice unmarked
- *   no request begins in a pause, for a deleted publisher, against Retry-After
+ *     have been replaced, or before its takeover; no duplicate is unmarked
+ *   no request starts in a pause, for a deleted publisher, against Retry-After
  *     or beyond the rate; under at_most_once nothing reaches its receiver twice
- *     unless somebody has decided so; what is scheduled waits for its time
- *   by the log: filters, orders, budgets of attempts (chronicle_delivery.c);
- *     replays take all that they are for and nothing else (chronicle_replay.c);
- *     what goes, nobody needs, or it was deleted (chronicle_topics.c)
- *   behind every entry all counters are those of the naive model
- *   nothing acknowledged is lost, all is delivered, nothing is left of what was
- *     deleted, all agree at the end */
+ *     unless an operator asked for it; scheduled messages wait for their time
+ *   in the log: filters, orderings, attempt limits (ledger_delivery.c); replays
+ *     take exactly what they were asked for (ledger_replay.c); only unneeded or
+ *     deleted messages are removed (ledger_topics.c)
+ *   after every entry all counters equal those of the naive model
+ *   at the end nothing acknowledged is lost, all is delivered, nothing is left of
+ *     what was deleted, and all nodes agree */
 #ifndef POSTOFFICE_TESTS_SIM_ORACLE_H
 #define POSTOFFICE_TESTS_SIM_ORACLE_H
 
@@ -29,21 +29,21 @@ struct node;
 struct world;
 struct delivery_send;
 struct copy_head;
-struct terms;
+struct options_version;
 
 enum { TERMS_MAX = 4096, SIM_NODES = 6, SIM_PUBLISHERS = 8, WIRE_KEPT = 64 };
 
-/* The requests of one publisher under one epoch, by the node's own clock. */
+/* The requests to one publisher in one epoch, by the node's own clock. */
 struct requests {
-    uint64_t life; /* Of the node, and its epoch. */
+    uint64_t process; /* The node's process. */
     uint32_t epoch;
-    const struct terms *terms;
+    const struct options_version *options_version;
     uint64_t held_until_ms;
     uint64_t count;
     uint64_t begun_ms[WIRE_KEPT]; /* The last ones, in a ring. */
 };
 
-/* What a node voted in a term, and in which life. */
+/* A node's vote in a term, and the incarnation that cast it. */
 struct ballot {
     uint64_t voter;
     uint64_t candidate;
@@ -51,13 +51,13 @@ struct ballot {
 
 struct oracle {
     struct requests wires[SIM_PUBLISHERS + 1];
-    uint64_t leader_of[TERMS_MAX];             /* Life and node; 0: none. */
+    uint64_t leader_of[TERMS_MAX];             /* Process and node; 0: none. */
     struct ballot votes[TERMS_MAX][SIM_NODES]; /* By node id, from 1. */
-    uint64_t elected_term; /* The highest in which somebody was elected. */
-    uint64_t acknowledged_index; /* By whoever said something last. */
+    uint64_t elected_term;       /* The highest term that had a leader. */
+    uint64_t acknowledged_index; /* From the last message that was sent. */
     uint64_t log_id;
     unsigned founded;
-    uint64_t ended_ms[SIM_NODES]; /* When its last life ended. */
+    uint64_t ended_ms[SIM_NODES]; /* When its last process ended. */
 };
 
 void oracle_violate(struct world *world, const char *format, ...)
@@ -66,60 +66,61 @@ void oracle_violate(struct world *world, const char *format, ...)
 /* ---- Raft ---- */
 
 void oracle_founded(struct node *node, uint64_t log_id);
-void oracle_said(struct node *node, const struct raft_message *message);
+void oracle_message(struct node *node, const struct raft_message *message);
 void oracle_appends(struct node *node, const struct entry *entries,
                     size_t count);
-/* It writes a CHANGE. */
+/* The node writes a CHANGE. */
 void oracle_changes(struct node *node, const struct entry *entry);
-/* It has got a whole copy of a state. */
-void oracle_copied(struct node *node, const struct copy_head *head);
-/* Its log begins anew behind this point. */
+/* The node has loaded a whole snapshot. */
+void oracle_snapshot(struct node *node, const struct copy_head *head);
+/* The node's log starts again after this base. */
 void oracle_rebases(struct node *node, const struct log_base *base);
 void oracle_told_removed(struct node *node);
-/* Its replica says that it leads: own barrier committed. */
+/* The node's replica leads, with its barrier committed. */
 void oracle_leads(struct node *node, uint64_t term);
 void oracle_handed(struct node *node, const struct entry *entry);
-void oracle_look(struct node *node);  /* After each of its turns. */
-void oracle_asked(struct node *node); /* Another, to lead. */
+void oracle_check(
+    struct node *node); /* Call it after each of the node's turns. */
+void oracle_asked(
+    struct node *node); /* The node has asked another one to lead. */
 void oracle_crashed(struct node *node);
 
 /* ---- Deliveries ---- */
 
-/* The leadership wants a request to be sent, which goes out a moment later. */
+/* The leadership dispatches a request, which goes out a moment later. */
 void oracle_dispatches(struct node *node, uint32_t publisher_id);
-/* A request goes out that the leadership has sent when this entry was applied. */
+/* A request starts. It was dispatched when entry `sent_index` was applied. */
 void oracle_begins(struct node *node, const struct delivery_send *send,
                    uint64_t sent_index);
-/* The receiver of a request that was sent when this entry was applied asks to
- * be left alone until then. */
+/* The receiver of such a request answers with Retry-After. */
 void oracle_held(struct node *node, const struct delivery_send *send,
                  uint64_t sent_index, uint64_t until_ms);
-/* A request goes out in this moment. */
+/* A request is sent now. */
 void oracle_sends(struct node *node, const struct delivery_send *send);
-/* Its receiver takes it, or will in a while. */
+/* Its receiver accepts it, now or later. */
 void oracle_reaches(struct world *world, uint32_t publisher_id,
                     uint64_t position, bool marked);
-/* Its receiver takes it; the number of the time. */
+/* Its receiver has accepted it. */
 void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position,
                   bool marked);
 /* A scheduled message has taken this position. */
 void oracle_released(struct world *world, uint64_t position);
-/* In quiet times, now and then: is anything overdue? */
-void oracle_look_at_schedules(struct world *world);
-/* A client has its answer: id of the first of `count` from this token on. */
+/* Checks for overdue messages. Call it periodically once the faults have ended. */
+void oracle_check_schedules(struct world *world);
+/* A client's `count` messages from this token on are acknowledged; `id` is that of the first. */
 void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count,
                          uint64_t id);
 
 /* ---- The end ---- */
 
-/* Whether everything has been delivered and every node has everything. */
-bool oracle_is_settled(struct world *world, char *words, size_t size);
+/* Returns whether everything is delivered and every node has everything. */
+bool oracle_is_settled(struct world *world, char *text, size_t size);
 void oracle_end(struct world *world);
-/* It takes too long. In a trace all that is left is told. */
-void oracle_gave_up(struct world *world, const char *words);
+/* Reports that the run takes too long. A trace lists all that is left. */
+void oracle_gave_up(struct world *world, const char *text);
 
-/* Compares a node's store with the naive model, if it is as far; `deep`:
- * message by message. */
+/* Compares a node's store with the naive model, if it has applied as much. `deep` compares
+ * every message. */
 void oracle_compare(struct node *node, bool deep);
 
 #endif

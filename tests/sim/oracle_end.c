@@ -1,4 +1,4 @@
-/* What must hold once all faults are over. */
+/* The invariants after all faults have ended. */
 #include "oracle.h"
 
 #include "base/memory.h"
@@ -17,31 +17,31 @@ enum {
 
 /* ---- Settled ---- */
 
-/* Delivered, or settled otherwise and not left for somebody to decide. */
-static bool is_settled(const struct track *track, struct told told)
+/* Returns whether it is delivered, or otherwise settled without waiting for an operator. */
+static bool is_settled(const struct track *track, struct model_delivery told)
 {
     switch (told.state) {
-    case TOLD_DELIVERED:
+    case MODEL_DELIVERED:
         return track->taken > 0;
-    case TOLD_FILTERED:
-    case TOLD_DEAD:
-    case TOLD_DISCARDED:
+    case MODEL_FILTERED:
+    case MODEL_DEAD:
+    case MODEL_DISCARDED:
         return true;
     default:
         return false;
     }
 }
 
-static bool all_settled(const struct world *world, char *words, size_t size)
+static bool all_settled(const struct world *world, char *text, size_t size)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    for (uint32_t id = 1; id <= chronicle->publisher_count; id++)
-        for (uint64_t p = 1; p <= chronicle->position; p++) {
-            const struct track *track = &chronicle->tracks[id][p];
-            struct told told = chronicle_told(chronicle, id, p);
-            if (!chronicle_has(chronicle, id, p) || is_settled(track, told))
+    const struct ledger *ledger = world->ledger;
+    for (uint32_t id = 1; id <= ledger->publisher_count; id++)
+        for (uint64_t p = 1; p <= ledger->position; p++) {
+            const struct track *track = &ledger->tracks[id][p];
+            struct model_delivery told = ledger_delivery(ledger, id, p);
+            if (!ledger_has(ledger, id, p) || is_settled(track, told))
                 continue;
-            snprintf(words, size,
+            snprintf(text, size,
                      "publisher %u: position %lu is not settled (state %d, "
                      "open %u, sent %u, taken %u)",
                      id, (unsigned long)p, told.state, track->open, track->sent,
@@ -51,65 +51,65 @@ static bool all_settled(const struct world *world, char *words, size_t size)
     return true;
 }
 
-bool oracle_is_settled(struct world *world, char *words, size_t size)
+bool oracle_is_settled(struct world *world, char *text, size_t size)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    if (!clients_are_done(world, words, size) ||
-        !members_are_settled(world, words, size))
+    const struct ledger *ledger = world->ledger;
+    if (!clients_are_done(world, text, size) ||
+        !members_are_settled(world, text, size))
         return false;
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
         if (node->gone || node->away)
             continue;
         if (node->store == NULL ||
-            store_applied_index(node->store) < chronicle->index) {
-            snprintf(words, size, "node %u is behind entry %lu", node->id,
-                     (unsigned long)chronicle->index);
+            store_applied_index(node->store) < ledger->index) {
+            snprintf(text, size, "node %u is behind entry %lu", node->id,
+                     (unsigned long)ledger->index);
             return false;
         }
     }
-    uint64_t scheduled = retelling_scheduled(chronicle->retelling, UINT64_MAX);
-    uint32_t replay = retelling_running_replay(chronicle->retelling);
-    uint64_t expired = retelling_expired(chronicle->retelling, LATE_MS);
+    uint64_t scheduled = model_scheduled(ledger->model, UINT64_MAX);
+    uint32_t replay = model_running_replay(ledger->model);
+    uint64_t expired = model_expired(ledger->model, LATE_MS);
     if (scheduled != 0)
-        snprintf(words, size, "message %lu has no position yet",
+        snprintf(text, size, "message %lu has no position yet",
                  (unsigned long)scheduled);
     else if (replay != 0)
-        snprintf(words, size, "replay %u is not done", replay);
+        snprintf(text, size, "replay %u is not done", replay);
     else if (expired != 0)
-        snprintf(words, size, "message %lu is kept for too long",
+        snprintf(text, size, "message %lu is kept for too long",
                  (unsigned long)expired);
-    else if (!chronicle_is_purged(chronicle))
-        snprintf(words, size, "something is left of what was deleted");
+    else if (!ledger_is_purged(ledger))
+        snprintf(text, size, "something is left of what was deleted");
     else
-        return all_settled(world, words, size);
+        return all_settled(world, text, size);
     return false;
 }
 
-static void tell_unsettled(const struct chronicle *chronicle, uint32_t id)
+static void print_unsettled(const struct ledger *ledger, uint32_t id)
 {
-    const struct terms *terms =
-        chronicle_terms(&chronicle->publishers[id], UINT64_MAX);
-    printf("publisher %u, ordering %d, on_poison %d:", id, terms->ordering,
-           terms->on_poison);
-    for (uint64_t p = 1; p <= chronicle->position; p++) {
-        struct told told = chronicle_told(chronicle, id, p);
-        if (!chronicle_has(chronicle, id, p) ||
-            is_settled(&chronicle->tracks[id][p], told))
+    const struct options_version *options_version =
+        ledger_options(&ledger->publishers[id], UINT64_MAX);
+    printf("publisher %u, ordering %d, on_poison %d:", id,
+           options_version->ordering, options_version->on_poison);
+    for (uint64_t p = 1; p <= ledger->position; p++) {
+        struct model_delivery told = ledger_delivery(ledger, id, p);
+        if (!ledger_has(ledger, id, p) ||
+            is_settled(&ledger->tracks[id][p], told))
             continue;
         printf(" %lu state %d%s key %u replay %u;", (unsigned long)p,
                told.state, told.ordered ? " ordered" : "",
-               chronicle_likeness(chronicle, p)->key, told.replay_id);
+               ledger_message(ledger, p)->key, told.replay_id);
     }
     printf("\n");
 }
 
-void oracle_gave_up(struct world *world, const char *words)
+void oracle_gave_up(struct world *world, const char *text)
 {
-    oracle_violate(world, "no progress: %s", words);
+    oracle_violate(world, "no progress: %s", text);
     for (uint32_t id = 1;
-         world->options.trace && id <= world->chronicle->publisher_count; id++)
-        tell_unsettled(world->chronicle, id);
+         world->options.trace && id <= world->ledger->publisher_count; id++)
+        print_unsettled(world->ledger, id);
 }
 
 /* ---- What each store holds ---- */
@@ -119,20 +119,20 @@ void oracle_compare(struct node *node, bool deep)
     struct world *world = node->world;
     struct error error = {0};
     struct view *view = NULL;
-    char words[200];
+    char text[200];
     if (world_is_red(world) || node->damage != DAMAGE_NONE ||
-        store_committed_index(node->store) != world->chronicle->index)
+        store_committed_index(node->store) != world->ledger->index)
         return;
     world->result->totals.comparisons++;
     if (view_begin(node->store, &view, &error) != 0)
         oracle_violate(world, "node %u: %s", node->id, error.text);
-    else if (!retelling_equals(world->chronicle->retelling, view, deep,
-                               &world->dice.state, words, sizeof words))
-        oracle_violate(world, "node %u: %s", node->id, words);
+    else if (!model_equals(world->ledger->model, view, deep, &world->dice.state,
+                           text, sizeof text))
+        oracle_violate(world, "node %u: %s", node->id, text);
     view_end(view);
 }
 
-/* Notes where each token stands in this store. */
+/* Records each token's position in this store. */
 static void read_topic(struct node *node, struct view *view, uint32_t topic_id,
                        uint32_t *found)
 {
@@ -151,7 +151,7 @@ static void read_topic(struct node *node, struct view *view, uint32_t topic_id,
         for (uint32_t i = 0; i < count; i++) {
             uint64_t token = token_of_payload(items[i].message.payload);
             if (token >= TOKENS_MAX ||
-                world->chronicle->token_at[items[i].position] != token)
+                world->ledger->token_at[items[i].position] != token)
                 oracle_violate(world,
                                "node %u: position %lu holds something "
                                "else",
@@ -167,23 +167,22 @@ static void read_topic(struct node *node, struct view *view, uint32_t topic_id,
 static void check_store(struct node *node)
 {
     struct world *world = node->world;
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     struct error error = {0};
     struct view *view = NULL;
     uint32_t *found = memory_new_zeroed(TOKENS_MAX, sizeof *found);
-    char words[200];
+    char text[200];
     node_store_settle(node);
     if (view_begin(node->store, &view, &error) != 0)
         oracle_violate(world, "node %u: %s", node->id, error.text);
-    for (uint32_t id = 1; id <= chronicle->topic_count; id++)
-        if (chronicle->topics[id].exists)
+    for (uint32_t id = 1; id <= ledger->topic_count; id++)
+        if (ledger->topics[id].exists)
             read_topic(node, view, id, found);
-    if (!retelling_nothing_left(chronicle->retelling, view, words,
-                                sizeof words))
-        oracle_violate(world, "node %u: %s", node->id, words);
+    if (!model_nothing_left(ledger->model, view, text, sizeof text))
+        oracle_violate(world, "node %u: %s", node->id, text);
     view_end(view);
     for (uint64_t token = 0; token < TOKENS_MAX; token++) {
-        const struct chronicle_token *known = &chronicle->tokens[token];
+        const struct ledger_token *known = &ledger->tokens[token];
         if (known->acknowledged && found[token] == 0 && known->gone == 0)
             oracle_violate(world,
                            "node %u has lost token %lu, which was "

@@ -1,5 +1,4 @@
-/* What must hold of changes of members: by whom they are submitted, how far
- * one goes, and for whom. */
+/* The invariants of membership changes: who submits them, how much one changes, and for whom. */
 #include "oracle.h"
 
 #include "raft/replica_core.h"
@@ -20,7 +19,7 @@ static bool votes(const struct raft_server *server)
     return server != NULL && server->role == RAFT_VOTER;
 }
 
-/* It has all before the entry that makes it a voter. */
+/* A new voter must have all entries before the one that promotes it. */
 static void check_promoted(struct node *node, uint64_t raft_id, uint64_t index)
 {
     const struct node *promoted = world_machine(node->world, raft_id);
@@ -34,20 +33,20 @@ static void check_promoted(struct node *node, uint64_t raft_id, uint64_t index)
                        (unsigned long)index - 1);
 }
 
-/* Somebody wanted that, or there is nothing left of it. */
+/* The operator must have asked for it, or the member must have lost its data. */
 static void check_removed(struct node *node, uint64_t raft_id)
 {
     struct world *world = node->world;
     const struct node *removed = world_machine(world, raft_id);
     if (removed->disk.raft_id == raft_id && !removed->gone && !removed->away &&
-        world->leaving != removed->id && !removed->leaves)
+        world->leaving != removed->id && !removed->asks_to_leave)
         oracle_violate(world,
                        "node %u removes node %u, which has its state and was "
                        "to stay",
                        node->id, removed->id);
 }
 
-/* Returns how many of `one` that vote do not vote in the other. */
+/* Counts the voters of `one` that are not voters of the other. */
 static unsigned compare(struct node *node, const struct raft_configuration *one,
                         const struct raft_configuration *other, uint64_t index)
 {
@@ -72,7 +71,7 @@ static void check_nodes(struct node *node,
             if ((configuration->servers[i].id & 0xffff) ==
                 (configuration->servers[k].id & 0xffff))
                 oracle_violate(
-                    node->world, "two lives of node %u are members",
+                    node->world, "two incarnations of node %u are members",
                     (unsigned)(configuration->servers[i].id & 0xffff));
 }
 
@@ -113,12 +112,12 @@ void oracle_changes(struct node *node, const struct entry *entry)
     raft_configuration_close(&new);
 }
 
-/* ---- Copies ---- */
+/* ---- Snapshots ---- */
 
-void oracle_copied(struct node *node, const struct copy_head *head)
+void oracle_snapshot(struct node *node, const struct copy_head *head)
 {
-    const struct chronicle_entry *known =
-        chronicle_entry(node->world->chronicle, head->applied);
+    const struct ledger_entry *known =
+        ledger_entry(node->world->ledger, head->applied);
     if (known->hash_known && (known->hash.low != head->hash.low ||
                               known->hash.high != head->hash.high))
         oracle_violate(node->world,
@@ -126,22 +125,24 @@ void oracle_copied(struct node *node, const struct copy_head *head)
                        (unsigned long)head->applied);
 }
 
-/* What it has acknowledged stays, unless it was never the cluster's. */
+/* Acknowledged entries must stay, unless the cluster never committed them. */
 void oracle_rebases(struct node *node, const struct log_base *base)
 {
-    const struct shelf *shelf = &node->disk.durable;
-    const struct entry *own = shelf_at(shelf, base->index);
-    if (own != NULL && own->term == base->term && shelf->last > base->index)
+    const struct entry_array *entry_array = &node->disk.durable;
+    const struct entry *own = entry_array_at(entry_array, base->index);
+    if (own != NULL && own->term == base->term &&
+        entry_array->last > base->index)
         oracle_violate(node->world,
                        "node %u forgets entries %lu to %lu, which it has "
                        "acknowledged",
                        node->id, (unsigned long)base->index + 1,
-                       (unsigned long)shelf->last);
+                       (unsigned long)entry_array->last);
 }
 
 void oracle_told_removed(struct node *node)
 {
     struct world *world = node->world;
     if (world->leaving != node->id)
-        oracle_violate(world, "node %u is told that it is no member", node->id);
+        oracle_violate(world, "node %u is told that it is not a member",
+                       node->id);
 }

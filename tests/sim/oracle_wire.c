@@ -1,23 +1,23 @@
-/* What must hold on the wire: who may send what, and when. */
+/* The invariants of requests: who may send what, and when. */
 #include "oracle.h"
 
 #include "trace.h"
 #include "world.h"
 
 enum {
-    AT_ONCE_MS = 10,  /* So long after its token a request may go out. */
-    LATE_MS = 1000,   /* So late a scheduled message may be (contract). */
-    HEALED_MS = 8000, /* So long a cluster may take to deliver again. */
+    AT_ONCE_MS =
+        10,         /* A request may go out this long after it got its token. */
+    LATE_MS = 1000, /* A scheduled message may be this late, by the contract. */
+    HEALED_MS = 8000, /* A cluster may take this long to deliver again. */
 };
 
 /* ---- Pauses, Retry-After, rates ---- */
 
-/* What the log says, as far as this node has applied it. */
+/* Checks against the log, as far as this node has applied it. */
 void oracle_dispatches(struct node *node, uint32_t id)
 {
     struct world *world = node->world;
-    const struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[id];
+    const struct ledger_publisher *publisher = &world->ledger->publishers[id];
     uint64_t seen = catalog_applied_index(node->catalog);
     if (!publisher->exists && publisher->stopped_index <= seen)
         oracle_violate(world, "node %u sends to publisher %u, which is deleted",
@@ -26,7 +26,7 @@ void oracle_dispatches(struct node *node, uint32_t id)
         publisher->stopped_index <= seen)
         oracle_violate(world, "node %u sends to publisher %u in a pause",
                        node->id, id);
-    /* Its own holds a leader knows better. */
+    /* A leader knows its own holds better than the log does. */
     if (publisher->held_term < node->leading_term &&
         publisher->held_until_ms > node_wall_ms(node))
         oracle_violate(world,
@@ -40,22 +40,23 @@ static struct requests *wire_of(struct node *node,
 {
     struct world *world = node->world;
     struct requests *wire = &world->oracle.wires[send->publisher_id];
-    uint64_t life = node->boot * SIM_NODES + node->number + 1;
-    const struct terms *terms =
-        chronicle_terms(&world->chronicle->publishers[send->publisher_id],
-                        catalog_applied_index(node->catalog));
-    if (wire->life != life || wire->epoch != send->epoch ||
-        wire->terms != terms)
-        *wire = (struct requests){
-            .life = life, .epoch = send->epoch, .terms = terms};
+    uint64_t process = node->boot * SIM_NODES + node->number + 1;
+    const struct options_version *options_version =
+        ledger_options(&world->ledger->publishers[send->publisher_id],
+                       catalog_applied_index(node->catalog));
+    if (wire->process != process || wire->epoch != send->epoch ||
+        wire->options_version != options_version)
+        *wire = (struct requests){.process = process,
+                                  .epoch = send->epoch,
+                                  .options_version = options_version};
     return wire;
 }
 
-/* In no stretch of time more than the rate, and a twentieth of a second's. */
+/* No interval may exceed the rate, plus a burst of a twentieth of a second. */
 static void check_rate(struct world *world, struct requests *wire, uint32_t id,
                        uint64_t now_ms)
 {
-    uint64_t rate = wire->terms->rate;
+    uint64_t rate = wire->options_version->rate;
     uint64_t burst = rate / 20 == 0 ? 1 : rate / 20;
     wire->begun_ms[wire->count++ % WIRE_KEPT] = now_ms;
     if (rate == 0)
@@ -77,19 +78,19 @@ static void check_rate(struct world *world, struct requests *wire, uint32_t id,
 void oracle_begins(struct node *node, const struct delivery_send *send,
                    uint64_t sent_index)
 {
-    const struct chronicle_publisher *publisher =
-        &node->world->chronicle->publishers[send->publisher_id];
+    const struct ledger_publisher *publisher =
+        &node->world->ledger->publishers[send->publisher_id];
     struct requests *wire = wire_of(node, send);
     uint64_t now_ms = node_wall_ms(node);
-    if (chronicle_terms(publisher, sent_index)->target != wire->terms->target)
+    if (ledger_options(publisher, sent_index)->target !=
+        wire->options_version->target)
         oracle_violate(node->world,
                        "a request to publisher %u goes to its old target",
                        send->publisher_id);
     oracle_dispatches(node, send->publisher_id);
     check_rate(node->world, wire, send->publisher_id, now_ms);
     if (now_ms < wire->held_until_ms)
-        oracle_violate(node->world,
-                       "publisher %u asked to be left alone until %lu",
+        oracle_violate(node->world, "publisher %u sent Retry-After until %lu",
                        send->publisher_id, (unsigned long)wire->held_until_ms);
 }
 
@@ -97,10 +98,10 @@ void oracle_held(struct node *node, const struct delivery_send *send,
                  uint64_t sent_index, uint64_t until_ms)
 {
     struct requests *wire = wire_of(node, send);
-    const struct chronicle_publisher *publisher =
-        &node->world->chronicle->publishers[send->publisher_id];
-    bool moved =
-        chronicle_terms(publisher, sent_index)->target != wire->terms->target;
+    const struct ledger_publisher *publisher =
+        &node->world->ledger->publishers[send->publisher_id];
+    bool moved = ledger_options(publisher, sent_index)->target !=
+                 wire->options_version->target;
     if (!moved && send->epoch == node->epoch && until_ms > wire->held_until_ms)
         wire->held_until_ms = until_ms;
     node->world->result->totals.held++;
@@ -111,7 +112,7 @@ void oracle_held(struct node *node, const struct delivery_send *send,
 static void check_leader(struct node *node, uint32_t id, uint64_t position)
 {
     struct world *world = node->world;
-    const struct chronicle *chronicle = world->chronicle;
+    const struct ledger *ledger = world->ledger;
     if (node->leading_term < world->oracle.elected_term)
         oracle_violate(world,
                        "node %u sends publisher %u position %lu in term %lu, "
@@ -119,16 +120,16 @@ static void check_leader(struct node *node, uint32_t id, uint64_t position)
                        node->id, id, (unsigned long)position,
                        (unsigned long)node->leading_term,
                        (unsigned long)world->oracle.elected_term);
-    if (chronicle->takeover_term != node->leading_term ||
-        catalog_applied_index(node->catalog) < chronicle->takeover_index)
+    if (ledger->takeover_term != node->leading_term ||
+        catalog_applied_index(node->catalog) < ledger->takeover_index)
         oracle_violate(world, "node %u sends before its takeover is applied",
                        node->id);
 }
 
-/* Once for each grant a leader may send again what met a stale connection. */
+/* A leader may repeat a request once per grant after a stale connection. */
 static void check_repeats(struct node *node, uint32_t id, uint64_t position)
 {
-    struct track *track = &node->world->chronicle->tracks[id][position];
+    struct track *track = &node->world->ledger->tracks[id][position];
     if (track->repeated_index == track->opened_index &&
         track->repeated_term == node->leading_term)
         oracle_violate(node->world,
@@ -141,12 +142,12 @@ static void check_repeats(struct node *node, uint32_t id, uint64_t position)
 void oracle_sends(struct node *node, const struct delivery_send *send)
 {
     struct world *world = node->world;
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     uint32_t id = send->publisher_id;
     uint64_t position = send->shared->position;
-    const struct chronicle_publisher *publisher = &chronicle->publishers[id];
-    struct track *track = &chronicle->tracks[id][position];
-    struct told told = chronicle_told(chronicle, id, position);
+    const struct ledger_publisher *publisher = &ledger->publishers[id];
+    struct track *track = &ledger->tracks[id][position];
+    struct model_delivery told = ledger_delivery(ledger, id, position);
     trace(world, TRACE_SEND, node->id, id, position, send->doubt);
     check_leader(node, id, position);
     if (publisher->exists && !track->open)
@@ -176,8 +177,7 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
                        "for %u",
                        id, (unsigned long)position, send->replay_id,
                        told.replay_id);
-    /* What the log does not know of ends with this attempt: the log has its
-     * outcome, from which the next leader knows as much. */
+    /* This attempt ends what the log does not know: its outcome tells the next leader as much. */
     track->doubtful |= track->undecided && !send->fresh;
     track->undecided = true;
     track->sent++;
@@ -189,7 +189,7 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
 void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position,
                   bool marked)
 {
-    struct track *track = &world->chronicle->tracks[publisher_id][position];
+    struct track *track = &world->ledger->tracks[publisher_id][position];
     trace(world, TRACE_TAKEN, publisher_id, position, ++track->taken, marked);
     world->result->totals.duplicates += track->taken > 1 && marked;
 }
@@ -197,9 +197,9 @@ void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position,
 void oracle_reaches(struct world *world, uint32_t publisher_id,
                     uint64_t position, bool marked)
 {
-    const struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[publisher_id];
-    struct track *track = &world->chronicle->tracks[publisher_id][position];
+    const struct ledger_publisher *publisher =
+        &world->ledger->publishers[publisher_id];
+    struct track *track = &world->ledger->tracks[publisher_id][position];
     if (++track->reached > 1 && publisher->exists && !marked)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
@@ -215,7 +215,7 @@ void oracle_reaches(struct world *world, uint32_t publisher_id,
 
 /* ---- Schedules ---- */
 
-/* The clock that goes ahead of all others. */
+/* Returns the wall clock that is furthest ahead. */
 static uint64_t latest_wall_ms(const struct world *world)
 {
     uint64_t latest = 0;
@@ -227,8 +227,7 @@ static uint64_t latest_wall_ms(const struct world *world)
 
 void oracle_released(struct world *world, uint64_t position)
 {
-    uint64_t due_ms =
-        chronicle_likeness(world->chronicle, position)->schedule_ms;
+    uint64_t due_ms = ledger_message(world->ledger, position)->schedule_ms;
     world->result->totals.released++;
     if (due_ms > latest_wall_ms(world))
         oracle_violate(world, "position %lu is released %lu ms early",
@@ -236,8 +235,8 @@ void oracle_released(struct world *world, uint64_t position)
                        (unsigned long)(due_ms - latest_wall_ms(world)));
 }
 
-/* By the clock that is behind all others, and one round of the log later. */
-void oracle_look_at_schedules(struct world *world)
+/* Uses the clock that is furthest behind, and allows for one round of the log. */
+void oracle_check_schedules(struct world *world)
 {
     uint64_t now_ms = world->timeline.now_ms;
     uint64_t earliest = UINT64_MAX;
@@ -246,8 +245,7 @@ void oracle_look_at_schedules(struct world *world)
             earliest = node_wall_ms(&world->nodes[i]);
     if (now_ms < world->quiet_ms + HEALED_MS)
         return;
-    uint64_t id =
-        retelling_scheduled(world->chronicle->retelling, earliest - LATE_MS);
+    uint64_t id = model_scheduled(world->ledger->model, earliest - LATE_MS);
     if (id != 0)
         oracle_violate(world, "message %lu is overdue", (unsigned long)id);
 }

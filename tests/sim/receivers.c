@@ -12,19 +12,19 @@ enum {
     STATUS_GONE = 410,
     STATUS_AWAY = 503,
     PATIENCE_MS_MOST = 1500,
-    POISON = 17, /* One message of so many. */
+    POISON = 17, /* One message in this many. */
 };
 
-/* A request, as its sender sees it. Has a reference to the message. */
+/* A request, as its sender sees it. It holds a reference to the message. */
 struct request {
     struct event event;
     struct delivery_send send;
     uint64_t position;
     uint64_t started_ms;
     struct attempt attempt;
-    uint64_t patience_ms; /* Retry-After; 0: none. */
-    uint64_t index;       /* The last entry that its sender had applied. */
-    bool stale;           /* Its connection was being closed. */
+    uint64_t retry_after_ms; /* Retry-After; 0: none. */
+    uint64_t index;          /* The last entry that its sender had applied. */
+    bool stale;              /* Its connection was being closed. */
 };
 
 static void drop(struct event *event)
@@ -58,8 +58,8 @@ static void on_answer(struct event *event)
     if (node->world->options.mutant == MUTANT_OLD_ANSWERS)
         request->send.epoch = node->epoch;
     uint64_t hold_until_ms = 0;
-    if (request->patience_ms > 0) {
-        hold_until_ms = node_wall_ms(node) + request->patience_ms;
+    if (request->retry_after_ms > 0) {
+        hold_until_ms = node_wall_ms(node) + request->retry_after_ms;
         oracle_held(node, &request->send, request->index, hold_until_ms);
     }
     report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED,
@@ -73,7 +73,7 @@ static void answer(struct request *request, enum attempt_class class,
     request->attempt = (struct attempt){
         .class = class, .status = status, .started_ms = request->started_ms};
     request->event.run = on_answer;
-    node_plan(request->event.owner, &request->event, delay_ms);
+    node_schedule(request->event.owner, &request->event, delay_ms);
 }
 
 /* A receiver gets a message. The event outlives the sender. */
@@ -109,9 +109,9 @@ static void take(struct world *world, const struct request *request,
 }
 
 /* Returns how long the receiver works on a request. */
-static uint64_t pace(struct dice *dice, enum receiver_mood mood)
+static uint64_t pace(struct dice *dice, enum receiver_mode mode)
 {
-    return mood == RECEIVER_SLOW ? dice_between(dice, 20, 1400)
+    return mode == RECEIVER_SLOW ? dice_between(dice, 20, 1400)
                                  : dice_between(dice, 1, 12);
 }
 
@@ -124,17 +124,17 @@ static bool is_poison(const struct world *world, const struct request *request)
 }
 
 /* Answers with an error, or returns false. */
-static bool refuse(struct request *request, enum receiver_mood mood,
+static bool refuse(struct request *request, enum receiver_mode mode,
                    uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
     struct dice *dice = &world->dice;
-    if (mood == RECEIVER_BUSY && dice_chance(dice, 700)) {
-        request->patience_ms = dice_between(dice, 100, PATIENCE_MS_MOST);
+    if (mode == RECEIVER_BUSY && dice_chance(dice, 700)) {
+        request->retry_after_ms = dice_between(dice, 100, PATIENCE_MS_MOST);
         answer(request, ATTEMPT_HTTP_5XX, STATUS_AWAY, work_ms + 1);
         return true;
     }
-    bool failing = mood == RECEIVER_FAILING;
+    bool failing = mode == RECEIVER_FAILING;
     if (failing && dice_chance(dice, 15)) {
         answer(request, ATTEMPT_HTTP_4XX, STATUS_GONE, work_ms + 1);
         return true;
@@ -160,8 +160,8 @@ static bool meet_stale_connection(struct request *request, uint64_t work_ms)
     return true;
 }
 
-/* The connection breaks when the receiver has a part of the request, whatever it
- * has answered by then. */
+/* Breaks the connection when the receiver has a part of the request, whatever it has answered
+ * by then. */
 static bool take_half(struct request *request, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
@@ -190,10 +190,10 @@ static void on_sending(struct event *event)
     struct node *node = event->owner;
     struct world *world = node->world;
     struct dice *dice = &world->dice;
-    enum receiver_mood mood =
-        world->receivers.moods[request->send.publisher_id];
+    enum receiver_mode mode =
+        world->receivers.modes[request->send.publisher_id];
     bool is_replaced = node->leading_term < world->oracle.elected_term;
-    if (mood == RECEIVER_AWAY || (is_replaced && node_overslept(node))) {
+    if (mode == RECEIVER_AWAY || (is_replaced && node_overslept(node))) {
         answer(request, ATTEMPT_CONNECT, 0, dice_between(dice, 1, 5));
         return;
     }
@@ -205,21 +205,22 @@ static void on_sending(struct event *event)
     }
     oracle_begins(node, &request->send, request->index);
     oracle_sends(node, &request->send);
-    uint64_t work = pace(dice, mood);
-    if (meet_stale_connection(request, work) || refuse(request, mood, work) ||
+    uint64_t work = pace(dice, mode);
+    if (meet_stale_connection(request, work) || refuse(request, mode, work) ||
         take_half(request, work))
         return;
     take(world, request, work);
     if (work > TIMEOUT_MS)
         answer(request, ATTEMPT_TIMEOUT, 0, TIMEOUT_MS);
     else if (!world->quiet && dice_chance(dice, 15))
-        answer(request, ATTEMPT_PROTOCOL, 0, work + 2); /* It is lost. */
+        answer(request, ATTEMPT_PROTOCOL, 0,
+               work + 2); /* The answer is lost. */
     else
         answer(request, ATTEMPT_OK, STATUS_OK, work + 2);
 }
 
-/* Returns the time until a connection stands. Sometimes it is nearly the whole
- * timeout, and often so if requests of an earlier epoch are to be sent. */
+/* Returns the time to connect. Sometimes that is nearly the whole timeout; often so for the
+ * mutant that sends requests of an earlier epoch. */
 static uint64_t connecting_ms(struct world *world)
 {
     struct dice *dice = &world->dice;
@@ -241,5 +242,5 @@ void receivers_send(struct node *node, const struct delivery_send *send)
     request->started_ms = node_wall_ms(node);
     request->index = catalog_applied_index(node->catalog);
     node->requests++;
-    node_plan(node, &request->event, connecting_ms(node->world));
+    node_schedule(node, &request->event, connecting_ms(node->world));
 }

@@ -1,5 +1,5 @@
-/* Schedules of their own, for rules that chance hardly ever needs: a calm
- * world, and in it just what the rule is for. With the rule each is green. */
+/* Fixed schedules for rules that random faults hardly ever test. Each starts in a calm world
+ * and does just what its rule is for. With the rule, each passes. */
 #include "sim.h"
 
 #include "base/memory.h"
@@ -15,7 +15,7 @@
 
 enum { CALM_MS = 2500 };
 
-/* ---- The frame ---- */
+/* ---- Helpers ---- */
 
 static void run_for(struct world *world, uint64_t ms)
 {
@@ -34,7 +34,7 @@ static struct node *leader_of(struct world *world)
     return leader;
 }
 
-/* The first or the second of those that follow. */
+/* Returns the first or the second follower. */
 static struct node *follower_of(struct world *world, unsigned number)
 {
     struct node *leader = leader_of(world);
@@ -58,7 +58,7 @@ static void cut_both(struct world *world, const struct node *a,
     cut(world, b, a, is_cut);
 }
 
-/* A message that was on its way for long. */
+/* Delivers a message that was delayed for long. */
 static void arrive(struct node *from, struct node *to,
                    struct raft_message *message)
 {
@@ -67,7 +67,7 @@ static void arrive(struct node *from, struct node *to,
     node_turn(to);
 }
 
-/* Calm from the start, until all follow one leader. */
+/* Runs without faults until all follow one leader. */
 static void open_calm(struct world *world, const struct sim_options *options,
                       struct sim_result *ret)
 {
@@ -94,12 +94,12 @@ static void close_calm(struct world *world)
 /* Runs one script, which gets a calm world. */
 static void run_script(const struct sim_options *options,
                        struct sim_result *ret, void (*act)(struct world *world),
-                       unsigned nodes, bool roams)
+                       unsigned nodes, bool members_change)
 {
     struct world *world = memory_new(sizeof *world);
     struct sim_options own = *options;
     own.nodes = nodes;
-    own.roams = roams;
+    own.members_change = members_change;
     open_calm(world, &own, ret);
     if (!world_is_red(world))
         act(world);
@@ -108,11 +108,11 @@ static void run_script(const struct sim_options *options,
 
 /* ---- The lease ---- */
 
-/* A voter on whom the lease rests is started again, and is asked for its vote
- * before it hears of its leader. */
+/* A voter that the lease rests on restarts, and is asked for its vote before it hears from its
+ * leader. */
 static void act_promise(struct world *world)
 {
-    world->clients.still = true; /* So that the rival lacks nothing. */
+    world->clients.still = true; /* Lets the rival catch up. */
     run_for(world, 3000);
     struct node *leader = leader_of(world);
     struct node *voter = follower_of(world, 0);
@@ -149,8 +149,8 @@ static struct raft_message append_of(const struct node *to, uint64_t term)
     return message;
 }
 
-/* B1: of a leader's earlier term. The core answers with what happens to stand
- * in its memory, such as how far another one is. */
+/* B1: a message of a leader's earlier term. The core answers with whatever is in its memory,
+ * such as another member's progress. */
 static void act_old_term(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -183,7 +183,7 @@ static void reject(struct node *from, struct node *leader, uint64_t index)
     arrive(from, leader, &message);
 }
 
-/* B12: rejections from before the follower had what it has. */
+/* B12: rejections from before the follower caught up. */
 static void act_old_rejection(struct world *world)
 {
     for (unsigned i = 0; i < 20 && !world_is_red(world); i++) {
@@ -200,7 +200,7 @@ static void act_old_rejection(struct world *world)
     }
 }
 
-/* B15: entries of the leader's own term, as no honest member sends them. */
+/* B15: entries of the leader's own term, which no correct member sends. */
 static void act_own_term(struct world *world)
 {
     uint64_t before = world->result->totals.elections;
@@ -216,7 +216,7 @@ static void act_own_term(struct world *world)
         oracle_violate(world, "a leader steps down for its own term");
 }
 
-/* ---- What was read back ---- */
+/* ---- Entries read from disk ---- */
 
 static void let_pass(struct world *world, const struct node *a,
                      const struct node *b, enum pass pass)
@@ -231,8 +231,8 @@ static bool leads(const struct node *node)
            replica_status(node->replica).state == RAFT_LEADER;
 }
 
-/* A leader reads for a member that lags, up to the end of its log, which nobody has
- * committed. Another one leads and replaces that; then the first one leads again. */
+/* A leader reads its uncommitted entries from disk for a lagging member. Another leader
+ * replaces them; then the first one leads again. */
 static void act_stale_read(struct world *world)
 {
     struct node *first = leader_of(world);
@@ -268,12 +268,12 @@ static void act_stale_read(struct world *world)
     run_for(world, 3000);
 }
 
-/* All that the follower lacks, in one message. */
+/* Sends all that the follower lacks in one message. */
 static void send_rest(struct node *leader, struct node *follower)
 {
     enum { MOST = 64 };
     struct entry entries[MOST];
-    const struct shelf *log = &leader->disk.durable;
+    const struct entry_array *log = &leader->disk.durable;
     uint64_t last = replica_status(follower->replica).last_index;
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     struct raft_append_entries *append = &message.append_entries;
@@ -290,8 +290,8 @@ static void send_rest(struct node *leader, struct node *follower)
     node_turn(follower);
 }
 
-/* B3: a follower gets a change of members between other entries. Leading later, it must be
- * able to make one itself. */
+/* B3: a follower gets a CHANGE between other entries. When it leads later, it must be able to
+ * submit one itself. */
 static void act_late_change(struct world *world)
 {
     for (unsigned i = 0; i < 10 && !world_is_red(world); i++) {
@@ -299,7 +299,7 @@ static void act_late_change(struct world *world)
         struct node *follower = follower_of(world, i % 2);
         cut(world, leader, follower, true);
         run_for(world, 60);
-        faults_state_members(world);
+        faults_restate_members(world);
         run_for(world, 60);
         if (leader->leading_term != 0)
             send_rest(leader, follower);
@@ -310,7 +310,7 @@ static void act_late_change(struct world *world)
             run_for(world, 10);
         run_for(world, 500);
         uint64_t before = world->result->totals.memberships;
-        faults_state_members(world);
+        faults_restate_members(world);
         if (world->result->totals.memberships == before &&
             leader_of(world) != NULL)
             oracle_violate(world, "node %u cannot change the members",
@@ -322,8 +322,8 @@ static void act_late_change(struct world *world)
 
 /* ---- Elections ---- */
 
-/* B7: of two that are left one has the longer log, the other has voted, two
- * terms later, for one that is no more. */
+/* B7: two members are left. One has the longer log; the other has voted, two terms later, for a
+ * member that is gone. */
 static void act_lost_vote(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -351,11 +351,11 @@ static void act_lost_vote(struct world *world)
     world->clients.still = false;
 }
 
-/* A follower's disk is short, and its log has just begun. It is needed when the leader
+/* A follower's disk is nearly full, and its log has just begun. It is needed when the leader
  * dies. */
 static void act_short_disk(struct world *world)
 {
-    enum { ENTRIES = 500 }; /* Some segments. */
+    enum { ENTRIES = 500 }; /* They fill several segments. */
     struct node *leader = leader_of(world);
     struct node *follower = follower_of(world, 0);
     world->short_logs = true;
@@ -369,10 +369,10 @@ static void act_short_disk(struct world *world)
         oracle_violate(world, "two of three voters find no leader");
 }
 
-/* ---- Members that come and go ---- */
+/* ---- Membership changes ---- */
 
-/* Two of three have lost everything, and are back before the third: they know
- * that there was one, and begin nothing without it. */
+/* Two of three have lost their data, and are back before the third. They must not bootstrap
+ * without it. */
 static void act_emptied(struct world *world)
 {
     struct node *full = follower_of(world, 0);
@@ -396,8 +396,8 @@ static void await_level(struct world *world)
         run_for(world, 50);
 }
 
-/* The leader makes the third node a voter again, and dies before that one
- * hears of it: the second needs its vote. */
+/* The leader promotes the third node, and dies before that one learns of it. The second needs
+ * its vote. */
 static void act_unaware(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -410,7 +410,7 @@ static void act_unaware(struct world *world)
             !replica_member(leader->replica, 2).voter))
         run_for(world, 1);
     cut(world, leader, third, true);
-    node_crash(third); /* So that what is on its way does not arrive. */
+    node_crash(third); /* Makes sure that messages in flight do not arrive. */
     node_boot(third);
     uint64_t change = replica_configuration(leader->replica);
     while (!world_is_red(world) && second->disk.durable.last < change)
@@ -421,7 +421,7 @@ static void act_unaware(struct world *world)
         oracle_violate(world, "two of three voters find no leader");
 }
 
-static void stand_still(struct node *node, uint64_t ms)
+static void pause_node(struct node *node, uint64_t ms)
 {
     node->paused_until_ms = node->world->timeline.now_ms + ms;
 }
@@ -436,8 +436,8 @@ static bool votes(const struct node *leader, const struct node *node)
     return false;
 }
 
-/* A leader stands still while a fourth member joins, and the leader after it dies.
- * The fourth asks why nobody leads, and comes first to the one that wakes up. */
+/* A leader is paused while a fourth member joins, and the next leader dies. The fourth asks why
+ * nobody leads, and first reaches the old leader as it wakes up. */
 static void act_stale_verdict(struct world *world)
 {
     enum { STANDSTILL_MS = 15000 };
@@ -448,7 +448,7 @@ static void act_stale_verdict(struct world *world)
     if (world->options.seed % 2 == 0)
         node_suspend(old, STANDSTILL_MS);
     else
-        stand_still(old, STANDSTILL_MS);
+        pause_node(old, STANDSTILL_MS);
     for (unsigned i = 0; i < 2; i++)
         cut_both(world, old, others[i], true);
     while (!world_is_red(world) && leader_of(world) == old)
@@ -464,30 +464,28 @@ static void act_stale_verdict(struct world *world)
         oracle_violate(world, "the fourth member has joined too late");
     world_run_until(world, wakes_ms);
     cut(world, fourth, old, false);
-    node_visit(fourth, old, 0);
+    node_ask(fourth, old, 0);
     run_for(world, 1000);
     for (unsigned i = 0; i < 2; i++)
         cut_both(world, old, others[i], false);
     cut_both(world, old, fourth, false);
 }
 
-/* A machine asks to be taken in while the leader stands still, and is then switched
- * off for good. */
+/* A machine asks to join while the leader is paused, and is then switched off for good. */
 static void act_absent_visitor(struct world *world)
 {
     await_level(world);
     struct node *leader = leader_of(world);
-    stand_still(leader, 100);
-    struct node *visitor = members_add(world);
-    node_visit(visitor, leader, 1);
+    pause_node(leader, 100);
+    struct node *requester = members_add(world);
+    node_ask(requester, leader, 1);
     run_for(world, 5);
-    node_crash(visitor);
-    visitor->away = true;
+    node_crash(requester);
+    requester->away = true;
     run_for(world, 3000);
 }
 
-/* A member needs a copy of the state, which takes long; meanwhile somebody wants another
- * one to leave. */
+/* A member needs a snapshot, which takes long. Meanwhile the operator removes another one. */
 static void act_lagging_voter(struct world *world)
 {
     await_level(world);
@@ -514,7 +512,7 @@ static void act_lagging_voter(struct world *world)
     run_for(world, 1000);
     if (leader->replica == NULL ||
         replica_status(leader->replica).commit_index == before)
-        oracle_violate(world, "nothing is committed before a copy is done");
+        oracle_violate(world, "nothing is committed before a snapshot is done");
     world->network.no_copies = false;
     world->leaving = 0;
 }
@@ -538,8 +536,8 @@ static void act_last_unreadable(struct world *world)
     (void)damage_log_between(left, index, index);
 }
 
-/* Of five members two are lost, and one needs a copy of the state. The leader is damaged, so
- * that it gives none, and it may be elected again. */
+/* Of five members two are lost, and one needs a snapshot. The leader is damaged, so it sends
+ * none, and it may be elected again. */
 static void act_damaged_leader(struct world *world)
 {
     await_level(world);
@@ -556,10 +554,10 @@ static void act_damaged_leader(struct world *world)
     node_crash(damaged);
     damaged->damage = DAMAGE_RARE;
     node_boot(damaged);
-    damaged->leaves = true;
+    damaged->asks_to_leave = true;
 }
 
-/* The log is kept for a member that is away for long. Then the others restart. */
+/* The log is kept for a member that is down for long. Then the others restart. */
 static void act_long_log(struct world *world)
 {
     enum { SEGMENTS = 7 };
@@ -578,8 +576,7 @@ static void act_long_log(struct world *world)
     }
 }
 
-/* A member is taken to be too far behind, and gets a state that is older than
- * its log. */
+/* A member is thought to be too far behind, and gets a snapshot that is older than its log. */
 static void act_old_copy(struct world *world)
 {
     for (unsigned i = 0; i < 10 && !world_is_red(world); i++) {
@@ -593,7 +590,7 @@ static void act_old_copy(struct world *world)
     }
 }
 
-/* With the number of nodes, and whether members come and go. */
+/* Each with its number of nodes, and whether members change. */
 #define SCRIPTS(X)                                                             \
     X(promise, 3, false)                                                       \
     X(old_term, 3, false)                                                      \
@@ -613,18 +610,18 @@ static void act_old_copy(struct world *world)
     X(damaged_leader, 5, true)                                                 \
     X(old_copy, 3, true)
 
-#define X(name, nodes, roams)                                                  \
+#define X(name, nodes, members_change)                                         \
     static void run_##name(const struct sim_options *options,                  \
                            struct sim_result *ret)                             \
     {                                                                          \
-        run_script(options, ret, act_##name, nodes, roams);                    \
+        run_script(options, ret, act_##name, nodes, members_change);           \
     }
 SCRIPTS(X)
 #undef X
 
 sim_script *sim_script_named(const char *name)
 {
-#define X(script, nodes, roams)                                                \
+#define X(script, nodes, members_change)                                       \
     if (strcmp(name, #script) == 0)                                            \
         return run_##script;
     SCRIPTS(X)

@@ -9,14 +9,14 @@
 
 struct sim_options {
     uint64_t seed;
-    unsigned nodes; /* 1 to 5, at first. */
-    bool roams;     /* Members come and go. */
+    unsigned nodes;      /* 1 to 5 at the start. */
+    bool members_change; /* The membership changes. */
     enum mutant mutant;
-    bool trace;            /* Every event in words, to standard output. */
+    bool trace;            /* Prints every event to standard output. */
     const char *directory; /* For the stores. */
 };
 
-/* What happened, for those who read a summary. */
+/* Counters for the summary. */
 #define SIM_TOTALS(X)                                                          \
     X(events, "events")                                                        \
     X(simulated_ms, "simulated ms")                                            \
@@ -31,7 +31,7 @@ struct sim_options {
     X(failures, "disks failed")                                                \
     X(handovers, "handovers begun")                                            \
     X(handed_over, "handovers drained and taken")                              \
-    X(memberships, "memberships stated anew")                                  \
+    X(memberships, "memberships restated")                                     \
     X(raised, "feature levels raised")                                         \
     X(emptied, "volumes lost")                                                 \
     X(damaged, "disks damaged")                                                \
@@ -42,8 +42,8 @@ struct sim_options {
     X(returned, "of these that came back")                                     \
     X(moved, "members at another address")                                     \
     X(mistyped, "ids mistyped")                                                \
-    X(rebuilt, "members built from a copy")                                    \
-    X(copies_broken, "copies broken off")                                      \
+    X(rebuilt, "members built from a snapshot")                                \
+    X(copies_broken, "snapshots interrupted")                                  \
     X(entries, "entries committed")                                            \
     X(forgotten, "entries forgotten")                                          \
     X(messages, "messages stored")                                             \
@@ -59,15 +59,15 @@ struct sim_options {
     X(ambiguous, "ambiguous by a timeout")                                     \
     X(uncounted, "attempts that did not count")                                \
     X(stale, "requests on connections that were being closed")                 \
-    X(held, "requests to be left alone")                                       \
-    X(circuits, "circuits opened or probed in vain")                           \
+    X(held, "answers with Retry-After")                                        \
+    X(circuits, "circuits opened, or failed probes")                           \
     X(updates, "publishers changed")                                           \
     X(decided, "messages to be sent once more")                                \
     X(replay_steps, "steps of replays")                                        \
     X(matched, "messages that they have matched")                              \
     X(swept, "messages that they have discarded")                              \
     X(replays_sent, "requests of replays")                                     \
-    X(let_go, "messages let go, by retention or with their topic")             \
+    X(let_go, "messages removed, by retention or with their topic")            \
     X(deleted, "publishers deleted")                                           \
     X(topics_deleted, "topics deleted")                                        \
     X(released, "scheduled messages released")                                 \
@@ -78,7 +78,7 @@ struct sim_options {
     X(comparisons, "comparisons with the naive model")
 
 struct sim_totals {
-#define X(name, words) uint64_t name;
+#define X(name, text) uint64_t name;
     SIM_TOTALS(X)
 #undef X
 };
@@ -86,14 +86,14 @@ struct sim_totals {
 struct sim_result {
     char violation[300]; /* Empty: none. */
     uint64_t violation_ms;
-    uint64_t hash; /* Of all that happened: equal runs have equal ones. */
+    uint64_t hash; /* Of all events. Equal runs have equal hashes. */
     struct sim_totals totals;
 };
 
 void sim_run(const struct sim_options *options, struct sim_result *ret);
 
-/* The same world under a schedule of its own (scripts.c), where chance alone
- * would not lead. NULL: no such script. */
+/* A script (scripts.c) runs the same world on a fixed schedule that random faults would not
+ * reach. sim_script_named() returns NULL for an unknown name. */
 typedef void sim_script(const struct sim_options *options,
                         struct sim_result *ret);
 sim_script *sim_script_named(const char *name);

@@ -1,9 +1,7 @@
-/* timeline.h - what will happen, in the order of its time; of equal times what
- * was planned first comes first.
+/* timeline.h - future events, ordered by time and then by when they were scheduled.
  *
- * An event is the head of a heap object. One that belongs to a process (owner)
- * is dropped when that process has ended meanwhile, and waits while it stands
- * still. */
+ * An event is the head of a heap object. One that belongs to a process (owner) is dropped if
+ * that process has ended, and waits while it is paused. */
 #ifndef POSTOFFICE_TESTS_SIM_TIMELINE_H
 #define POSTOFFICE_TESTS_SIM_TIMELINE_H
 
@@ -17,7 +15,7 @@ struct event {
     uint64_t sequence;
     /* Takes the object. */
     void (*run)(struct event *event);
-    /* Frees what it refers to, then it is freed; NULL: nothing. */
+    /* Releases what it refers to, before it is freed unrun. May be NULL. */
     void (*drop)(struct event *event);
     struct node *owner; /* NULL: the world's. */
     uint64_t boot;      /* Of the owner. */
@@ -34,8 +32,8 @@ struct timeline {
 
 void timeline_add(struct timeline *timeline, struct event *event,
                   uint64_t due_ms);
-/* The next one, whose time it is from now on, if it is due by then; NULL: none
- * is, and it is until_ms. */
+/* Returns the next event that is due by until_ms, and advances the time to it. Without one,
+ * returns NULL and advances to until_ms. */
 struct event *timeline_next(struct timeline *timeline, uint64_t until_ms);
 void event_drop(struct event *event);
 void timeline_close(struct timeline *timeline);

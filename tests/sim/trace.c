@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-static const char *const words[] = {
+static const char *const text[] = {
 #define X(name, text) text,
     TRACES(X)
 #undef X
@@ -23,7 +23,7 @@ static void print(const struct world *world, enum trace_kind kind, uint64_t a,
                   uint64_t b, uint64_t c, uint64_t d)
 {
     printf("[%6lu] ", (unsigned long)world->timeline.now_ms);
-    printf(words[kind], (unsigned long)a, (unsigned long)b, (unsigned long)c,
+    printf(text[kind], (unsigned long)a, (unsigned long)b, (unsigned long)c,
            (unsigned long)d);
     putchar('\n');
 }

@@ -11,8 +11,8 @@
 enum {
     START_MS = 1000,
     STEP_MS = 250,
-    /* After all faults: so long it may take until all is delivered. Backoff is
-     * two seconds at most, an election a few timeouts. */
+    /* The time to deliver everything after the faults. Backoff is two seconds at most, an
+     * election a few timeouts. */
     SETTLE_MS = 60000,
 };
 
@@ -22,14 +22,15 @@ void world_open(struct world *world, const struct sim_options *options,
     *world = (struct world){.options = *options,
                             .result = result,
                             .dice = {.state = options->seed * 0x10001 + 1},
-                            .founders = options->nodes,
+                            .initial_members = options->nodes,
                             .count = options->nodes};
     mutant_now = options->mutant;
-    world->roams = options->roams;
-    world->short_logs = options->roams && options->seed % 4 == 0;
-    world->entries_max = options->roams && options->seed % 8 == 2 ? 50 : 0;
+    world->members_change = options->members_change;
+    world->short_logs = options->members_change && options->seed % 4 == 0;
+    world->entries_max =
+        options->members_change && options->seed % 8 == 2 ? 50 : 0;
     world->timeline.now_ms = START_MS;
-    world->chronicle = chronicle_new();
+    world->ledger = ledger_new();
     for (unsigned i = 0; i < world->count; i++)
         node_init(&world->nodes[i], world, i);
     for (unsigned i = 0; i < world->count; i++)
@@ -44,12 +45,12 @@ void world_close(struct world *world)
         if (world->nodes[i].world != NULL)
             node_close(&world->nodes[i]);
     timeline_close(&world->timeline);
-    chronicle_free(world->chronicle);
+    ledger_free(world->ledger);
 }
 
 static void run_event(struct world *world, struct event *event);
 
-/* A process goes on: with what came meanwhile, in its order. */
+/* A paused process resumes, with the events that came meanwhile, in order. */
 struct resumption {
     struct event event;
     struct node *node;
@@ -94,7 +95,7 @@ static void wait_with(struct node *node, struct event *event)
     waiting->events[waiting->count++] = event;
 }
 
-/* Its process has ended, stands still, or is there. */
+/* Drops, postpones or runs the event, depending on its process. */
 static void run_event(struct world *world, struct event *event)
 {
     struct node *node = event->owner;
@@ -126,32 +127,32 @@ void world_heal(struct world *world)
     world->quiet_ms = world->timeline.now_ms;
     memset(&world->network, 0, sizeof world->network);
     for (unsigned id = 0; id <= PUBLISHERS_MAX; id++)
-        world->receivers.moods[id] = RECEIVER_QUICK;
+        world->receivers.modes[id] = RECEIVER_QUICK;
     members_heal(world);
     for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
         node->disk.slow = false;
         node->disk.journal.space = SPACE_PLENTY;
         node->disk.stalled_until_ms = 0;
-        /* What waits for a process that stands still waits until its time is over. */
+        /* The events of a paused process wait until the pause is over. */
         if (world->quiet_ms < node->paused_until_ms)
             world->quiet_ms = node->paused_until_ms;
         node->paused_until_ms = node->suspended_until_ms;
         if (!node->up && !node->gone && !node->away)
             node_boot(node);
-        damage_look_at_store(node);
+        damage_check_store(node);
     }
 }
 
 void world_settle(struct world *world)
 {
-    char words[200] = "";
+    char text[200] = "";
     uint64_t until = world->timeline.now_ms + SETTLE_MS;
     while (!world_is_red(world) &&
-           !oracle_is_settled(world, words, sizeof words)) {
+           !oracle_is_settled(world, text, sizeof text)) {
         if (world->timeline.now_ms >= until)
-            oracle_gave_up(world, words);
+            oracle_gave_up(world, text);
         world_run_until(world, world->timeline.now_ms + STEP_MS);
-        oracle_look_at_schedules(world);
+        oracle_check_schedules(world);
     }
 }

@@ -1,22 +1,21 @@
-/* Replays: each takes all that it was asked for and nothing else.
+/* Checks that each replay takes all that it was asked for, and nothing else.
  *
- * Its steps name what the leader has found in a view, which is a little old by
- * the time they are applied: what was settled since then, or with the last that
- * the view shows, may be taken or left out. */
-#include "chronicle_inside.h"
+ * A step names what the leader found in a view, which is a little old when the step is
+ * applied. What was settled since, or by the view's last entry, may be taken or left out. */
+#include "ledger_internal.h"
 
 /* ---- Jobs ---- */
 
-static uint32_t told_of(const struct command_replay_start *start)
+static uint32_t model_states_of(const struct command_replay_start *start)
 {
     static const struct {
         enum delivery_state state;
-        enum told_state told;
-    } settled[] = {{DELIVERY_DELIVERED, TOLD_DELIVERED},
-                   {DELIVERY_DEAD, TOLD_DEAD},
-                   {DELIVERY_AMBIGUOUS, TOLD_AMBIGUOUS},
-                   {DELIVERY_DISCARDED, TOLD_DISCARDED},
-                   {DELIVERY_FILTERED, TOLD_FILTERED}};
+        enum model_state told;
+    } settled[] = {{DELIVERY_DELIVERED, MODEL_DELIVERED},
+                   {DELIVERY_DEAD, MODEL_DEAD},
+                   {DELIVERY_AMBIGUOUS, MODEL_AMBIGUOUS},
+                   {DELIVERY_DISCARDED, MODEL_DISCARDED},
+                   {DELIVERY_FILTERED, MODEL_FILTERED}};
     const struct replay job = {.any_state = start->any_state,
                                .wanted = start->wanted,
                                .detailed = start->detailed,
@@ -28,33 +27,33 @@ static uint32_t told_of(const struct command_replay_start *start)
     return set;
 }
 
-static struct chronicle_replay *replay_of(struct world *world, uint64_t id)
+static struct ledger_replay *replay_of(struct world *world, uint64_t id)
 {
     if (id == 0 || id > REPLAYS_MAX) {
         oracle_violate(world, "replay %lu: there are not so many",
                        (unsigned long)id);
         id = 0;
     }
-    return &world->chronicle->replays[id];
+    return &world->ledger->replays[id];
 }
 
-void chronicle_tell_replay_start(struct world *world,
+void ledger_record_replay_start(struct world *world,
                                  const struct command *command,
                                  const struct command_result *result)
 {
     struct command_replay_start start;
     if (command_replay_start_decode(command->body, &start) != 0)
         return;
-    *replay_of(world, result->id) = (struct chronicle_replay){
+    *replay_of(world, result->id) = (struct ledger_replay){
         .publisher_id = start.publisher_id,
         .discards = start.request.action == REPLAY_DISCARD,
-        .wanted = told_of(&start),
+        .wanted = model_states_of(&start),
         .kinds = filter_kinds(start.filter)};
 }
 
 /* ---- Steps ---- */
 
-void chronicle_looked(struct node *node, uint64_t seen, struct slice step)
+void ledger_record_read(struct node *node, uint64_t seen, struct slice step)
 {
     struct arena arena = {0};
     struct command command;
@@ -68,36 +67,36 @@ void chronicle_looked(struct node *node, uint64_t seen, struct slice step)
     arena_close(&arena);
 }
 
-static bool asks_for(const struct chronicle *chronicle,
-                     const struct chronicle_replay *replay, uint64_t position,
-                     struct told told)
+static bool asks_for(const struct ledger *ledger,
+                     const struct ledger_replay *replay, uint64_t position,
+                     struct model_delivery told)
 {
-    uint8_t kind = chronicle_likeness(chronicle, position)->kind;
+    uint8_t kind = ledger_message(ledger, position)->kind;
     return (replay->wanted >> told.state & 1u) != 0 &&
            (replay->kinds >> kind & 1u) != 0;
 }
 
-/* What waits may be opened, filtered or withdrawn behind the leader's look, which
- * leaves no time in the model. */
-static bool is_certain(const struct chronicle_replay *replay, struct told told,
+/* A waiting message may be opened, filtered or withdrawn after the leader's read, and the model
+ * records no time for that. */
+static bool is_certain(const struct ledger_replay *replay, struct model_delivery told,
                        uint64_t seen_ms)
 {
     return told.since_ms < seen_ms &&
-           (!replay->discards || told.state >= TOLD_AMBIGUOUS);
+           (!replay->discards || told.state >= MODEL_AMBIGUOUS);
 }
 
-/* Before the model hears of it, since it is about what was there before. */
-void chronicle_check_replay_step(struct world *world,
+/* Runs before the model applies the step, because it checks the previous state. */
+void ledger_check_replay_step(struct world *world,
                                  const struct command *command,
                                  const struct entry *entry, struct arena *arena)
 {
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     struct command_replay_step step;
     if (command_replay_step_decode(command->body, arena, &step) != 0)
         return;
-    const struct chronicle_replay *replay = replay_of(world, step.replay_id);
+    const struct ledger_replay *replay = replay_of(world, step.replay_id);
     const struct draft *draft = &replay->drafts[entry->term % DRAFTS_KEPT];
-    uint64_t seen_ms = chronicle_entry(chronicle, draft->seen)->clock_ms;
+    uint64_t seen_ms = ledger_entry(ledger, draft->seen)->clock_ms;
     uint32_t named = 0;
     if (draft->term != entry->term)
         oracle_violate(world,
@@ -106,11 +105,11 @@ void chronicle_check_replay_step(struct world *world,
     for (uint64_t p = step.from; p <= step.upto; p++) {
         bool taken = named < step.count && step.positions[named] == p;
         named += taken;
-        if (!chronicle_has(chronicle, replay->publisher_id, p))
+        if (!ledger_has(ledger, replay->publisher_id, p))
             continue;
-        struct told told = chronicle_told(chronicle, replay->publisher_id, p);
+        struct model_delivery told = ledger_delivery(ledger, replay->publisher_id, p);
         if (is_certain(replay, told, seen_ms) &&
-            taken != asks_for(chronicle, replay, p, told))
+            taken != asks_for(ledger, replay, p, told))
             oracle_violate(world, "replay %u %s position %lu (state %d)",
                            step.replay_id,
                            taken ? "is not for, and takes," : "leaves out",
@@ -118,7 +117,7 @@ void chronicle_check_replay_step(struct world *world,
     }
 }
 
-void chronicle_tell_replay_step(struct world *world,
+void ledger_record_replay_step(struct world *world,
                                 const struct command *command,
                                 const struct command_result *result,
                                 struct arena *arena)
@@ -126,9 +125,9 @@ void chronicle_tell_replay_step(struct world *world,
     struct command_replay_step step;
     if (command_replay_step_decode(command->body, arena, &step) != 0)
         return;
-    const struct chronicle_replay *replay = replay_of(world, step.replay_id);
+    const struct ledger_replay *replay = replay_of(world, step.replay_id);
     for (uint32_t i = 0; !replay->discards && i < step.count; i++)
-        chronicle_send_again(world, replay->publisher_id, step.positions[i]);
+        ledger_send_again(world, replay->publisher_id, step.positions[i]);
     world->result->totals.replay_steps++;
     if (replay->discards)
         world->result->totals.swept += result->count;

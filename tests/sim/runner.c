@@ -1,4 +1,4 @@
-#include "crew.h"
+#include "runner.h"
 
 #include "directory.h"
 
@@ -14,10 +14,10 @@
 
 enum { JOBS_MAX = 64, RED_SHOWN = 10, PROGRESS_SECONDS = 10 };
 
-/* What a worker tells; in shared memory, so that it outlives it. */
+/* A worker's results. They are in shared memory, so they survive its crash. */
 struct place {
     pid_t pid;
-    uint64_t seed; /* That it is at; 0: none. */
+    uint64_t seed; /* The seed that it runs; 0: none. */
     char directory[64];
     atomic_uint_fast64_t done;
     uint64_t hash;
@@ -38,7 +38,7 @@ static double now_seconds(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-unsigned crew_nodes(const struct crew_options *options, uint64_t seed)
+unsigned runner_nodes(const struct runner_options *options, uint64_t seed)
 {
     if (options->nodes != 0)
         return options->nodes;
@@ -47,7 +47,7 @@ unsigned crew_nodes(const struct crew_options *options, uint64_t seed)
     return seed % 3 == 0 ? 5 : 3;
 }
 
-bool crew_roams(const struct crew_options *options, uint64_t seed)
+bool runner_changes_members(const struct runner_options *options, uint64_t seed)
 {
     return options->members == MEMBERS_BY_SEED
                ? seed % 2 == 0
@@ -56,13 +56,13 @@ bool crew_roams(const struct crew_options *options, uint64_t seed)
 
 static void add_totals(struct sim_totals *sum, const struct sim_totals *more)
 {
-#define X(name, words) sum->name += more->name;
+#define X(name, text) sum->name += more->name;
     SIM_TOTALS(X)
 #undef X
 }
 
-static void tell_red(const struct crew_options *options, struct board *board,
-                     uint64_t seed, const char *words)
+static void report_violation(const struct runner_options *options, struct board *board,
+                     uint64_t seed, const char *text)
 {
     uint64_t number = atomic_fetch_add(&board->red, 1);
     if (options->first_red)
@@ -73,21 +73,21 @@ static void tell_red(const struct crew_options *options, struct board *board,
     bool well = options->mutant == MUTANT_NONE;
     printf("seed %" PRIu64 ": %s\n    %s --seed %" PRIu64 " --nodes %u "
            "--members %s%s%s --trace\n",
-           seed, words, options->command, seed, crew_nodes(options, seed),
-           crew_roams(options, seed) ? "change" : "stay",
+           seed, text, options->command, seed, runner_nodes(options, seed),
+           runner_changes_members(options, seed) ? "change" : "stay",
            well ? "" : " --mutant ", well ? "" : mutant);
     fflush(stdout);
 }
 
-static void run_one(const struct crew_options *options, struct board *board,
+static void run_one(const struct runner_options *options, struct board *board,
                     struct place *place, uint64_t seed)
 {
-    char words[400];
+    char text[400];
     struct sim_result result;
     const struct sim_options one = {
         .seed = seed,
-        .nodes = crew_nodes(options, seed),
-        .roams = crew_roams(options, seed),
+        .nodes = runner_nodes(options, seed),
+        .members_change = runner_changes_members(options, seed),
         .mutant = options->mutant,
         .directory = place->directory,
     };
@@ -100,15 +100,15 @@ static void run_one(const struct crew_options *options, struct board *board,
     add_totals(&place->totals, &result.totals);
     place->hash += result.hash;
     if (result.violation[0] != '\0') {
-        snprintf(words, sizeof words, "at %" PRIu64 " ms: %s",
+        snprintf(text, sizeof text, "at %" PRIu64 " ms: %s",
                  result.violation_ms, result.violation);
-        tell_red(options, board, seed, words);
+        report_violation(options, board, seed, text);
     }
     place->seed = 0;
     atomic_fetch_add(&place->done, 1);
 }
 
-static void work(const struct crew_options *options, struct board *board,
+static void work(const struct runner_options *options, struct board *board,
                  struct place *place)
 {
     uint64_t end = options->seeds == UINT64_MAX
@@ -122,7 +122,7 @@ static void work(const struct crew_options *options, struct board *board,
     }
 }
 
-static void start(const struct crew_options *options, struct board *board,
+static void start(const struct runner_options *options, struct board *board,
                   struct place *place)
 {
     fflush(stdout);
@@ -135,7 +135,7 @@ static void start(const struct crew_options *options, struct board *board,
         place->pid = pid;
         return;
     }
-    /* With a rule off an assertion may well end it: no cores, no words. */
+    /* A mutant may well hit an assertion: suppress core dumps and messages. */
     if (options->mutant != MUTANT_NONE && freopen("/dev/null", "w", stderr))
         setvbuf(stderr, NULL, _IONBF, 0);
     work(options, board, place);
@@ -143,27 +143,27 @@ static void start(const struct crew_options *options, struct board *board,
     _exit(0);
 }
 
-/* A worker has ended. True: it has died of its seed. */
-static bool take_leave(const struct crew_options *options, struct board *board,
+/* Handles a worker that has ended. Returns true if its seed has crashed it. */
+static bool reap_worker(const struct runner_options *options, struct board *board,
                        struct place *place, int status)
 {
-    char words[100];
+    char text[100];
     bool died = !WIFEXITED(status) || WEXITSTATUS(status) != 0;
     if (!died)
         return false;
     if (WIFSIGNALED(status))
-        snprintf(words, sizeof words, "the process died of signal %d (%s)",
+        snprintf(text, sizeof text, "the process died of signal %d (%s)",
                  WTERMSIG(status), strsignal(WTERMSIG(status)));
     else
-        snprintf(words, sizeof words, "the process ended with code %d",
+        snprintf(text, sizeof text, "the process ended with code %d",
                  WEXITSTATUS(status));
-    tell_red(options, board, place->seed, words);
+    report_violation(options, board, place->seed, text);
     directory_empty(place->directory);
     atomic_fetch_add(&place->done, 1);
     return true;
 }
 
-static uint64_t done_by_all(const struct crew_options *options,
+static uint64_t done_by_all(const struct runner_options *options,
                             const struct board *board)
 {
     uint64_t sum = 0;
@@ -180,8 +180,8 @@ static struct place *place_of(struct board *board, pid_t pid)
     return NULL;
 }
 
-/* Waits for all, watching the time. */
-static void watch(const struct crew_options *options, struct board *board)
+/* Waits for all workers, within the time limit. */
+static void watch(const struct runner_options *options, struct board *board)
 {
     const struct timespec nap = {.tv_nsec = 20 * 1000 * 1000};
     double began = now_seconds();
@@ -192,7 +192,7 @@ static void watch(const struct crew_options *options, struct board *board)
         double now = now_seconds();
         pid_t pid = waitpid(-1, &status, WNOHANG);
         struct place *place = pid > 0 ? place_of(board, pid) : NULL;
-        if (place != NULL && take_leave(options, board, place, status) &&
+        if (place != NULL && reap_worker(options, board, place, status) &&
             !atomic_load(&board->stop))
             start(options, board, place);
         else if (place != NULL)
@@ -210,7 +210,7 @@ static void watch(const struct crew_options *options, struct board *board)
     }
 }
 
-void crew_run(const struct crew_options *options, struct crew_report *ret)
+void runner_run(const struct runner_options *options, struct runner_report *ret)
 {
     struct board *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
                                MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -225,7 +225,7 @@ void crew_run(const struct crew_options *options, struct crew_report *ret)
         start(options, board, place);
     }
     watch(options, board);
-    *ret = (struct crew_report){.seeds = done_by_all(options, board),
+    *ret = (struct runner_report){.seeds = done_by_all(options, board),
                                 .red = atomic_load(&board->red)};
     for (unsigned i = 0; i < options->jobs; i++) {
         add_totals(&ret->totals, &board->places[i].totals);

@@ -1,27 +1,27 @@
-#include "retelling_inside.h"
+#include "model_internal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { BATCH_MAX = 64 };
 
-struct retelling *retelling_new(void)
+struct model *model_new(void)
 {
-    struct retelling *retelling = memory_new_zeroed(1, sizeof *retelling);
-    retelling->naive = naive_new(TWIST_NONE);
-    return retelling;
+    struct model *model = memory_new_zeroed(1, sizeof *model);
+    model->naive = naive_new(TWIST_NONE);
+    return model;
 }
 
-void retelling_free(struct retelling *retelling)
+void model_free(struct model *model)
 {
-    if (retelling == NULL)
+    if (model == NULL)
         return;
-    naive_free(retelling->naive);
-    arena_close(&retelling->arena);
-    free(retelling);
+    naive_free(model->naive);
+    arena_close(&model->arena);
+    free(model);
 }
 
-static struct command_result tell_messages(struct retelling *retelling,
+static struct command_result record_messages(struct model *model,
                                            const struct command *command,
                                            const struct command_result *result)
 {
@@ -31,24 +31,24 @@ static struct command_result tell_messages(struct retelling *retelling,
     if (result->code != 0 ||
         command_messages_decode(command->body, &count, &records) != 0 ||
         count > BATCH_MAX)
-        return *result; /* Refused, or a replay: nothing happens. */
+        return *result; /* It was refused or repeated, and changes nothing. */
     for (uint32_t i = 0; i < count; i++)
         if (message_next(&records, &messages[i]) != 0)
             return *result;
-    return naive_messages(retelling->naive, messages, count);
+    return naive_messages(model->naive, messages, count);
 }
 
-static struct command_result tell_publisher(struct retelling *retelling,
+static struct command_result record_publisher(struct model *model,
                                             const struct command *command)
 {
     struct command_publisher_create create;
     struct command_result broken = {.code = ERR_CORRUPT};
     return command_publisher_create_decode(command->body, &create) != 0
                ? broken
-               : naive_publisher_create(retelling->naive, &create);
+               : naive_publisher_create(model->naive, &create);
 }
 
-static struct command_result tell_topic(struct retelling *retelling,
+static struct command_result record_topic(struct model *model,
                                         const struct command *command)
 {
     struct topic_options options;
@@ -58,28 +58,28 @@ static struct command_result tell_topic(struct retelling *retelling,
         return broken;
     snprintf(name, sizeof name, "%.*s", (int)options.name.length,
              (const char *)options.name.data);
-    struct command_result result = naive_topic_create(retelling->naive, name);
+    struct command_result result = naive_topic_create(model->naive, name);
     if (result.code == 0)
-        retelling->naive->topics[result.id].retention_seconds =
+        model->naive->topics[result.id].retention_seconds =
             options.retention_seconds;
     return result;
 }
 
-static struct command_result tell_circuit(struct retelling *retelling,
+static struct command_result record_circuit(struct model *model,
                                           const struct command *command)
 {
     struct command_circuit circuit;
     struct command_result broken = {.code = ERR_CORRUPT};
     return command_circuit_decode(command->body, &circuit) != 0
                ? broken
-               : naive_circuit(retelling->naive, &circuit);
+               : naive_circuit(model->naive, &circuit);
 }
 
-static struct command_result tell_delivery(struct retelling *retelling,
+static struct command_result record_delivery(struct model *model,
                                            const struct command *command)
 {
-    struct naive *naive = retelling->naive;
-    struct arena *arena = &retelling->arena;
+    struct naive *naive = model->naive;
+    struct arena *arena = &model->arena;
     struct command_result broken = {.code = ERR_CORRUPT};
     struct command_grant grant;
     struct command_unpark unpark;
@@ -103,11 +103,11 @@ static struct command_result tell_delivery(struct retelling *retelling,
                                            : naive_withdraw(naive, &list);
 }
 
-static struct command_result tell_edit(struct retelling *retelling,
+static struct command_result record_edit(struct model *model,
                                        const struct command *command,
                                        const struct command_result *result)
 {
-    struct naive *naive = retelling->naive;
+    struct naive *naive = model->naive;
     struct command_publisher_update update;
     struct command_pause pause;
     struct command_topic_update topic;
@@ -116,7 +116,7 @@ static struct command_result tell_edit(struct retelling *retelling,
     uint32_t id;
     switch (command->type) {
     case COMMAND_TOPIC_CREATE:
-        return tell_topic(retelling, command);
+        return record_topic(model, command);
     case COMMAND_TOPIC_UPDATE:
         if (command_topic_update_decode(command->body, &topic) == 0)
             return naive_topic_update(naive, &topic);
@@ -130,7 +130,7 @@ static struct command_result tell_edit(struct retelling *retelling,
             return naive_expire(naive, &expire);
         break;
     case COMMAND_PUBLISHER_CREATE:
-        return tell_publisher(retelling, command);
+        return record_publisher(model, command);
     case COMMAND_PUBLISHER_UPDATE:
         if (command_publisher_update_decode(command->body, &update) == 0)
             return naive_publisher_update(naive, &update);
@@ -149,10 +149,10 @@ static struct command_result tell_edit(struct retelling *retelling,
     return *result;
 }
 
-static struct command_result tell_decision(struct retelling *retelling,
+static struct command_result record_decision(struct model *model,
                                            const struct command *command)
 {
-    struct naive *naive = retelling->naive;
+    struct naive *naive = model->naive;
     struct command_decision decision;
     struct command_decision_step step;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -167,10 +167,10 @@ static struct command_result tell_decision(struct retelling *retelling,
                : naive_decision_step(naive, discard, &step);
 }
 
-static struct command_result tell_replay(struct retelling *retelling,
+static struct command_result record_replay(struct model *model,
                                          const struct command *command)
 {
-    struct naive *naive = retelling->naive;
+    struct naive *naive = model->naive;
     struct command_replay_start start;
     struct command_replay_step step;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -180,7 +180,7 @@ static struct command_result tell_replay(struct retelling *retelling,
                    ? broken
                    : naive_replay_start(naive, &start);
     if (command->type == COMMAND_REPLAY_STEP)
-        return command_replay_step_decode(command->body, &retelling->arena,
+        return command_replay_step_decode(command->body, &model->arena,
                                           &step) != 0
                    ? broken
                    : naive_replay_step(naive, &step);
@@ -189,62 +189,62 @@ static struct command_result tell_replay(struct retelling *retelling,
                : naive_replay_cancel(naive, id);
 }
 
-static struct command_result tell_release(struct retelling *retelling,
+static struct command_result record_release(struct model *model,
                                           const struct command *command)
 {
     struct command_release release;
     struct command_result broken = {.code = ERR_CORRUPT};
     return command_release_decode(command->body, &release) != 0
                ? broken
-               : naive_release(retelling->naive, &release);
+               : naive_release(model->naive, &release);
 }
 
-static struct command_result tell(struct retelling *retelling,
+static struct command_result tell(struct model *model,
                                   const struct command *command,
                                   const struct command_result *result)
 {
     uint32_t id;
     switch (command->type) {
     case COMMAND_CIRCUIT:
-        return tell_circuit(retelling, command);
+        return record_circuit(model, command);
     case COMMAND_MESSAGES:
-        return tell_messages(retelling, command, result);
+        return record_messages(model, command, result);
     case COMMAND_RELEASE:
-        return tell_release(retelling, command);
+        return record_release(model, command);
     case COMMAND_GRANT:
     case COMMAND_UNPARK:
     case COMMAND_OUTCOMES:
     case COMMAND_INTENT:
     case COMMAND_WITHDRAW:
-        return tell_delivery(retelling, command);
+        return record_delivery(model, command);
     case COMMAND_TAKEOVER:
         if (command_id_decode(command->body, &id) == 0)
-            return naive_takeover(retelling->naive, id);
+            return naive_takeover(model->naive, id);
         break;
     case COMMAND_RETRY:
     case COMMAND_DISCARD:
     case COMMAND_RETRY_STEP:
     case COMMAND_DISCARD_STEP:
-        return tell_decision(retelling, command);
+        return record_decision(model, command);
     case COMMAND_REPLAY_START:
     case COMMAND_REPLAY_STEP:
     case COMMAND_REPLAY_CANCEL:
-        return tell_replay(retelling, command);
+        return record_replay(model, command);
     default:
-        return tell_edit(retelling, command, result);
+        return record_edit(model, command, result);
     }
     return *result;
 }
 
-bool retelling_tell(struct retelling *retelling, const struct command *command,
+bool model_apply(struct model *model, const struct command *command,
                     const struct command_result *result)
 {
-    naive_tick(retelling->naive, command->time_ms);
-    struct command_result mine = tell(retelling, command, result);
-    arena_close(&retelling->arena);
+    naive_tick(model->naive, command->time_ms);
+    struct command_result mine = tell(model, command, result);
+    arena_close(&model->arena);
     if (mine.code != result->code)
         return false;
-    /* Of a circuit, a purge and their like nobody reads more than the code. */
+    /* For circuits, purges and the like, only the result's code matters. */
     bool counts =
         command->type == COMMAND_MESSAGES || command->type == COMMAND_RELEASE ||
         command->type == COMMAND_EXPIRE || command->type >= COMMAND_GRANT;

@@ -1,61 +1,61 @@
-#include "chronicle.h"
+#include "ledger.h"
 
 #include "base/memory.h"
-#include "chronicle_inside.h"
+#include "ledger_internal.h"
 #include "trace.h"
 
 #include <stdlib.h>
 
-struct chronicle *chronicle_new(void)
+struct ledger *ledger_new(void)
 {
-    struct chronicle *chronicle = memory_new_zeroed(1, sizeof *chronicle);
-    chronicle->retelling = retelling_new();
-    chronicle->tracks =
-        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *chronicle->tracks);
-    chronicle->drafts =
-        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *chronicle->drafts);
-    return chronicle;
+    struct ledger *ledger = memory_new_zeroed(1, sizeof *ledger);
+    ledger->model = model_new();
+    ledger->tracks =
+        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->tracks);
+    ledger->drafts =
+        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->drafts);
+    return ledger;
 }
 
-void chronicle_free(struct chronicle *chronicle)
+void ledger_free(struct ledger *ledger)
 {
-    retelling_free(chronicle->retelling);
-    free(chronicle->entries);
-    free(chronicle->tracks);
-    free(chronicle->drafts);
-    free(chronicle);
+    model_free(ledger->model);
+    free(ledger->entries);
+    free(ledger->tracks);
+    free(ledger->drafts);
+    free(ledger);
 }
 
-struct chronicle_entry *chronicle_entry(struct chronicle *chronicle,
+struct ledger_entry *ledger_entry(struct ledger *ledger,
                                         uint64_t index)
 {
-    if (index >= chronicle->capacity) {
+    if (index >= ledger->capacity) {
         uint64_t capacity = (index + 128) * 2;
-        chronicle->entries = memory_resize(
-            chronicle->entries, capacity * sizeof *chronicle->entries);
-        memset(chronicle->entries + chronicle->capacity, 0,
-               (capacity - chronicle->capacity) * sizeof *chronicle->entries);
-        chronicle->capacity = capacity;
+        ledger->entries = memory_resize(
+            ledger->entries, capacity * sizeof *ledger->entries);
+        memset(ledger->entries + ledger->capacity, 0,
+               (capacity - ledger->capacity) * sizeof *ledger->entries);
+        ledger->capacity = capacity;
     }
-    return &chronicle->entries[index];
+    return &ledger->entries[index];
 }
 
 /* ---- Messages ---- */
 
-/* A message takes the next position. */
+/* Gives a message the next position. */
 static void take_position(struct world *world, uint64_t id, uint64_t position,
                           uint32_t topic_id)
 {
-    struct chronicle *chronicle = world->chronicle;
-    chronicle->position = position;
-    chronicle->topic_of[position] = topic_id;
-    chronicle->token_at[position] = chronicle->token_of[id];
+    struct ledger *ledger = world->ledger;
+    ledger->position = position;
+    ledger->topic_of[position] = topic_id;
+    ledger->token_at[position] = ledger->token_of[id];
 }
 
-static void tell_messages(struct world *world, const struct command *command,
+static void record_messages(struct world *world, const struct command *command,
                           const struct command_result *result)
 {
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     uint32_t count;
     struct slice records;
     struct message message;
@@ -65,18 +65,18 @@ static void tell_messages(struct world *world, const struct command *command,
          i++) {
         uint64_t id = result->id + i;
         uint64_t token = token_of_payload(message.payload);
-        struct chronicle_token *known = &chronicle->tokens[token];
-        if (id != chronicle->position + 1 || id > POSITIONS_MAX) {
+        struct ledger_token *known = &ledger->tokens[token];
+        if (id != ledger->position + 1 || id > POSITIONS_MAX) {
             oracle_violate(world, "id %lu after %lu", (unsigned long)id,
-                           (unsigned long)chronicle->position);
+                           (unsigned long)ledger->position);
             return;
         }
-        chronicle->position = id;
-        chronicle->token_of[id] = token;
-        chronicle->received_ms[id] = result->time_ms;
+        ledger->position = id;
+        ledger->token_of[id] = token;
+        ledger->received_ms[id] = result->time_ms;
         if (message.schedule_ms <= result->time_ms)
             take_position(world, id, id, message.topic_id);
-        /* A key ends with its topic. */
+        /* An idempotency key ends with its topic. */
         if (known->stored++ > 0 && known->keyed &&
             known->stored_topic_id == message.topic_id)
             oracle_violate(world, "token %lu has a key and is stored twice",
@@ -87,23 +87,23 @@ static void tell_messages(struct world *world, const struct command *command,
     }
 }
 
-/* A scheduled message takes the next position. What the naive model says of who
- * stands where is what all stores must say. */
+/* Gives a scheduled message the next position. All stores must agree with the naive model on
+ * that. */
 static bool leave_schedule(struct world *world, uint64_t position,
                            uint32_t topic_id)
 {
-    struct chronicle *chronicle = world->chronicle;
-    if (position != chronicle->position + 1 || position > POSITIONS_MAX) {
+    struct ledger *ledger = world->ledger;
+    if (position != ledger->position + 1 || position > POSITIONS_MAX) {
         oracle_violate(world, "position %lu after %lu", (unsigned long)position,
-                       (unsigned long)chronicle->position);
+                       (unsigned long)ledger->position);
         return false;
     }
-    take_position(world, retelling_id_at(chronicle->retelling, position),
+    take_position(world, model_id_at(ledger->model, position),
                   position, topic_id);
     return true;
 }
 
-static void tell_release(struct world *world,
+static void record_release(struct world *world,
                          const struct command_result *result)
 {
     for (uint32_t i = 0; i < result->count; i++) {
@@ -114,7 +114,7 @@ static void tell_release(struct world *world,
     }
 }
 
-static void tell_discard(struct world *world,
+static void record_discard(struct world *world,
                          const struct command_result *result)
 {
     if (result->position == 0)
@@ -123,49 +123,49 @@ static void tell_discard(struct world *world,
     world->result->totals.unscheduled++;
 }
 
-const struct likeness *chronicle_likeness(const struct chronicle *chronicle,
+const struct message_spec *ledger_message(const struct ledger *ledger,
                                           uint64_t position)
 {
-    return &chronicle->tokens[chronicle->token_at[position]].likeness;
+    return &ledger->tokens[ledger->token_at[position]].message_spec;
 }
 
 /* ---- Commands ---- */
 
-static void tell_takeover(struct world *world, uint64_t term, uint64_t index)
+static void record_takeover(struct world *world, uint64_t term, uint64_t index)
 {
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     uint64_t found = 0;
     uint64_t fresh = 0;
-    for (uint32_t id = 1; id <= chronicle->publisher_count; id++) {
-        struct chronicle_publisher *publisher = &chronicle->publishers[id];
+    for (uint32_t id = 1; id <= ledger->publisher_count; id++) {
+        struct ledger_publisher *publisher = &ledger->publishers[id];
         publisher->unanswered = 0;
         publisher->answered = false;
-        for (uint64_t p = 1; publisher->exists && p <= chronicle->position;
+        for (uint64_t p = 1; publisher->exists && p <= ledger->position;
              p++) {
-            struct track *track = &chronicle->tracks[id][p];
+            struct track *track = &ledger->tracks[id][p];
             track->doubtful |= track->undecided;
             if (!track->open)
                 continue;
             found++;
             fresh += !track->taken_over;
             track->taken_over = true;
-            track->open = chronicle_told(chronicle, id, p).state == TOLD_OPEN;
+            track->open = ledger_delivery(ledger, id, p).state == MODEL_OPEN;
             publisher->open -= !track->open;
         }
     }
-    /* What was in doubt already may have stayed so, unread. A leader whose
-     * first try to give leadership away failed begins anew in its term: what it
-     * had open then is in doubt, though its next try may have begun. */
-    bool own = term == chronicle->drained_term;
-    if (fresh > 0 && !own && chronicle->drained_term != 0 &&
-        chronicle->takeover_term == chronicle->drained_term)
+    /* Deliveries that were already in doubt may have stayed so. A leader whose first transfer
+     * failed takes over again in its own term: what it had open is in doubt, though its next
+     * transfer may have begun. */
+    bool own = term == ledger->drained_term;
+    if (fresh > 0 && !own && ledger->drained_term != 0 &&
+        ledger->takeover_term == ledger->drained_term)
         oracle_violate(world,
                        "%lu positions are open after a handover that had "
                        "drained",
                        (unsigned long)fresh);
-    chronicle->drained_term = 0;
-    chronicle->takeover_term = term;
-    chronicle->takeover_index = index;
+    ledger->drained_term = 0;
+    ledger->takeover_term = term;
+    ledger->takeover_index = index;
     world->result->totals.takeovers++;
     world->result->totals.doubted += found;
 }
@@ -177,31 +177,30 @@ static void tell(struct world *world, const struct command *command,
     trace(world, TRACE_COMMAND, entry->index, command->type,
           (uint64_t)(uint32_t)result->code, result->id);
     if (command->type == COMMAND_REPLAY_STEP && result->code == 0)
-        chronicle_check_replay_step(world, command, entry, arena);
-    if (!retelling_tell(world->chronicle->retelling, command, result))
+        ledger_check_replay_step(world, command, entry, arena);
+    if (!model_apply(world->ledger->model, command, result))
         oracle_violate(world,
-                       "entry %lu: command %u ends otherwise in the "
-                       "naive model than with %d",
+                       "entry %lu: command %u has another result in the naive model than %d",
                        (unsigned long)entry->index, command->type,
                        result->code);
     if (result->code != 0)
         return;
     switch (command->type) {
     case COMMAND_MESSAGES:
-        tell_messages(world, command, result);
+        record_messages(world, command, result);
         break;
     case COMMAND_RELEASE:
-        tell_release(world, result);
+        record_release(world, result);
         break;
     case COMMAND_DISCARD:
-        tell_discard(world, result);
+        record_discard(world, result);
         break;
     case COMMAND_TAKEOVER:
-        tell_takeover(world, entry->term, entry->index);
+        record_takeover(world, entry->term, entry->index);
         break;
     default:
-        if (!chronicle_tell_topic(world, command, result, entry->index))
-            chronicle_tell_delivery(world, command, result, entry, arena);
+        if (!ledger_record_topic(world, command, result, entry->index))
+            ledger_record_delivery(world, command, result, entry, arena);
         break;
     }
 }
@@ -222,38 +221,38 @@ static uint64_t hash_results(const struct command_result *results,
     return hash;
 }
 
-/* A counter that drifts is caught at the entry that moved it. */
+/* Catches a wrong counter at the entry that changed it. */
 static void check_counters(struct node *node, uint64_t index)
 {
-    char words[200];
-    if (!retelling_counts(node->world->chronicle->retelling, node->store, words,
-                          sizeof words))
-        oracle_violate(node->world, "node %u, behind entry %lu: %s", node->id,
-                       (unsigned long)index, words);
+    char text[200];
+    if (!model_counts(node->world->ledger->model, node->store, text,
+                          sizeof text))
+        oracle_violate(node->world, "node %u, after entry %lu: %s", node->id,
+                       (unsigned long)index, text);
 }
 
-void chronicle_check_state(struct chronicle *chronicle, struct node *node)
+void ledger_check_state(struct ledger *ledger, struct node *node)
 {
     uint64_t index = store_applied_index(node->store);
-    struct chronicle_entry *known = chronicle_entry(chronicle, index);
+    struct ledger_entry *known = ledger_entry(ledger, index);
     struct state_hash state = store_state_hash(node->store);
     if (!store_hash_known(node->store))
         return;
     if (known->hash_known &&
         (known->hash.low != state.low || known->hash.high != state.high))
-        oracle_violate(node->world, "node %u: another state behind entry %lu",
+        oracle_violate(node->world, "node %u: another state after entry %lu",
                        node->id, (unsigned long)index);
     known->hash_known = true;
     known->hash = state;
 }
 
-void chronicle_applied(struct chronicle *chronicle, struct node *node,
+void ledger_applied(struct ledger *ledger, struct node *node,
                        const struct entry *entry,
                        const struct command_result *results, uint32_t count)
 {
-    chronicle_check_state(chronicle, node);
+    ledger_check_state(ledger, node);
     struct world *world = node->world;
-    struct chronicle_entry *known = chronicle_entry(chronicle, entry->index);
+    struct ledger_entry *known = ledger_entry(ledger, entry->index);
     uint64_t hash = hash_results(results, count);
     if (known->results != 0) {
         if (known->results != hash)
@@ -261,12 +260,12 @@ void chronicle_applied(struct chronicle *chronicle, struct node *node,
                            node->id, (unsigned long)entry->index);
         return;
     }
-    if (entry->index <= chronicle->index)
+    if (entry->index <= ledger->index)
         oracle_violate(world, "node %u applies entry %lu late", node->id,
                        (unsigned long)entry->index);
     known->results = hash;
     known->clock_ms = count > 0 ? results[count - 1].time_ms : 0;
-    chronicle->index = entry->index;
+    ledger->index = entry->index;
     struct slice rest = entry->payload;
     struct arena arena = {0};
     struct command command;

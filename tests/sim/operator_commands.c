@@ -1,5 +1,4 @@
-/* How the operator says what it wants: as commands, encoded where they arrive.
- */
+/* Encodes the operator's actions as commands, at the node that receives them. */
 #include "operator.h"
 
 #include "storage/model/feature_level.h"
@@ -19,9 +18,9 @@ static void encode_topic(struct node *node, const struct client *client,
                     .retention_seconds = client->retention_seconds}};
     const struct command_topic_delete deletion = {.topic_id = topic_id,
                                                   .force = client->force};
-    if (client->deed == DEED_TOPIC)
+    if (client->action == ACTION_TOPIC)
         command_topic_create_encode(out, node_wall_ms(node), &update.options);
-    else if (client->deed == DEED_UPDATE_TOPIC)
+    else if (client->action == ACTION_UPDATE_TOPIC)
         command_topic_update_encode(out, node_wall_ms(node), &update);
     else
         command_topic_delete_encode(out, node_wall_ms(node), &deletion);
@@ -31,16 +30,16 @@ static void encode_publisher(struct node *node, const struct client *client,
                              uint32_t topic_id, struct encoder *out)
 {
     char target[24];
-    const struct wish *wish = &node->world->clients.wishes[client->publisher];
+    const struct publisher_spec *publisher_spec = &node->world->clients.specs[client->publisher];
     struct publisher_options options =
-        wish_options(wish, client->publisher, target);
+        spec_options(publisher_spec, client->publisher, target);
     const struct command_publisher_create create = {
         .topic_id = topic_id,
         .from_now = client->publisher > OPERATOR_EARLY,
         .options = options};
     const struct command_publisher_update update = {
         .publisher_id = client->publisher, .options = options};
-    if (client->deed == DEED_PUBLISHER)
+    if (client->action == ACTION_PUBLISHER)
         command_publisher_create_encode(out, node_wall_ms(node), &create);
     else
         command_publisher_update_encode(out, node_wall_ms(node), &update);
@@ -55,19 +54,19 @@ static void encode_decision(struct node *node, const struct client *client,
                                               .state = client->state,
                                               .upto = UINT64_MAX,
                                               .rows_max = DECISION_ROWS_MAX};
-    if (client->deed == DEED_RETRY || client->deed == DEED_DISCARD)
+    if (client->action == ACTION_RETRY || client->action == ACTION_DISCARD)
         command_decision_encode(
-            out, client->deed == DEED_RETRY ? COMMAND_RETRY : COMMAND_DISCARD,
+            out, client->action == ACTION_RETRY ? COMMAND_RETRY : COMMAND_DISCARD,
             node_wall_ms(node), &one);
     else
         command_decision_step_encode(out,
-                                     client->deed == DEED_RETRY_ALL
+                                     client->action == ACTION_RETRY_ALL
                                          ? COMMAND_RETRY_STEP
                                          : COMMAND_DISCARD_STEP,
                                      node_wall_ms(node), &all);
 }
 
-/* Of the four states that can be discarded, one that depends on the drawn one. */
+/* Picks one of the four states that can be discarded, from the drawn one. */
 static uint32_t discarded_states(const struct client *client)
 {
     return client->any_state ? 0
@@ -97,42 +96,42 @@ static void encode_replay(struct node *node, const struct client *client,
 void operator_encode(struct node *node, const struct client *client,
                      uint32_t topic_id, struct encoder *out)
 {
-    bool pauses = client->deed == DEED_PAUSE;
+    bool pauses = client->action == ACTION_PAUSE;
     const struct command_pause pause = {.publisher_id = client->publisher,
                                         .paused = pauses,
                                         .reason =
                                             slice_text(pauses ? "test" : "")};
-    switch (client->deed) {
-    case DEED_NONE:
-    case DEED_PUBLISH:
+    switch (client->action) {
+    case ACTION_NONE:
+    case ACTION_PUBLISH:
         break;
-    case DEED_TOPIC:
-    case DEED_UPDATE_TOPIC:
-    case DEED_DELETE_TOPIC:
+    case ACTION_TOPIC:
+    case ACTION_UPDATE_TOPIC:
+    case ACTION_DELETE_TOPIC:
         encode_topic(node, client, topic_id, out);
         break;
-    case DEED_PUBLISHER:
-    case DEED_UPDATE:
+    case ACTION_PUBLISHER:
+    case ACTION_UPDATE:
         encode_publisher(node, client, topic_id, out);
         break;
-    case DEED_PAUSE:
-    case DEED_RESUME:
+    case ACTION_PAUSE:
+    case ACTION_RESUME:
         command_pause_encode(out, node_wall_ms(node), &pause);
         break;
-    case DEED_DELETE:
+    case ACTION_DELETE:
         command_id_encode(out, COMMAND_PUBLISHER_DELETE, node_wall_ms(node),
                           client->publisher);
         break;
-    case DEED_RETRY:
-    case DEED_DISCARD:
-    case DEED_RETRY_ALL:
-    case DEED_DISCARD_ALL:
+    case ACTION_RETRY:
+    case ACTION_DISCARD:
+    case ACTION_RETRY_ALL:
+    case ACTION_DISCARD_ALL:
         encode_decision(node, client, out);
         break;
-    case DEED_REPLAY:
+    case ACTION_REPLAY:
         encode_replay(node, client, out);
         break;
-    case DEED_CANCEL:
+    case ACTION_CANCEL:
         command_id_encode(out, COMMAND_REPLAY_CANCEL, node_wall_ms(node),
                           client->replay);
         break;

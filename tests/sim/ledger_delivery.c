@@ -1,14 +1,14 @@
-/* What comes of deliveries, and what people do with them and with publishers:
- * budgets of attempts, and what an outage may cost. */
-#include "chronicle_inside.h"
+/* Checks outcomes, and an operator's changes to deliveries and publishers: attempt limits, and
+ * what an outage may cost. */
+#include "ledger_internal.h"
 #include "src/delivery/breaker.h"
 
 enum { HOLDS_IN_A_ROW = 10 };
 
 /* ---- Outcomes ---- */
 
-static bool ever(const struct chronicle_publisher *publisher,
-                 bool (*holds)(const struct terms *terms, uint64_t value),
+static bool ever(const struct ledger_publisher *publisher,
+                 bool (*holds)(const struct options_version *options_version, uint64_t value),
                  uint64_t value)
 {
     for (uint32_t i = 0; i < publisher->version_count; i++)
@@ -17,31 +17,31 @@ static bool ever(const struct chronicle_publisher *publisher,
     return false;
 }
 
-static bool allows_attempts(const struct terms *terms, uint64_t used)
+static bool allows_attempts(const struct options_version *options_version, uint64_t used)
 {
-    return terms->max_attempts <= used;
+    return options_version->max_attempts <= used;
 }
 
-static bool expires_by(const struct terms *terms, uint64_t age_ms)
+static bool expires_by(const struct options_version *options_version, uint64_t age_ms)
 {
-    return terms->expire_ms != 0 && terms->expire_ms <= age_ms;
+    return options_version->expire_ms != 0 && options_version->expire_ms <= age_ms;
 }
 
-static bool gives_up(const struct terms *terms, uint64_t value)
+static bool gives_up(const struct options_version *options_version, uint64_t value)
 {
     (void)value;
-    return terms->on_poison != POISON_BLOCK;
+    return options_version->on_poison != POISON_BLOCK;
 }
 
-/* Dead only when its attempts are spent, or its time is over. */
+/* A delivery may die only if its attempts are spent or it has expired. */
 static void check_dead(struct world *world, uint32_t id,
                        const struct outcome *outcome)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    const struct chronicle_publisher *publisher = &chronicle->publishers[id];
+    const struct ledger *ledger = world->ledger;
+    const struct ledger_publisher *publisher = &ledger->publishers[id];
     uint64_t position = outcome->position;
-    struct told told = chronicle_told(chronicle, id, position);
-    uint64_t since = retelling_due_ms(chronicle->retelling, position);
+    struct model_delivery told = ledger_delivery(ledger, id, position);
+    uint64_t since = model_due_ms(ledger->model, position);
     uint64_t at_ms = outcome->attempt.started_ms;
     bool expired = outcome->attempt.class == ATTEMPT_EXPIRED;
     world->result->totals.dead++;
@@ -60,12 +60,12 @@ static void check_dead(struct world *world, uint32_t id,
                        id, (unsigned long)position);
 }
 
-/* The backlog burns no attempts in an outage: of failures in a row that got no
- * answer at most five count. What is ambiguous is not tried again. */
+/* An outage must not use up the backlog's attempts: at most five consecutive failures without
+ * an answer count. An ambiguous delivery is not retried. */
 static void check_count(struct world *world, uint32_t id,
                         const struct outcome *outcome)
 {
-    struct chronicle_publisher *publisher = &world->chronicle->publishers[id];
+    struct ledger_publisher *publisher = &world->ledger->publishers[id];
     bool answered = outcome->attempt.status != 0;
     if (outcome->uncounted && answered && !outcome->held)
         oracle_violate(world,
@@ -85,13 +85,13 @@ static void check_count(struct world *world, uint32_t id,
     }
 }
 
-static void tell_outcome(struct world *world, uint32_t id,
+static void record_outcome(struct world *world, uint32_t id,
                          const struct outcome *outcome)
 {
     struct track *track = track_of(world, id, outcome->position);
-    struct told told = chronicle_told(world->chronicle, id, outcome->position);
+    struct model_delivery told = ledger_delivery(world->ledger, id, outcome->position);
     if (!track->open)
-        return; /* Somebody else has decided it. */
+        return; /* It was settled otherwise. */
     track->delivered = outcome->state == DELIVERY_DELIVERED;
     if (track->delivered && (track->taken == 0 || track->reached == 0))
         oracle_violate(world,
@@ -111,45 +111,45 @@ static void tell_outcome(struct world *world, uint32_t id,
     if (outcome->state == DELIVERY_DEAD)
         check_dead(world, id, outcome);
     check_count(world, id, outcome);
-    chronicle_close_track(world, id, outcome->position);
+    ledger_close_track(world, id, outcome->position);
     track->undecided = false;
     world->result->totals.deliveries += outcome->state == DELIVERY_DELIVERED;
     world->result->totals.ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
     world->result->totals.uncounted += outcome->uncounted;
 }
 
-static void tell_outcomes(struct world *world, const struct command *command,
+static void record_outcomes(struct world *world, const struct command *command,
                           struct arena *arena)
 {
     struct command_outcomes outcomes;
     if (command_outcomes_decode(command->body, arena, &outcomes) != 0)
         return;
-    /* A command does not tell in which order its results came: a success among them ends
-     * the row of failures, wherever it stands. */
+    /* A command does not keep the order of its results, so a success anywhere in it ends the
+     * series of failures. */
     bool succeeded = false;
     for (uint32_t i = 0; i < outcomes.count; i++)
         succeeded |= outcomes.outcomes[i].state == DELIVERY_DELIVERED;
     for (uint32_t i = 0; i < outcomes.count; i++) {
         uint32_t id = outcomes.publisher_id;
         if (succeeded)
-            world->chronicle->publishers[id].unanswered = 0;
-        tell_outcome(world, id, &outcomes.outcomes[i]);
+            world->ledger->publishers[id].unanswered = 0;
+        record_outcome(world, id, &outcomes.outcomes[i]);
         if (succeeded)
-            world->chronicle->publishers[id].unanswered = 0;
+            world->ledger->publishers[id].unanswered = 0;
     }
 }
 
 /* ---- Publishers ---- */
 
-static void add_terms(struct world *world,
-                      struct chronicle_publisher *publisher, uint64_t index,
+static void add_version(struct world *world,
+                      struct ledger_publisher *publisher, uint64_t index,
                       const struct publisher_options *options)
 {
     if (publisher->version_count == VERSIONS_MAX) {
         oracle_violate(world, "a publisher has changed too often");
         return;
     }
-    publisher->versions[publisher->version_count++] = (struct terms){
+    publisher->versions[publisher->version_count++] = (struct options_version){
         .index = index,
         .target = key_hash(options->target),
         .kinds = filter_kinds(options->filter),
@@ -163,68 +163,68 @@ static void add_terms(struct world *world,
     };
 }
 
-static void tell_create(struct world *world, const struct command *command,
+static void record_create(struct world *world, const struct command *command,
                         const struct command_result *result, uint64_t index)
 {
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     struct command_publisher_create create;
     if (command_publisher_create_decode(command->body, &create) != 0)
         return;
-    struct chronicle_publisher *publisher = &chronicle->publishers[result->id];
-    chronicle->publisher_count = (uint32_t)result->id;
-    *publisher = (struct chronicle_publisher){
+    struct ledger_publisher *publisher = &ledger->publishers[result->id];
+    ledger->publisher_count = (uint32_t)result->id;
+    *publisher = (struct ledger_publisher){
         .exists = true,
         .paused = create.paused,
         .topic_id = create.topic_id,
         .start = result->position,
     };
-    add_terms(world, publisher, index, &create.options);
+    add_version(world, publisher, index, &create.options);
 }
 
-/* Another target begins with a clean slate. */
-static void tell_update(struct world *world, const struct command *command,
+/* A new target starts without failures. */
+static void record_update(struct world *world, const struct command *command,
                         uint64_t index)
 {
     struct command_publisher_update update;
     if (command_publisher_update_decode(command->body, &update) != 0)
         return;
-    struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[update.publisher_id];
-    add_terms(world, publisher, index, &update.options);
+    struct ledger_publisher *publisher =
+        &world->ledger->publishers[update.publisher_id];
+    add_version(world, publisher, index, &update.options);
     publisher->unanswered = -(int32_t)publisher->open;
     publisher->answered = false;
     publisher->held_until_ms = 0;
     world->result->totals.updates++;
 }
 
-static void tell_pause(struct world *world, const struct command *command,
+static void record_pause(struct world *world, const struct command *command,
                        uint64_t index)
 {
     struct command_pause pause;
     if (command_pause_decode(command->body, &pause) != 0)
         return;
-    struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[pause.publisher_id];
+    struct ledger_publisher *publisher =
+        &world->ledger->publishers[pause.publisher_id];
     publisher->paused = pause.paused;
     publisher->stopped_index = index;
 }
 
-static void tell_delete(struct world *world, const struct command *command,
+static void record_delete(struct world *world, const struct command *command,
                         uint64_t index)
 {
     uint32_t id;
     if (command_id_decode(command->body, &id) == 0)
-        chronicle_delete_publisher(world, id, index);
+        ledger_delete_publisher(world, id, index);
 }
 
-static void tell_circuit(struct world *world, const struct command *command,
+static void record_circuit(struct world *world, const struct command *command,
                          const struct entry *entry)
 {
     struct command_circuit circuit;
     if (command_circuit_decode(command->body, &circuit) != 0)
         return;
-    struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[circuit.publisher_id];
+    struct ledger_publisher *publisher =
+        &world->ledger->publishers[circuit.publisher_id];
     publisher->held_until_ms = circuit.throttled_until_ms;
     publisher->held_term = entry->term;
     world->result->totals.circuits += circuit.circuit.state == CIRCUIT_OPEN;
@@ -232,12 +232,12 @@ static void tell_circuit(struct world *world, const struct command *command,
 
 /* ---- Decisions ---- */
 
-void chronicle_send_again(struct world *world, uint32_t id, uint64_t position)
+void ledger_send_again(struct world *world, uint32_t id, uint64_t position)
 {
-    if (!chronicle_has(world->chronicle, id, position))
+    if (!ledger_has(world->ledger, id, position))
         return;
-    struct told told = chronicle_told(world->chronicle, id, position);
-    if (told.state != TOLD_WAITING || told.used != 0)
+    struct model_delivery told = ledger_delivery(world->ledger, id, position);
+    if (told.state != MODEL_WAITING || told.used != 0)
         return;
     struct track *track = track_of(world, id, position);
     track->reached = 0;
@@ -247,78 +247,78 @@ void chronicle_send_again(struct world *world, uint32_t id, uint64_t position)
     world->result->totals.decided++;
 }
 
-/* Its position is one of all: the model knows it by its id. */
-static void tell_retry(struct world *world, const struct command *command)
+/* The model knows the message by its id, not by its position. */
+static void record_retry(struct world *world, const struct command *command)
 {
-    struct chronicle *chronicle = world->chronicle;
+    struct ledger *ledger = world->ledger;
     struct command_decision decision;
     if (command_decision_decode(command->body, &decision) != 0)
         return;
-    for (uint64_t p = 1; p <= chronicle->position; p++) {
-        if (retelling_id_at(chronicle->retelling, p) != decision.message_id)
+    for (uint64_t p = 1; p <= ledger->position; p++) {
+        if (model_id_at(ledger->model, p) != decision.message_id)
             continue;
-        for (uint32_t id = 1; id <= chronicle->publisher_count; id++)
+        for (uint32_t id = 1; id <= ledger->publisher_count; id++)
             if (decision.publisher_id == 0 || decision.publisher_id == id)
-                chronicle_send_again(world, id, p);
+                ledger_send_again(world, id, p);
     }
 }
 
-static void tell_retry_step(struct world *world, const struct command *command)
+static void record_retry_step(struct world *world, const struct command *command)
 {
     struct command_decision_step step;
     if (command_decision_step_decode(command->body, &step) != 0)
         return;
     for (uint64_t p = step.from;
-         p <= step.upto && p <= world->chronicle->position; p++)
-        chronicle_send_again(world, step.publisher_id, p);
+         p <= step.upto && p <= world->ledger->position; p++)
+        ledger_send_again(world, step.publisher_id, p);
 }
 
 /* ---- All ---- */
 
-void chronicle_tell_delivery(struct world *world, const struct command *command,
+void ledger_record_delivery(struct world *world, const struct command *command,
                              const struct command_result *result,
                              const struct entry *entry, struct arena *arena)
 {
     switch (command->type) {
     case COMMAND_PUBLISHER_CREATE:
-        tell_create(world, command, result, entry->index);
+        record_create(world, command, result, entry->index);
         break;
     case COMMAND_PUBLISHER_UPDATE:
-        tell_update(world, command, entry->index);
+        record_update(world, command, entry->index);
         break;
     case COMMAND_PUBLISHER_DELETE:
-        tell_delete(world, command, entry->index);
+        record_delete(world, command, entry->index);
         break;
     case COMMAND_PUBLISHER_PAUSE:
-        tell_pause(world, command, entry->index);
+        record_pause(world, command, entry->index);
         break;
     case COMMAND_CIRCUIT:
-        tell_circuit(world, command, entry);
+        record_circuit(world, command, entry);
         break;
     case COMMAND_GRANT:
-        chronicle_tell_grant(world, command, entry, arena);
+        ledger_record_grant(world, command, entry, arena);
         break;
     case COMMAND_UNPARK:
-        chronicle_tell_unpark(world, command, entry, arena);
+        ledger_record_unpark(world, command, entry, arena);
         break;
     case COMMAND_INTENT:
     case COMMAND_WITHDRAW:
-        chronicle_tell_positions(world, command, entry->index, arena);
+        ledger_record_positions(world, command, entry->index, arena);
         break;
     case COMMAND_OUTCOMES:
-        tell_outcomes(world, command, arena);
+        record_outcomes(world, command, arena);
         break;
     case COMMAND_RETRY:
-        tell_retry(world, command);
+        record_retry(world, command);
         break;
     case COMMAND_RETRY_STEP:
-        tell_retry_step(world, command);
+        record_retry_step(world, command);
         break;
     case COMMAND_REPLAY_START:
-        chronicle_tell_replay_start(world, command, result);
+        ledger_record_replay_start(world, command, result);
         break;
     case COMMAND_REPLAY_STEP:
-        chronicle_tell_replay_step(world, command, result, arena);
+        ledger_record_replay_step(world, command, result, arena);
         break;
     default:
         break;

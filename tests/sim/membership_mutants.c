@@ -1,5 +1,4 @@
-/* The rules of who becomes a member, and with what state, each of which can be
- * taken out at link time, as in guards.c. */
+/* Membership rules that can be switched off at link time, as in guards.c. */
 #include "mutants.h"
 
 #include "raft/membership.h"
@@ -10,7 +9,7 @@
 
 /* ---- Which change comes next ---- */
 
-/* Who asked last, and whether its former life is to go for it. */
+/* The node that asked last, and whether it replaces its former incarnation. */
 static struct replica_newcomer last_newcomer;
 static char last_address[64];
 static bool replaces;
@@ -126,7 +125,7 @@ bool __wrap_replica_has(const struct replica *replica,
            __real_replica_has(replica, entry);
 }
 
-/* ---- Copies ---- */
+/* ---- Snapshots ---- */
 
 int __real_copy_loader_finish(struct copy_loader *loader, struct error *error);
 int __wrap_copy_loader_finish(struct copy_loader *loader, struct error *error);

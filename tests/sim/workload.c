@@ -1,4 +1,4 @@
-#include "wishes.h"
+#include "workload.h"
 
 #include <stdio.h>
 
@@ -8,9 +8,9 @@ static const char *const kind_names[KINDS] = {"a", "b", "c"};
 
 enum { SCHEDULE_MS_MOST = 2500 };
 
-struct likeness likeness_draw(struct dice *dice, uint64_t wall_ms)
+struct message_spec message_spec_draw(struct dice *dice, uint64_t wall_ms)
 {
-    return (struct likeness){
+    return (struct message_spec){
         .kind = (uint8_t)dice_below(dice, KINDS),
         .key = (uint8_t)dice_below(dice, MESSAGE_KEYS + 1),
         .schedule_ms = dice_chance(dice, 150)
@@ -18,21 +18,21 @@ struct likeness likeness_draw(struct dice *dice, uint64_t wall_ms)
                            : 0};
 }
 
-void likeness_encode(struct encoder *out, const struct likeness *likeness,
+void message_spec_encode(struct encoder *out, const struct message_spec *message_spec,
                      uint32_t topic_id, uint64_t token)
 {
     char payload[48];
     char key[8];
-    const char *kind = kind_names[likeness->kind];
+    const char *kind = kind_names[message_spec->kind];
     struct encoder attributes = {0};
     struct message message = {.topic_id = topic_id,
-                              .schedule_ms = likeness->schedule_ms};
+                              .schedule_ms = message_spec->schedule_ms};
     int length =
         snprintf(payload, sizeof payload, "{\"v\":%lu,\"kind\":\"%s\"}",
                  (unsigned long)token, kind);
     message.payload = slice_of((const uint8_t *)payload, (size_t)length);
-    if (likeness->key > 0) {
-        length = snprintf(key, sizeof key, "k%u", likeness->key);
+    if (message_spec->key > 0) {
+        length = snprintf(key, sizeof key, "k%u", message_spec->key);
         message.key = slice_of((const uint8_t *)key, (size_t)length);
     }
     attribute_encode(&attributes, slice_text("kind"), slice_text(kind));
@@ -41,7 +41,7 @@ void likeness_encode(struct encoder *out, const struct likeness *likeness,
     encoder_close(&attributes);
 }
 
-/* Its only digits. */
+/* The token is the payload's only digits. */
 uint64_t token_of_payload(struct slice payload)
 {
     uint64_t token = 0;
@@ -55,7 +55,7 @@ uint64_t token_of_payload(struct slice payload)
 
 static const struct {
     const char *text;
-    unsigned kinds; /* A bit for each. */
+    unsigned kinds; /* One bit for each kind. */
 } filters[FILTERS] = {
     {"", 7},
     {"{\"attributes\":{\"kind\":\"a\"}}", 1},
@@ -79,42 +79,42 @@ unsigned filter_kinds(struct slice filter)
     return 0;
 }
 
-/* What may change at any time. */
-static void draw_changing(struct dice *dice, struct wish *wish)
+/* Draws the options that may change at any time. */
+static void draw_changing(struct dice *dice, struct publisher_spec *publisher_spec)
 {
     static const uint8_t rates[] = {0, 0, 0, 20, 60, 100};
-    wish->filter =
+    publisher_spec->filter =
         (uint8_t)(dice_chance(dice, 600) ? 0 : dice_below(dice, FILTERS));
-    wish->max_attempts =
+    publisher_spec->max_attempts =
         (uint8_t)(dice_chance(dice, 500) ? 200 : dice_between(dice, 1, 4));
-    wish->rate = rates[dice_below(dice, sizeof rates)];
-    wish->expire_seconds =
+    publisher_spec->rate = rates[dice_below(dice, sizeof rates)];
+    publisher_spec->expire_seconds =
         (uint8_t)(dice_chance(dice, 200) ? dice_between(dice, 2, 9) : 0);
-    wish->ordering = (enum ordering)dice_below(dice, 3);
-    wish->on_poison = (enum poison)dice_below(dice, 2);
+    publisher_spec->ordering = (enum ordering)dice_below(dice, 3);
+    publisher_spec->on_poison = (enum poison)dice_below(dice, 2);
 }
 
-struct wish wish_draw(struct dice *dice)
+struct publisher_spec spec_draw(struct dice *dice)
 {
-    struct wish wish = {.max_in_flight = (uint8_t)dice_between(dice, 1, 6),
+    struct publisher_spec publisher_spec = {.max_in_flight = (uint8_t)dice_between(dice, 1, 6),
                         .guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE
                                                             : AT_LEAST_ONCE};
-    draw_changing(dice, &wish);
-    return wish;
+    draw_changing(dice, &publisher_spec);
+    return publisher_spec;
 }
 
-struct wish wish_change(struct dice *dice, const struct wish *old)
+struct publisher_spec spec_change(struct dice *dice, const struct publisher_spec *old)
 {
-    struct wish wish = *old;
-    draw_changing(dice, &wish);
-    wish.home = (uint8_t)(old->home + dice_below(dice, 2));
-    return wish;
+    struct publisher_spec publisher_spec = *old;
+    draw_changing(dice, &publisher_spec);
+    publisher_spec.home = (uint8_t)(old->home + dice_below(dice, 2));
+    return publisher_spec;
 }
 
-struct publisher_options wish_options(const struct wish *wish,
+struct publisher_options spec_options(const struct publisher_spec *publisher_spec,
                                       uint32_t publisher, char target[24])
 {
-    snprintf(target, 24, "http://%u-%u", publisher, wish->home);
+    snprintf(target, 24, "http://%u-%u", publisher, publisher_spec->home);
     return (struct publisher_options){
         .target = slice_text(target),
         .type = PUBLISHER_HTTP,
@@ -122,13 +122,13 @@ struct publisher_options wish_options(const struct wish *wish,
         .retry_seconds = 1,
         .retry_seconds_max = 2,
         .chunk_size = 100,
-        .max_in_flight = wish->max_in_flight,
-        .max_attempts = wish->max_attempts,
-        .guarantee = wish->guarantee,
-        .ordering = wish->ordering,
-        .on_poison = wish->on_poison,
-        .rate_limit_per_second = wish->rate,
-        .expire_after_seconds = wish->expire_seconds,
-        .filter = filter_text(wish->filter),
+        .max_in_flight = publisher_spec->max_in_flight,
+        .max_attempts = publisher_spec->max_attempts,
+        .guarantee = publisher_spec->guarantee,
+        .ordering = publisher_spec->ordering,
+        .on_poison = publisher_spec->on_poison,
+        .rate_limit_per_second = publisher_spec->rate,
+        .expire_after_seconds = publisher_spec->expire_seconds,
+        .filter = filter_text(publisher_spec->filter),
     };
 }

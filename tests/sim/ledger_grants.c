@@ -1,15 +1,14 @@
-/* What becomes open, by the filter and the order at its time.
+/* Checks which deliveries are opened, against the filter and ordering of that time.
  *
- * The state of each delivery is the naive model's; here stands what that does
- * not judge. Where options changed while a command was on its way, it may go
- * by the old ones or by the new ones: by those that its leader had applied when
- * it was proposed, or by those that hold where it stands in the log. */
-#include "chronicle_inside.h"
+ * The naive model has each delivery's state; this file checks what that does not. If options
+ * changed while a command was in flight, it may follow either those that its leader had
+ * applied or those at its place in the log. */
+#include "ledger_internal.h"
 #include "trace.h"
 
-/* ---- Terms ---- */
+/* ---- Versions of options ---- */
 
-const struct terms *chronicle_terms(const struct chronicle_publisher *publisher,
+const struct options_version *ledger_options(const struct ledger_publisher *publisher,
                                     uint64_t index)
 {
     uint32_t at = publisher->version_count - 1;
@@ -18,57 +17,57 @@ const struct terms *chronicle_terms(const struct chronicle_publisher *publisher,
     return &publisher->versions[at];
 }
 
-static const struct terms *newest(const struct chronicle_publisher *publisher)
+static const struct options_version *newest(const struct ledger_publisher *publisher)
 {
-    return chronicle_terms(publisher, UINT64_MAX);
+    return ledger_options(publisher, UINT64_MAX);
 }
 
 /* ---- Tracks ---- */
 
-bool chronicle_has(const struct chronicle *chronicle, uint32_t publisher_id,
+bool ledger_has(const struct ledger *ledger, uint32_t publisher_id,
                    uint64_t position)
 {
-    const struct chronicle_publisher *publisher =
-        &chronicle->publishers[publisher_id];
+    const struct ledger_publisher *publisher =
+        &ledger->publishers[publisher_id];
     return publisher->exists && position >= publisher->start &&
-           position <= chronicle->position &&
-           chronicle->topic_of[position] == publisher->topic_id;
+           position <= ledger->position &&
+           ledger->topic_of[position] == publisher->topic_id;
 }
 
-struct told chronicle_told(const struct chronicle *chronicle,
+struct model_delivery ledger_delivery(const struct ledger *ledger,
                            uint32_t publisher_id, uint64_t position)
 {
-    return retelling_delivery(chronicle->retelling, publisher_id, position);
+    return model_delivery(ledger->model, publisher_id, position);
 }
 
 static uint8_t key_at(struct world *world, uint64_t position)
 {
-    return chronicle_likeness(world->chronicle, position)->key;
+    return ledger_message(world->ledger, position)->key;
 }
 
 /* ---- Orders ---- */
 
-/* Whether what lies at `before` must be settled before what lies at `position`
- * is opened under this order. */
+/* Returns whether the message at `before` must be settled before the one at `position` is
+ * opened under this ordering. */
 static bool holds_up(struct world *world, uint32_t id, uint64_t before,
                      uint64_t position, enum ordering order, bool block)
 {
     const struct track *track = track_of(world, id, before);
-    struct told told = chronicle_told(world->chronicle, id, before);
+    struct model_delivery told = ledger_delivery(world->ledger, id, before);
     bool mine = order == ORDERING_STRICT ||
                 key_at(world, before) == key_at(world, position);
     if (!mine)
         return false;
-    if (told.state == TOLD_PARKED)
+    if (told.state == MODEL_PARKED)
         return true;
     if (track->order != order)
         return false;
-    return told.state == TOLD_OPEN || told.state == TOLD_WAITING ||
-           (told.state == TOLD_AMBIGUOUS && block);
+    return told.state == MODEL_OPEN || told.state == MODEL_WAITING ||
+           (told.state == MODEL_AMBIGUOUS && block);
 }
 
 static void check_order(struct world *world, uint32_t id, uint64_t position,
-                        const struct terms *then, const struct terms *now)
+                        const struct options_version *then, const struct options_version *now)
 {
     bool block =
         then->on_poison == POISON_BLOCK && now->on_poison == POISON_BLOCK;
@@ -79,8 +78,8 @@ static void check_order(struct world *world, uint32_t id, uint64_t position,
         track->order = ORDERING_NONE;
     if (track->order == ORDERING_NONE)
         return;
-    for (uint64_t p = world->chronicle->publishers[id].start; p < position; p++)
-        if (chronicle_has(world->chronicle, id, p) &&
+    for (uint64_t p = world->ledger->publishers[id].start; p < position; p++)
+        if (ledger_has(world->ledger, id, p) &&
             holds_up(world, id, p, position, track->order, block)) {
             oracle_violate(world,
                            "publisher %u: position %lu is opened before %lu, "
@@ -95,8 +94,8 @@ static void check_order(struct world *world, uint32_t id, uint64_t position,
 static void open_track(struct world *world, uint32_t publisher_id,
                        uint64_t position, uint64_t index)
 {
-    struct chronicle_publisher *publisher =
-        &world->chronicle->publishers[publisher_id];
+    struct ledger_publisher *publisher =
+        &world->ledger->publishers[publisher_id];
     struct track *track = track_of(world, publisher_id, position);
     if (track->open)
         oracle_violate(world, "publisher %u: position %lu is opened again",
@@ -118,16 +117,16 @@ static void open_track(struct world *world, uint32_t publisher_id,
                        publisher_id, publisher->open);
 }
 
-void chronicle_close_track(struct world *world, uint32_t publisher_id,
+void ledger_close_track(struct world *world, uint32_t publisher_id,
                            uint64_t position)
 {
     struct track *track = track_of(world, publisher_id, position);
     if (track->open)
-        world->chronicle->publishers[publisher_id].open--;
+        world->ledger->publishers[publisher_id].open--;
     track->open = false;
 }
 
-void chronicle_proposed(struct chronicle *chronicle, const struct node *node,
+void ledger_proposed(struct ledger *ledger, const struct node *node,
                         const struct command *command)
 {
     struct arena arena = {0};
@@ -146,75 +145,75 @@ void chronicle_proposed(struct chronicle *chronicle, const struct node *node,
     }
     arena_close(&arena);
     if (from > POSITIONS_MAX)
-        return; /* Behind the last one there can be. */
-    struct draft *draft = &chronicle->drafts[id][from];
+        return; /* It starts beyond the last possible position. */
+    struct draft *draft = &ledger->drafts[id][from];
     if (node->leading_term >= draft->term)
         *draft = (struct draft){.term = node->leading_term,
                                 .seen = catalog_applied_index(node->catalog)};
 }
 
-/* One position that was walked over: who wants it, and what became of it. */
+/* Checks a position that a grant has passed: whether the filter wants it, and what became of
+ * it. */
 static void check_walked(struct world *world, uint32_t id, uint64_t position,
-                         const struct terms *then, uint64_t index)
+                         const struct options_version *then, uint64_t index)
 {
-    const struct chronicle *chronicle = world->chronicle;
-    const struct terms *now = newest(&chronicle->publishers[id]);
-    enum told_state state = chronicle_told(chronicle, id, position).state;
+    const struct ledger *ledger = world->ledger;
+    const struct options_version *now = newest(&ledger->publishers[id]);
+    enum model_state state = ledger_delivery(ledger, id, position).state;
     bool wanted =
-        (then->kinds >> chronicle_likeness(chronicle, position)->kind & 1u) !=
+        (then->kinds >> ledger_message(ledger, position)->kind & 1u) !=
         0;
-    if (state == TOLD_FILTERED && wanted)
+    if (state == MODEL_FILTERED && wanted)
         oracle_violate(world, "publisher %u: position %lu is left out", id,
                        (unsigned long)position);
-    if (state == TOLD_OPEN && !wanted)
+    if (state == MODEL_OPEN && !wanted)
         oracle_violate(world,
                        "publisher %u: position %lu is granted, and the filter "
                        "does not want it",
                        id, (unsigned long)position);
-    world->result->totals.filtered += state == TOLD_FILTERED;
-    if (state != TOLD_OPEN)
+    world->result->totals.filtered += state == MODEL_FILTERED;
+    if (state != MODEL_OPEN)
         return;
     open_track(world, id, position, index);
     check_order(world, id, position, then, now);
 }
 
-static const struct terms *terms_of_draft(struct world *world, uint32_t id,
+static const struct options_version *options_of_draft(struct world *world, uint32_t id,
                                           uint64_t from,
                                           const struct entry *entry)
 {
-    const struct draft *draft = &world->chronicle->drafts[id][from];
+    const struct draft *draft = &world->ledger->drafts[id][from];
     if (draft->term != entry->term)
         oracle_violate(world,
-                       "publisher %u: what is walked from %lu on in term %lu "
-                       "was not proposed",
+                       "publisher %u: the grant from %lu in term %lu was not proposed",
                        id, (unsigned long)from, (unsigned long)entry->term);
-    return chronicle_terms(&world->chronicle->publishers[id], draft->seen);
+    return ledger_options(&world->ledger->publishers[id], draft->seen);
 }
 
-void chronicle_tell_grant(struct world *world, const struct command *command,
+void ledger_record_grant(struct world *world, const struct command *command,
                           const struct entry *entry, struct arena *arena)
 {
     struct command_grant grant;
     if (command_grant_decode(command->body, arena, &grant) != 0)
         return;
     uint32_t id = grant.publisher_id;
-    const struct terms *then = terms_of_draft(world, id, grant.from, entry);
+    const struct options_version *then = options_of_draft(world, id, grant.from, entry);
     for (uint64_t p = grant.from; p <= grant.upto; p++)
-        if (chronicle_has(world->chronicle, id, p))
+        if (ledger_has(world->ledger, id, p))
             check_walked(world, id, p, then, entry->index);
     for (uint32_t i = 0; i < grant.parked_count; i++)
         track_of(world, id, grant.parked[i])->parked = true;
     world->result->totals.parked += grant.parked_count;
 }
 
-void chronicle_tell_unpark(struct world *world, const struct command *command,
+void ledger_record_unpark(struct world *world, const struct command *command,
                            const struct entry *entry, struct arena *arena)
 {
     struct command_unpark unpark;
     if (command_unpark_decode(command->body, arena, &unpark) != 0)
         return;
     uint32_t id = unpark.publisher_id;
-    const struct terms *then = terms_of_draft(world, id, unpark.from, entry);
+    const struct options_version *then = options_of_draft(world, id, unpark.from, entry);
     uint8_t key = key_at(world, unpark.from);
     for (uint64_t p = unpark.from; p <= unpark.upto; p++) {
         if (!track_of(world, id, p)->parked || key_at(world, p) != key)
@@ -224,8 +223,7 @@ void chronicle_tell_unpark(struct world *world, const struct command *command,
     }
 }
 
-/* Retries become open, or what is open goes back. */
-void chronicle_tell_positions(struct world *world,
+void ledger_record_positions(struct world *world,
                               const struct command *command, uint64_t index,
                               struct arena *arena)
 {
@@ -233,11 +231,11 @@ void chronicle_tell_positions(struct world *world,
     if (command_positions_decode(command->body, arena, &list) != 0)
         return;
     for (uint32_t i = 0; i < list.count; i++) {
-        struct told told = chronicle_told(world->chronicle, list.publisher_id,
+        struct model_delivery told = ledger_delivery(world->ledger, list.publisher_id,
                                           list.positions[i]);
         if (command->type == COMMAND_WITHDRAW)
-            chronicle_close_track(world, list.publisher_id, list.positions[i]);
-        else if (told.state == TOLD_OPEN)
+            ledger_close_track(world, list.publisher_id, list.positions[i]);
+        else if (told.state == MODEL_OPEN)
             open_track(world, list.publisher_id, list.positions[i], index);
     }
 }
