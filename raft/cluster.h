@@ -261,9 +261,10 @@ void cluster_need_space(struct cluster *cluster, bool needed);
  * ERR_CONFLICT (it refuses), ERR_UNKNOWN_OUTCOME (it has not joined in time). */
 int cluster_add_member(struct cluster *cluster, const char *address,
                        cluster_done done, void *context);
-/* Errors of done(): as replica_remove(). A leader does not remove itself. */
-void cluster_remove_member(struct cluster *cluster, uint32_t node_id,
-                           cluster_done done, void *context);
+/* Removes a member. Returns ERR_UNAVAILABLE, without done(), if this node is stopping.
+ * Errors of done(): as replica_remove(). A leader does not remove itself. */
+int cluster_remove_member(struct cluster *cluster, uint32_t node_id,
+                          cluster_done done, void *context);
 /* Says whether the feature level lets the membership change. */
 void cluster_allow_changes(struct cluster *cluster, bool allowed);
 

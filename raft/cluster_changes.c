@@ -43,11 +43,14 @@ static struct change *new_change(struct cluster *cluster, cluster_done done,
 
 /* --- Removal --- */
 
-void cluster_remove_member(struct cluster *cluster, uint32_t node_id,
-                           cluster_done done, void *context)
+int cluster_remove_member(struct cluster *cluster, uint32_t node_id,
+                          cluster_done done, void *context)
 {
+    if (cluster_is_idle(cluster))
+        return ERR_UNAVAILABLE;
     new_change(cluster, done, context)->node_id = node_id;
     cluster_wake(cluster);
+    return 0;
 }
 
 /* Returns whether the removal has ended, with change->error. */

@@ -2,6 +2,7 @@
 
 #include "base/bounds.h"
 #include "base/logger.h"
+#include "base/serialize.h"
 #include "raft/disk.h"
 #include "raft/log.h"
 
@@ -287,30 +288,44 @@ int cluster_dir_mark_removed(const char *directory, struct error *error)
 
 enum { META_VERSION = 1 };
 
+struct meta {
+    uint64_t log_id;
+    struct log_base base; /* Without its index and configuration. */
+    struct slice configuration;
+};
+
+static void meta_serialize(struct serializer *s, struct meta *meta)
+{
+    uint8_t version = META_VERSION;
+    serialize_u8(s, &version);
+    serialize_check_known(s, version == META_VERSION);
+    serialize_u64(s, &meta->log_id);
+    serialize_u64(s, &meta->base.term);
+    serialize_u64(s, &meta->base.configuration_index);
+    serialize_string(s, &meta->configuration);
+    serialize_check(s, meta->configuration.length > 0);
+}
+
+static DEFINE_DECODER(meta_decode, struct meta, meta_serialize)
+
 void snapshot_meta_encode(struct encoder *out, uint64_t log_id,
                           const struct log_base *base)
 {
-    encoder_u8(out, META_VERSION);
-    encoder_u64(out, log_id);
-    encoder_u64(out, base->term);
-    encoder_u64(out, base->configuration_index);
-    encoder_string(out, buffer_slice(base->configuration));
+    struct meta meta = {log_id, *base, buffer_slice(base->configuration)};
+    meta_serialize(&(struct serializer){.out = out}, &meta);
 }
 
 int snapshot_meta_decode(struct slice bytes, uint64_t index,
                          uint64_t *ret_log_id, struct log_base *ret_base)
 {
-    struct decoder from = decoder_of(bytes);
-    if (decoder_u8(&from) != META_VERSION)
-        return ERR_VERSION;
-    *ret_log_id = decoder_u64(&from);
-    *ret_base = (struct log_base){.index = index, .term = decoder_u64(&from)};
-    ret_base->configuration_index = decoder_u64(&from);
-    struct slice configuration = decoder_string(&from);
-    if (!decoder_done(&from) || configuration.length == 0 ||
-        ret_base->configuration_index > index)
-        return ERR_CORRUPT;
-    ret_base->configuration = entry_copy(configuration);
+    struct meta meta;
+    int rc = meta_decode(bytes, &meta);
+    if (rc != 0 || meta.base.configuration_index > index)
+        return rc != 0 ? rc : ERR_CORRUPT;
+    *ret_log_id = meta.log_id;
+    *ret_base = meta.base;
+    ret_base->index = index;
+    ret_base->configuration = entry_copy(meta.configuration);
     return ret_base->configuration == NULL ? ERR_NO_MEMORY : 0;
 }
 

@@ -80,7 +80,7 @@ static bool has_log(const struct membership *now,
 
 struct voters {
     unsigned count;
-    unsigned up; /* Those that can commit something now. */
+    unsigned up; /* They are up and have the log. */
 };
 
 static struct voters voters_without(const struct membership *now,

@@ -159,8 +159,8 @@ static void on_recorded(void *context, uint64_t ticket, int code,
         code = cluster_add_member(parts->cluster, change->address, on_changed,
                                   change);
     else if (code == 0)
-        cluster_remove_member(parts->cluster, change->node_id, on_changed,
-                              change);
+        code = cluster_remove_member(parts->cluster, change->node_id,
+                                     on_changed, change);
     if (code != 0 && change->type == COMMAND_TRANSFER)
         refuse_transfer(change, code);
     else if (code != 0)

@@ -1,4 +1,4 @@
-/* snapshot_meter.h - the progress of a snapshot. The copying thread writes it, the loop reads it. */
+/* snapshot_meter.h - a snapshot's progress. The copying thread writes it, the loop reads it. */
 #ifndef POSTOFFICE_REBUILD_SNAPSHOT_METER_H
 #define POSTOFFICE_REBUILD_SNAPSHOT_METER_H
 

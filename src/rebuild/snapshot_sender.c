@@ -59,7 +59,8 @@ static int write_some(void *context, struct slice bytes, struct error *error)
     if (snapshot->sender->stopping)
         return error_set(error, ERR_CANCELLED, "this node is stopping");
     int rc = wire_write(&snapshot->wire, bytes, error);
-    uint64_t sent = snapshot->meter.bytes += bytes.length;
+    snapshot->meter.bytes += bytes.length;
+    uint64_t sent = snapshot->meter.bytes;
     if (rc != 0 || sent < snapshot->next_check)
         return rc;
     /* The view keeps old pages from being reused, so the store grows. */

@@ -321,11 +321,10 @@ static enum origin_action shrink(struct origin *origin, uint64_t now_ms)
 
 static void describe(const struct attempt *attempt, char *text, size_t size)
 {
-    struct slice text_of_response = attempt->response;
-    int length =
-        text_of_response.length < 200 ? (int)text_of_response.length : 200;
+    struct slice response = attempt->response;
+    int length = response.length < 200 ? (int)response.length : 200;
     if (attempt->status == 0)
-        snprintf(text, size, "%.*s", length, text_of_response.data);
+        snprintf(text, size, "%.*s", length, response.data);
     else
         snprintf(text, size, "the answer was %u", attempt->status);
 }

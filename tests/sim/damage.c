@@ -102,7 +102,7 @@ void damage_old_entry(struct node *node)
 
 /* ---- Finding damage ---- */
 
-struct abandon_state {
+struct abandonment {
     struct event event;
     struct node *node;
     uint64_t boot;
@@ -118,9 +118,9 @@ static void give_up(struct node *node)
 
 static void on_abandon_state(struct event *event)
 {
-    struct abandon_state *abandon_state = (struct abandon_state *)event;
-    struct node *node = abandon_state->node;
-    bool is_current = node->up && node->boot == abandon_state->boot;
+    struct abandonment *abandonment = (struct abandonment *)event;
+    struct node *node = abandonment->node;
+    bool is_current = node->up && node->boot == abandonment->boot;
     free(event);
     if (!is_current)
         return;
@@ -134,13 +134,11 @@ static void abandon_state(struct node *node)
     if (node->gives_up)
         return;
     node->gives_up = true;
-    struct abandon_state *abandon_state =
-        memory_new_zeroed(1, sizeof *abandon_state);
-    abandon_state->event.run = on_abandon_state;
-    abandon_state->node = node;
-    abandon_state->boot = node->boot;
-    timeline_add(&world->timeline, &abandon_state->event,
-                 world->timeline.now_ms);
+    struct abandonment *abandonment = memory_new_zeroed(1, sizeof *abandonment);
+    abandonment->event.run = on_abandon_state;
+    abandonment->node = node;
+    abandonment->boot = node->boot;
+    timeline_add(&world->timeline, &abandonment->event, world->timeline.now_ms);
 }
 
 void damage_met(struct node *node, const struct error *error)

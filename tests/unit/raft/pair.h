@@ -21,7 +21,7 @@ int pair_set_up(void **state);
 int pair_set_up_with_tls(void **state);
 int pair_tear_down(void **state);
 void open_both(void);
-void meet(void); /* They know each other, and all lanes are open. */
+void meet(void); /* They know each other, and all channels are open. */
 struct transport_statistics figures_of(const struct station *station);
 /* As somebody who knows the secret of station one. */
 struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
@@ -32,7 +32,7 @@ int come_in(enum frame_channel purpose);
 /* Gives it a certificate for this host, and this mode. */
 void take_tls(struct station *station, enum secure_mode mode, const char *host);
 
-/* A frame of this length on each lane that is not full. */
+/* A frame of this length on each channel that is not full. */
 void send_some(struct station *from, uint64_t to, size_t length);
 /* Of what both have sent. */
 void run_until_all_arrived(void);

@@ -1,5 +1,5 @@
 /* station.h - a transport on a loop that several share, and what it received
- * noted; for tests. Frames that stations send are numbered per lane, and their
+ * noted; for tests. Frames that stations send are numbered per channel, and their
  * contents follow from the number, so that loss, order and damage show. */
 #ifndef POSTOFFICE_TESTS_RAFT_STATION_H
 #define POSTOFFICE_TESTS_RAFT_STATION_H
@@ -38,7 +38,7 @@ int station_open(struct station *station);
 void station_close(struct station *station);
 void station_add(struct station *station, struct station *other);
 
-/* The next frame of the lane, with so many bytes of payload where the lane has
+/* The next frame of the channel, with so many bytes of payload where the channel has
  * any; a new buffer each time. */
 int station_send(struct station *station, uint64_t to,
                  enum frame_channel channel, size_t length);
@@ -46,7 +46,7 @@ int station_send(struct station *station, uint64_t to,
 int station_send_buffer(struct station *station, uint64_t to,
                         enum frame_channel channel, struct buffer *buffer);
 
-/* All three lanes of each to the other are open. */
+/* All three channels of each to the other are open. */
 void station_run_until_met(struct station *one, struct station *other);
 
 #endif

@@ -16,7 +16,7 @@
 
 static unsigned seed;
 
-/* --- Guests that misbehave ---------------------------------------------- */
+/* --- Inbound connections that misbehave ---------------------------------------------- */
 
 static void test_a_silent_guest_is_cut(void **state)
 {
@@ -124,7 +124,7 @@ static void test_a_damaged_frame_ends_the_connection(void **state)
     open_both();
     struct frame frame = heartbeat_of(1);
     size_t length = frame_bytes(&frame, bytes);
-    expect_cut(CHANNEL_ENTRIES, bytes, length); /* The wrong lane. */
+    expect_cut(CHANNEL_ENTRIES, bytes, length); /* The wrong channel. */
     expect_cut(CHANNEL_CALLS, bytes, length);
     frame = request_of(1);
     length = frame_bytes(&frame, bytes);

@@ -1,4 +1,4 @@
-/* A visitor of the cluster port: a thread that waits for its answers, against the
+/* A joining node of the cluster port: a thread that waits for its answers, against the
  * transport on a loop. */
 #include "authority.h"
 
@@ -25,7 +25,7 @@ static struct house {
     uv_async_t left;
     struct transport *transport;
     enum join_verdict verdict;
-    /* What the member has heard, and the visitor. */
+    /* What the member has heard, and the joining node. */
     struct join_request heard;
     uint64_t from;
     bool heard_well;
@@ -97,7 +97,7 @@ static void on_left(uv_async_t *async)
     transport_close(house.transport, NULL, NULL);
 }
 
-/* Of the member and of the visitor, with whom the latter's certificate is for. */
+/* Of the member and of the joining node, with whom the latter's certificate is for. */
 static struct {
     enum secure_mode member;
     enum secure_mode client;
@@ -110,7 +110,7 @@ static struct ssl_ctx_st *issue(struct authority *authority,
     return mode == SECURE_OFF ? NULL : authority_issue(authority, host, 9);
 }
 
-/* One visit, with the secrets that both sides have. */
+/* One join request, with the secrets that both sides have. */
 static void play(enum join_verdict verdict, const char *secret,
                  const char *known)
 {

@@ -113,7 +113,7 @@ static void test_an_addition_ends_when_it_is_committed(void **state)
     trio_stop(&trio, 2);
     struct cluster *leader = trio_lead(&trio)->cluster;
     cluster_allow_changes(leader, true);
-    cluster_remove_member(leader, 3, on_done, NULL);
+    assert_int_equal(cluster_remove_member(leader, 3, on_done, NULL), 0);
     trio_run_until(&trio, is_done, "node 3 is removed");
     assert_int_equal(outcome.code, 0);
 

@@ -367,7 +367,7 @@ static void meet_stranger(int fds[CHANNELS], int *listener)
     snprintf(address, sizeof address, "127.0.0.1:%u", port);
     assert_int_equal(
         transport_set_peer(one.transport, TWO, address, &one.error), 0);
-    /* In the order in which they were dialed: that of the lanes. */
+    /* In the order in which they were dialed: that of the channels. */
     for (unsigned i = 0; i < CHANNELS; i++)
         fds[i] =
             stranger_shake(&loop, *listener, &options, one.options.credentials);
@@ -400,7 +400,7 @@ static void test_what_does_not_fit_is_dropped(void **state)
     assert_in_range(queued, BOUND_ENTRIES_QUEUE_BYTES - 1024 * 1024 - 1024,
                     BOUND_ENTRIES_QUEUE_BYTES);
     assert_int_equal(figures_of(&one).frames_dropped, 1);
-    /* The other lanes are not affected. */
+    /* The other channels are not affected. */
     assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
     assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, 1000), 0);
     /* Once something was taken, there is room again. */
