@@ -33,7 +33,7 @@ static void show_members(const struct invocation *invocation,
 {
     (void)invocation;
     grid_print(columns, json_object_get(data, "members"));
-    member_notes_print(json_object_get(data, "members"));
+    member_notes_print(data);
 }
 
 static int members(struct invocation *invocation)

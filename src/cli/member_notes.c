@@ -23,8 +23,22 @@ static void print_progress(const json_t *member, const json_t *progress)
            number_in(progress, "bytes_per_second") / MB);
 }
 
-void member_notes_print(const json_t *members)
+/* Only a leader can remove a member. */
+static void print_missing(const json_t *cluster, double id)
 {
+    if (json_is_null(json_object_get(cluster, "leader")))
+        printf(
+            "node %.0f is missing: a leader needs a majority of the members\n",
+            id);
+    else
+        printf("node %.0f is missing: start it, or if it is gone for good, "
+               "`postoffice cluster remove %.0f'\n",
+               id, id);
+}
+
+void member_notes_print(const json_t *cluster)
+{
+    const json_t *members = json_object_get(cluster, "members");
     size_t i;
     const json_t *member;
     json_array_foreach(members, i, member)
@@ -37,8 +51,6 @@ void member_notes_print(const json_t *members)
         if (reason != NULL)
             printf("node %.0f: %s\n", number_in(member, "id"), reason);
         if (json_is_string(json_object_get(member, "unreachable_since")))
-            printf("node %.0f is missing: start it, or if it is gone for good, "
-                   "`postoffice cluster remove %.0f'\n",
-                   number_in(member, "id"), number_in(member, "id"));
+            print_missing(cluster, number_in(member, "id"));
     }
 }

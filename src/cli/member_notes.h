@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-/* Takes the members from GET /api/cluster. Prints nothing if all are healthy. */
-void member_notes_print(const json_t *members);
+/* Takes the data of GET /api/cluster. Prints nothing if all members are healthy. */
+void member_notes_print(const json_t *cluster);
 
 #endif

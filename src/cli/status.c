@@ -160,7 +160,7 @@ static void show_cluster(struct client *client, const json_t *data,
     status_print_delays(client);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));
-    member_notes_print(json_object_get(data, "members"));
+    member_notes_print(data);
     putchar('\n');
     grid_print(machine_columns, json_object_get(data, "members"));
 }

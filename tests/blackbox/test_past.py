@@ -167,6 +167,7 @@ def test_figures_of_members(cluster):
     wait_until(
         lambda: members(new)[cluster.id_of(leader)]["unreachable_since"], "it is missing"
     )
+    assert "cluster remove" in run_program("status", f"--url={new.url}").stdout
     later = cluster.told_by(new)["leader_since"]
     assert later > since
     assert members(new)[cluster.id_of(leader)]["unreachable_since"] < later
@@ -180,6 +181,9 @@ def test_figures_of_members(cluster):
     wait_until(lambda: cluster.told_by(new)["leader"] is None, "nobody leads")
     alone = wait_until(lambda: cluster.told_by(new)["leader_since"], "since when")
     assert alone > later
+    wait_until(lambda: members(new)[cluster.id_of(last)]["unreachable_since"], "it is missing")
+    shown = run_program("status", f"--url={new.url}").stdout
+    assert "is missing" in shown and "cluster remove" not in shown, "that needs a leader"
 
 
 def test_on_the_command_line(node, new_receiver):
