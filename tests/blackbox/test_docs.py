@@ -96,6 +96,44 @@ def test_promises_name_tests_and_rules_that_exist():
         assert rule in (ROOT / "tests/CMakeLists.txt").read_text()
 
 
+def texts_of_the_source():
+    """All string literals of the program, a line each, with % for each variable part."""
+    literal = r'"(?:[^"\\\n]|\\.)*"'
+    token = re.compile(rf"/\*.*?\*/|'(?:[^'\\]|\\.)'|((?:{literal}\s*)+)", re.S)
+    texts = [
+        "".join(part[1:-1] for part in re.findall(literal, adjacent))
+        for folder in ("base", "http", "raft", "src", "storage")
+        for path in (ROOT / folder).rglob("*.c")
+        for adjacent in token.findall(path.read_text())
+    ]
+    return re.sub(r"%[.*\d]*[lz]*[sud]", "%", "\n".join(texts))
+
+
+def quoted_log_lines():
+    """Those in the tables of troubleshooting.md, and those that any page says are logged."""
+    column = None
+    for line in (ROOT / "docs/troubleshooting.md").read_text().splitlines():
+        cells = line.split("|")
+        if not line.startswith("|"):
+            column = None
+        elif column is not None:
+            yield from re.findall("`(.*?)`", cells[column])
+        else:
+            titles = (" log line ", " what the log says ")
+            column = next((n for n, cell in enumerate(cells) if cell in titles), None)
+    for page in (ROOT / "docs").glob("*.md"):
+        yield from re.findall(r"\blogs?\s+`(.*?)`", page.read_text())
+
+
+def test_log_lines_that_are_quoted_exist():
+    source = texts_of_the_source()
+    of_the_system = {"address already in use", "No space left"}
+    quoted = set(quoted_log_lines()) - of_the_system
+    assert len(quoted) > 40
+    variable = r"\b(?:[ABN]|DIR|\d+)\b"
+    assert [line for line in quoted if re.sub(variable, "%", line) not in source] == []
+
+
 # ---- README.md ----
 
 
