@@ -98,9 +98,9 @@ int row_of_open(struct store *store, uint32_t publisher_id,
                 const struct open_position *open, struct delivery_row *ret_row,
                 struct error *error);
 
-/* Counts a settled delivery of a replay by its result. Does nothing if replay_id is
- * 0: apply_replay.c. */
-int replay_settled(struct store *store, uint32_t replay_id,
+/* Counts a settled delivery of a replay by its result. Does nothing for other
+ * deliveries, or if the replay has counted it before. */
+int replay_settled(struct store *store, const struct delivery_row *row,
                    enum delivery_state state, struct error *error);
 
 /* Discards one delivery, unless it is open or settled already. `key` is the hash of

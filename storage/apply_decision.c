@@ -138,8 +138,11 @@ static int retry(struct store *store, const struct subject *subject,
     bool holds = waits || (row.state == DELIVERY_AMBIGUOUS &&
                            publisher->on_poison == POISON_BLOCK);
     row.budget_from = budget_reset(row.attempts);
-    if (!waits)
+    /* The request keeps the replay's id. A receiver would otherwise take it for a duplicate of
+     * the first delivery. */
+    if (!waits && store->level < FEATURE_LEVEL_RETRIED_REPLAY)
         row.replay_id = 0;
+    row.replay_counted |= !waits && row.replay_id != 0;
     return change(store, subject, &row, DELIVERY_RETRYING, row.ordered && holds,
                   error);
 }
@@ -201,10 +204,11 @@ static int discard(struct store *store, const struct subject *subject,
         *ret_code = ERR_EXISTS;
     if (rc != 0 || *ret_code != 0)
         return rc;
-    uint32_t replay_id = row.state == DELIVERY_RETRYING ? row.replay_id : 0;
+    bool waits = row.state == DELIVERY_RETRYING;
     rc = change(store, subject, &row, DELIVERY_DISCARDED, false, error);
-    return rc == 0 ? replay_settled(store, replay_id, DELIVERY_DISCARDED, error)
-                   : rc;
+    return rc == 0 && waits
+               ? replay_settled(store, &row, DELIVERY_DISCARDED, error)
+               : rc;
 }
 
 int delivery_discard(struct store *store, struct publisher_state *publisher,

@@ -409,9 +409,8 @@ static int park_ambiguous(struct store *store,
                           publisher->id, open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
-    return rc == 0
-               ? replay_settled(store, row.replay_id, DELIVERY_AMBIGUOUS, error)
-               : rc;
+    return rc == 0 ? replay_settled(store, &row, DELIVERY_AMBIGUOUS, error)
+                   : rc;
 }
 
 /* The old leader may or may not have sent its open messages. They are sent again

@@ -46,7 +46,7 @@ static int delivery_row_record(struct store *store,
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
     if (rc == 0 && outcome->state != DELIVERY_RETRYING)
-        rc = replay_settled(store, row.replay_id, outcome->state, error);
+        rc = replay_settled(store, &row, outcome->state, error);
     return rc;
 }
 

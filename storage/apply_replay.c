@@ -72,11 +72,12 @@ static void count_result(struct replay *job, enum delivery_state state)
     job->discarded += state == DELIVERY_DISCARDED;
 }
 
-int replay_settled(struct store *store, uint32_t replay_id,
+int replay_settled(struct store *store, const struct delivery_row *row,
                    enum delivery_state state, struct error *error)
 {
     struct replay job;
-    if (replay_id == 0)
+    uint32_t replay_id = row->replay_id;
+    if (replay_id == 0 || row->replay_counted)
         return 0;
     int rc = job_get(store, replay_id, &job, error);
     /* A cancelled replay may be forgotten before its last delivery has settled. */
@@ -359,6 +360,7 @@ static int again(struct store *store, struct publisher_state *publisher,
     row.budget_from = row.attempts;
     row.holds = 0;
     row.replay_id = replay_id;
+    row.replay_counted = false;
     row.since_ms = store->global.clock_ms;
     row.due_ms = store->proposed_ms;
     *ret_matched = true;

@@ -277,7 +277,7 @@ static void delivery_row_serialize(struct serializer *s,
                                    struct delivery_row *row)
 {
     serialize_enum(s, &row->state, DELIVERY_FILTERED);
-    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered);
+    SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted);
     serialize_u64(s, &row->key);
     serialize_u32(s, &row->attempts);
     serialize_u32(s, &row->budget_from);

@@ -282,8 +282,10 @@ struct delivery_row {
     uint32_t budget_from; /* Attempts before the last manual retry. */
     uint32_t holds;       /* Consecutive Retry-After responses. */
     uint32_t replay_id;   /* 0: none. */
-    uint64_t since_ms;    /* When it entered this state. */
-    uint64_t due_ms;      /* RETRYING: its next attempt. */
+    bool
+        replay_counted; /* It was retried by hand after the replay had counted it. */
+    uint64_t since_ms; /* When it entered this state. */
+    uint64_t due_ms;   /* RETRYING: its next attempt. */
     struct attempt_history history;
 };
 void delivery_row_encode(struct encoder *out, const struct delivery_row *row);

@@ -49,6 +49,7 @@ enum {
     FEATURE_LEVEL_KEYS = 4,
     FEATURE_LEVEL_SETTLED = 4,
     FEATURE_LEVEL_HEADERS = 4,
+    FEATURE_LEVEL_RETRIED_REPLAY = 4,
     FEATURE_LEVEL_KNOWN = 4, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

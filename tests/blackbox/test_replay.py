@@ -186,3 +186,19 @@ def test_nothing_there(shared):
     assert_problem(shared.get("/api/replays/4294967295"), 404)
     assert_problem(shared.delete("/api/replays/4294967295"), 404)
     assert_problem(shared.get("/api/replays/x"), 400)
+
+
+def test_a_retry_by_hand_still_names_the_replay(node, receiver):
+    """Without the header a receiver would drop it as a duplicate of the first delivery."""
+    node.topic()
+    publisher = node.publisher(receiver.url, max_attempts=1)["id"]
+    message = node.publish(1)["id"]
+    node.wait_state(message, "delivered")
+    receiver.behaviour = fail(500)
+    job = wait_done(node, replay(node, publisher))
+    receiver.behaviour = ok
+    assert node.post(f"/api/messages/{message}/retry").status == 200
+    node.wait_state(message, "delivered")
+    named = [request.headers["postoffice-replay"] for request in receiver.arrived()]
+    assert named == [None, str(job["id"]), str(job["id"])]
+    assert wait_done(node, job) == job, "the replay counts the message once"

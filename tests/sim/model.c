@@ -21,9 +21,9 @@ void model_free(struct model *model)
     free(model);
 }
 
-static struct command_result record_messages(struct model *model,
-                                           const struct command *command,
-                                           const struct command_result *result)
+static struct command_result
+record_messages(struct model *model, const struct command *command,
+                const struct command_result *result)
 {
     struct message messages[BATCH_MAX];
     uint32_t count;
@@ -39,7 +39,7 @@ static struct command_result record_messages(struct model *model,
 }
 
 static struct command_result record_publisher(struct model *model,
-                                            const struct command *command)
+                                              const struct command *command)
 {
     struct command_publisher_create create;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -49,7 +49,7 @@ static struct command_result record_publisher(struct model *model,
 }
 
 static struct command_result record_topic(struct model *model,
-                                        const struct command *command)
+                                          const struct command *command)
 {
     struct topic_options options;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -66,7 +66,7 @@ static struct command_result record_topic(struct model *model,
 }
 
 static struct command_result record_circuit(struct model *model,
-                                          const struct command *command)
+                                            const struct command *command)
 {
     struct command_circuit circuit;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -76,7 +76,7 @@ static struct command_result record_circuit(struct model *model,
 }
 
 static struct command_result record_delivery(struct model *model,
-                                           const struct command *command)
+                                             const struct command *command)
 {
     struct naive *naive = model->naive;
     struct arena *arena = &model->arena;
@@ -104,8 +104,8 @@ static struct command_result record_delivery(struct model *model,
 }
 
 static struct command_result record_edit(struct model *model,
-                                       const struct command *command,
-                                       const struct command_result *result)
+                                         const struct command *command,
+                                         const struct command_result *result)
 {
     struct naive *naive = model->naive;
     struct command_publisher_update update;
@@ -150,7 +150,7 @@ static struct command_result record_edit(struct model *model,
 }
 
 static struct command_result record_decision(struct model *model,
-                                           const struct command *command)
+                                             const struct command *command)
 {
     struct naive *naive = model->naive;
     struct command_decision decision;
@@ -168,7 +168,7 @@ static struct command_result record_decision(struct model *model,
 }
 
 static struct command_result record_replay(struct model *model,
-                                         const struct command *command)
+                                           const struct command *command)
 {
     struct naive *naive = model->naive;
     struct command_replay_start start;
@@ -190,7 +190,7 @@ static struct command_result record_replay(struct model *model,
 }
 
 static struct command_result record_release(struct model *model,
-                                          const struct command *command)
+                                            const struct command *command)
 {
     struct command_release release;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -205,6 +205,9 @@ static struct command_result tell(struct model *model,
 {
     uint32_t id;
     switch (command->type) {
+    case COMMAND_LEVEL:
+        model->naive->has_level_4 |= result->code == 0 && result->id >= 4;
+        break;
     case COMMAND_CIRCUIT:
         return record_circuit(model, command);
     case COMMAND_MESSAGES:
@@ -237,7 +240,7 @@ static struct command_result tell(struct model *model,
 }
 
 bool model_apply(struct model *model, const struct command *command,
-                    const struct command_result *result)
+                 const struct command_result *result)
 {
     naive_tick(model->naive, command->time_ms);
     struct command_result mine = tell(model, command, result);

@@ -255,7 +255,7 @@ static void key_fill(struct naive *naive, struct naive_key *key,
         .route = request->route,
         .id = result->id,
         .count = result->count,
-        .topic_id = naive->keys_have_topics ? result->topic_id : 0,
+        .topic_id = naive->has_level_4 ? result->topic_id : 0,
     };
     memcpy(key->key, request->key.data, request->key.length);
     memcpy(key->request_hash, request->request_hash, sizeof key->request_hash);

@@ -89,6 +89,7 @@ struct naive_cell {
     uint32_t budget_from;
     uint32_t holds;
     uint32_t replay_id;
+    uint32_t counts_for; /* This replay waits for its result; 0: none does. */
     bool doubt;
     bool ordered;
     uint64_t key; /* Of an ordered one. */
@@ -175,7 +176,7 @@ struct naive {
     struct naive_message messages[NAIVE_MESSAGES + 1];
     uint64_t at[NAIVE_MESSAGES + 1]; /* The id at a position; 0: none. */
     struct naive_key keys[NAIVE_KEYS];
-    bool keys_have_topics; /* FEATURE_LEVEL_KEYS is reached. */
+    bool has_level_4;
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];
     uint64_t event_count;                    /* That ever were. */

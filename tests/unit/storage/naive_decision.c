@@ -13,6 +13,14 @@ static void to_waiting(struct naive *naive, struct naive_cell *cell)
     cell->since_ms = naive->clock_ms;
 }
 
+/* The request names the replay, which does not count the message again. */
+static void leave_replay(const struct naive *naive, struct naive_cell *cell)
+{
+    cell->counts_for = 0;
+    if (!naive->has_level_4)
+        cell->replay_id = 0;
+}
+
 static int retry(struct naive *naive, struct naive_publisher *publisher,
                  uint64_t position)
 {
@@ -25,7 +33,7 @@ static int retry(struct naive *naive, struct naive_publisher *publisher,
         to_waiting(naive, cell);
         return 0;
     case NAIVE_AMBIGUOUS:
-        cell->replay_id = 0;
+        leave_replay(naive, cell);
         cell->ordered &= block || naive->twist == TWIST_RETRY_KEEPS_ORDER;
         to_waiting(naive, cell);
         return 0;
@@ -38,7 +46,7 @@ static int retry(struct naive *naive, struct naive_publisher *publisher,
         /* Falls through. */
     case NAIVE_DEAD:
         cell->ordered = false;
-        cell->replay_id = 0;
+        leave_replay(naive, cell);
         to_waiting(naive, cell);
         return 0;
     case NAIVE_UNSEEN:
@@ -67,7 +75,7 @@ static int discard(struct naive *naive, struct naive_publisher *publisher,
     case NAIVE_STATUSES:
         return ERR_CONFLICT;
     case NAIVE_WAITING:
-        naive_settled(naive, cell->replay_id, NAIVE_DISCARDED);
+        naive_settled(naive, cell->counts_for, NAIVE_DISCARDED);
         break;
     case NAIVE_DEAD:
     case NAIVE_AMBIGUOUS:
@@ -324,6 +332,7 @@ static bool again(struct naive *naive, struct naive_publisher *publisher,
         return false;
     cell->ordered = false;
     cell->replay_id = replay_id;
+    cell->counts_for = replay_id;
     to_waiting(naive, cell);
     cell->budget_from = cell->attempts;
     return true;

@@ -369,7 +369,7 @@ struct command_result naive_outcomes(struct naive *naive,
             cell->holds = 7;
         cell->status = status_of(outcome->state);
         if (cell->status != NAIVE_WAITING)
-            naive_settled(naive, cell->replay_id, cell->status);
+            naive_settled(naive, cell->counts_for, cell->status);
         cell->since_ms = naive->clock_ms;
         cell->due_ms = outcome->next_attempt_ms;
         if (cell->status == NAIVE_AMBIGUOUS)
@@ -448,7 +448,7 @@ struct command_result naive_takeover(struct naive *naive, uint32_t node_id)
             } else {
                 cell->status = NAIVE_AMBIGUOUS;
                 cell->since_ms = naive->clock_ms;
-                naive_settled(naive, cell->replay_id, cell->status);
+                naive_settled(naive, cell->counts_for, cell->status);
             }
         }
     }

@@ -13,10 +13,10 @@ static void maybe_raise_level(struct trial *trial)
                                         .version = slice_text("0")};
     const struct naive *naive = trial->naive;
     bool needed = naive->twist == TWIST_KEY_OUTLIVES_TOPIC &&
-                  naive->topic_count > 0 && !naive->keys_have_topics;
+                  naive->topic_count > 0 && !naive->has_level_4;
     if (trial_below(trial, 1000) != 0 && !needed)
         return;
-    trial->naive->keys_have_topics = true;
+    trial->naive->has_level_4 = true;
     command_level_encode(&trial->entry, trial->now_ms, &level);
     trial->any_result[trial->expected_count++] = true;
 }
