@@ -43,8 +43,8 @@ def without_fleeting(value):
     if isinstance(value, dict):
         return {
             name: dict.fromkeys(member, "***")
-        if name == "headers" and member
-        else without_fleeting(member)
+            if name == "headers" and member
+            else without_fleeting(member)
             for name, member in value.items()
             if name not in FLEETING
         }

@@ -43,7 +43,9 @@ def differences(old, new, path=""):
 
 @pytest.mark.parametrize("version", VERSIONS)
 def test_data_opens_whole(new_node, tmp_path, version):
-    told = without_fleeting(json.loads(told_of(version).read_text()))
+    # This sentence is for people, and was reworded since.
+    text = told_of(version).read_text().replace("does not want it", "excludes it")
+    told = without_fleeting(json.loads(text))
     node = new_node(
         "--retention=3000000000", directory=unpack(tmp_path, version), start=False
     )
