@@ -69,7 +69,7 @@ struct http_server {
     struct gzip *
         gzip; /* It compresses small answers, and is NULL until the first one. */
     size_t
-        compressing_bytes; /* So many bytes of large answers are being compressed (compression.h). */
+        compressing_bytes; /* Large answers are being compressed. */
     uint64_t id_seed;
     uint64_t id_count;
 

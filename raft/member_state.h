@@ -1,21 +1,6 @@
 /* member_state.h - where this node stands with its cluster.
  *
- *   empty, and listed in     all initial members are empty
- *   --initial-cluster ---> BOOTSTRAPPING ---> CREATING ------------.
- *                                | the cluster exists              |
- *   empty, and not listed        v           snapshot              v
- *   or --join ---------------> JOINING ==========================> ACTIVE
- *                               ^   ^                              | ^  |  |
- *                               |   |   removed          bad store | |  |  |
- *                               |   `=========== DAMAGED <---------' |  |  |
- *                       invited |                   |       snapshot |  |  |
- *                   or --rejoin |                   `----> BEHIND ==='  |  |
- *                               |                            ^  log gap |  |
- *                               |                            `----------'  |
- *                            REMOVED <=====================================' removed
- *
- * A double arrow, and the way out of REMOVED, restart the process: the data directory
- * changes while nothing has it open, and the start reads the next state from it.
+ * ARCHITECTURE.md has the diagram of these states.
  *
  * There is one way into a running cluster. A node that is JOINING, BEHIND or DAMAGED asks a
  * member (join.h), and the leader tells it what it is. An ACTIVE node asks in the same way if
