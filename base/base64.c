@@ -16,8 +16,7 @@ static bool is_sound(struct slice text, size_t padding)
     for (size_t i = 0; i < text.length; i++)
         if (!is_letter(text.data[i]))
             return false;
-    return left != 1 && text.length <= INT_MAX &&
-           (padding == 0 || padding == (4 - left) % 4);
+    return left != 1 && text.length <= INT_MAX && (padding == 0 || padding == (4 - left) % 4);
 }
 
 /* Whole quartets first; the last one may lack letters. */

@@ -5,192 +5,180 @@
 #define POSTOFFICE_BASE_BOUNDS_H
 
 enum {
-    /* One log entry gathers waiting commands up to here: large enough that a
-     * sync is shared by hundreds of messages, small enough to be sent and
-     * written in well under a heartbeat. */
+    /* One log entry gathers waiting commands up to here: large enough that a sync is shared by
+     * hundreds of messages, small enough to be sent and written in well under a heartbeat. */
     BOUND_ENTRY_BYTES_TARGET = 256 * 1024,
-    /* A single command may exceed the target (a bulk request of the largest
-     * body): an entry is never larger than this. */
+    /* A single command may exceed the target (a bulk request of the largest body): an entry is
+     * never larger than this. */
     BOUND_ENTRY_BYTES_MAX = 48 * 1024 * 1024,
-    /* So a command that is no larger always fits, whatever had gathered before
-     * it. */
+    /* So a command that is no larger always fits, whatever had gathered before it. */
     BOUND_COMMAND_BYTES = BOUND_ENTRY_BYTES_MAX - BOUND_ENTRY_BYTES_TARGET,
-    /* Every node keeps so many notices for the next leader, at about 500 bytes each. That is
-     * enough for an outage that opens the circuits of 10,000 publishers. */
+    /* Every node keeps so many notices for the next leader, at about 500 bytes each. That is enough
+     * for an outage that opens the circuits of 10,000 publishers. */
     BOUND_NOTICES = 16384,
-    /* Commands that wait for the entry before them to be persisted; beyond
-     * it publishing answers 429. */
+    /* Commands that wait for the entry before them to be persisted; beyond it publishing answers
+     * 429. */
     BOUND_PROPOSAL_BYTES = 64 * 1024 * 1024,
-    /* Committed entries handed to the store writer and not yet applied; beyond
-     * it a leader puts no more into the log, either. */
+    /* Committed entries handed to the store writer and not yet applied; beyond it a leader puts no
+     * more into the log, either. */
     BOUND_APPLY_BYTES = 32 * 1024 * 1024,
     /* The log's newest entries kept in memory; older ones are read back. */
     BOUND_TAIL_BYTES = 32 * 1024 * 1024,
-    /* Log kept on disk for members that are behind, beyond what a restart
-     * needs: hours of usual traffic, so that a node that was away for repair
-     * catches up from it, and little against any volume. */
+    /* Log kept on disk for members that are behind, beyond what a restart needs: hours of usual
+     * traffic, so that a node that was away for repair catches up from it, and little against any
+     * volume. */
     BOUND_KEPT_LOG_BYTES = 1024 * 1024 * 1024,
-    /* The same in entries: each takes 32 bytes of memory, and four times as much for
-     * a moment at the start. */
+    /* The same in entries: each takes 32 bytes of memory, and four times as much for a moment at
+     * the start. */
     BOUND_KEPT_ENTRIES = 1000000,
-    /* One AppendEntries gathers entries up to here: large enough that a
-     * follower catches up at the speed of its disk, small enough that a slow
-     * line is not taken for long. A single larger entry goes alone. */
+    /* One AppendEntries gathers entries up to here: large enough that a follower catches up at the
+     * speed of its disk, small enough that a slow line is not taken for long. A single larger entry
+     * goes alone. */
     BOUND_APPEND_BYTES = 1024 * 1024,
     BOUND_APPEND_ENTRIES = 1024,
-    /* A frame on the connection for small ones: heartbeats, votes, results.
-     * The largest describes a snapshot, with the whole membership in it. */
+    /* A frame on the connection for small ones: heartbeats, votes, results. The largest describes a
+     * snapshot, with the whole membership in it. */
     BOUND_SMALL_FRAME_BYTES = 64 * 1024,
-    /* A request that is forwarded, or its answer: the largest body that one
-     * entry can hold. */
+    /* A request that is forwarded, or its answer: the largest body that one entry can hold. */
     BOUND_CALL_BYTES = 48 * 1024 * 1024,
-    /* What waits to be sent to one peer, by connection; a frame that does not
-     * fit is dropped, and Raft sends it again. The entries' memory is shared
-     * with the tail: a few large AppendEntries keep any line busy. Small
-     * frames that have waited longer than hundreds of others are worth
+    /* What waits to be sent to one peer, by connection; a frame that does not fit is dropped, and
+     * Raft sends it again. The entries' memory is shared with the tail: a few large AppendEntries
+     * keep any line busy. Small frames that have waited longer than hundreds of others are worth
      * nothing. One frame of any size goes when nothing waits. */
     BOUND_ENTRIES_QUEUE_BYTES = 8 * 1024 * 1024,
     BOUND_CONTROL_QUEUE_BYTES = 256 * 1024,
     BOUND_CALLS_QUEUE_BYTES = 16 * 1024 * 1024,
-    /* Responses are not retransmitted, and a client on the other member waits
-     * for each, so this queue is larger: it holds a few hundred of the largest
-     * messages. */
+    /* Responses are not retransmitted, and a client on the other member waits for each, so this
+     * queue is larger: it holds a few hundred of the largest messages. */
     BOUND_ANSWERS_QUEUE_BYTES = 256 * 1024 * 1024,
-    /* Requests to other members whose answers have not come: as many as
-     * clients may be connected to be forwarded. */
+    /* Requests to other members whose answers have not come: as many as clients may be connected to
+     * be forwarded. */
     BOUND_CALLS_WAITING = 4096,
-    /* Raft's messages that wait until a vote is durable: as many as come in a
-     * minute and more. A disk that hangs may do so for days, and whoever leads
-     * meanwhile sends again what was not answered. */
+    /* Raft's messages that wait until a vote is durable: as many as come in a minute and more. A
+     * disk that hangs may do so for days, and whoever leads meanwhile sends again what was not
+     * answered. */
     BOUND_HELD_MESSAGES = 1024,
     /* Members of a cluster, with learners: as many as the API shows. */
     BOUND_MEMBERS = 16,
     /* Members whom a node may dial, with those that are leaving. */
     BOUND_PEERS = 32,
-    /* Connections that have proved the secret: three a member and direction,
-     * and as many again while members restart. */
+    /* Connections that have proved the secret: three a member and direction, and as many again
+     * while members restart. */
     BOUND_INBOUND_CONNECTIONS = 256,
-    /* Connections that have not: each costs a few KiB, with TLS some 50, and
-     * seconds. A real peer needs two or three round trips, so that others can
-     * hardly crowd it out when the oldest gives way. */
+    /* Connections that have not: each costs a few KiB, with TLS some 50, and seconds. A real peer
+     * needs two or three round trips, so that others can hardly crowd it out when the oldest gives
+     * way. */
     BOUND_HANDSHAKES = 64,
     /* Nodes that wait for the leader to admit them: no more than a cluster has. */
     BOUND_JOIN_REQUESTS = 8,
-    /* Segments are preallocated, so that an append is not refused for space
-     * once its segment exists (raft/segment_file.h). */
+    /* Segments are preallocated, so that an append is not refused for space once its segment exists
+     * (raft/segment_file.h). */
     BOUND_SEGMENT_BYTES = 64 * 1024 * 1024,
     /* Id spaces of one cluster: one more each time that it is restored. */
     BOUND_ID_SPACES = 32,
-    /* A record of the store, when it is read from a copy: an entry's largest
-     * message, with some room. */
+    /* A record of the store, when it is read from a copy: an entry's largest message, with some
+     * room. */
     BOUND_RECORD_BYTES = 64 * 1024 * 1024,
-    /* Left free on the disk beside whatever is asked for: when publishing is
-     * refused, all that waits (BOUND_PROPOSAL_BYTES, BOUND_APPLY_BYTES) and a
-     * commit are still to be stored, and a store that has no room for them ends
-     * the node. No segment is allocated that would take it. */
+    /* Left free on the disk beside whatever is asked for: when publishing is refused, all that
+     * waits (BOUND_PROPOSAL_BYTES, BOUND_APPLY_BYTES) and a commit are still to be stored, and a
+     * store that has no room for them ends the node. No segment is allocated that would take it. */
     BOUND_DISK_ROOM_BYTES = 128 * 1024 * 1024,
     /* The store commits when this much was applied since the last commit ... */
     BOUND_COMMIT_BYTES = 16 * 1024 * 1024,
-    /* ... or this much time has passed; nothing acknowledged depends on it:
-     * the log is the durability. */
+    /* ... or this much time has passed; nothing acknowledged depends on it: the log is the
+     * durability. */
     BOUND_COMMIT_MS = 50,
-    /* Written in memory while a commit is under way; beyond it apply waits for
-     * the end of the commit. */
+    /* Written in memory while a commit is under way; beyond it apply waits for the end of the
+     * commit. */
     BOUND_DEFERRED_BYTES = 8 * 1024 * 1024,
     /* Of entries whose results nobody waits for, gathered until then. */
     BOUND_GATHERED_BYTES = 1024 * 1024,
-    /* A reader that waits for newer state makes the writer commit early, at
-     * most this often: a commit costs a sync. */
+    /* A reader that waits for newer state makes the writer commit early, at most this often: a
+     * commit costs a sync. */
     BOUND_EARLY_COMMIT_MS = 10,
     /* Requests for reads under way; beyond it 503. */
     BOUND_READS = 4096,
-    /* A reader gives up its snapshot after this many records, because an
-     * old snapshot pins pages that the writer could use again. */
+    /* A reader gives up its snapshot after this many records, because an old snapshot pins pages
+     * that the writer could use again. */
     BOUND_READ_RECORDS = 10000,
-    /* Deliveries of one message that are explained with it: each may look at
-     * BOUND_READ_RECORDS. */
+    /* Deliveries of one message that are explained with it: each may look at BOUND_READ_RECORDS. */
     BOUND_EXPLAINED = 20,
-    /* A search gives up its snapshot, for the same reason, after this time; the
-     * next page goes on. */
+    /* A search gives up its snapshot, for the same reason, after this time; the next page goes
+     * on. */
     BOUND_SEARCH_MS = 100,
-    /* Attributes and fields that one search asks for: each is compared with
-     * every message that is looked at. */
+    /* Attributes and fields that one search asks for: each is compared with every message that is
+     * looked at. */
     BOUND_SEARCH_TERMS = 16,
     BOUND_SEARCH_TEXT = 1024,
-    /* Publishers whose deliveries one search looks at, and topics whose logs it
-     * merges: each costs memory and microseconds before the first message. More
-     * topics are walked as one, through all messages. */
+    /* Publishers whose deliveries one search looks at, and topics whose logs it merges: each costs
+     * memory and microseconds before the first message. More topics are walked as one, through all
+     * messages. */
     BOUND_SEARCH_PUBLISHERS = 65536,
     BOUND_SEARCH_TOPICS = 4096,
-    /* One page of a list, in memory: a topic may have thousands of publishers, and
-     * a publisher 50 KB of options. The page ends there, with a cursor. It holds
-     * some ten thousand deliveries, which make an answer of a few MiB. */
+    /* One page of a list, in memory: a topic may have thousands of publishers, and a publisher 50
+     * KB of options. The page ends there, with a cursor. It holds some ten thousand deliveries,
+     * which make an answer of a few MiB. */
     BOUND_PAGE_BYTES = 8 * 1024 * 1024,
     /* Messages read ahead for one publisher in one look. */
     BOUND_FEED_MESSAGES = 512,
     BOUND_FEED_BYTES = 4 * 1024 * 1024,
-    /* What one publisher has in hand beyond what it sends: there are thousands
-     * of publishers, and all may have a backlog of large messages. As much is
-     * read in a millisecond. */
+    /* What one publisher has in hand beyond what it sends: there are thousands of publishers, and
+     * all may have a backlog of large messages. As much is read in a millisecond. */
     BOUND_AHEAD_BYTES = 1024 * 1024,
-    /* Requests handed over in one turn of the loop: their bodies are copied and
-     * signed there, a few milliseconds a megabyte, and a message may have a
-     * thousand publishers. Payloads that are filtered there take as long. */
+    /* Requests handed over in one turn of the loop: their bodies are copied and signed there, a few
+     * milliseconds a megabyte, and a message may have a thousand publishers. Payloads that are
+     * filtered there take as long. */
     BOUND_TURN_BYTES = 4 * 1024 * 1024,
-    /* Read and written by apply for one step of maintenance, about: what a slow disk
-     * does in some 30 ms, in which nothing else is applied. */
+    /* Read and written by apply for one step of maintenance, about: what a slow disk does in some
+     * 30 ms, in which nothing else is applied. */
     BOUND_MAINTENANCE_BYTES = 4 * 1024 * 1024,
     /* Newest messages, kept so that delivery need not read them back. */
     BOUND_MESSAGE_CACHE_BYTES = 32 * 1024 * 1024,
-    /* Open positions of one publisher: what a crash of the leader may put in
-     * doubt, and a part of its `hot` record. */
+    /* Open positions of one publisher: what a crash of the leader may put in doubt, and a part of
+     * its `hot` record. */
     BOUND_OPEN_POSITIONS = 1024,
-    /* Answers of receivers: kept of the last failure; read in all, headers
-     * and body each. */
+    /* Answers of receivers: kept of the last failure; read in all, headers and body each. */
     BOUND_RESPONSE_KEPT = 4096,
     BOUND_RESPONSE_KEPT_OLD = 256,
     /* Request headers that an attempt keeps. Ours take less than half of it. */
     BOUND_HEADERS_KEPT = 2048,
-    /* Classes and statuses by which one publisher's failures are counted, some
-     * hundred bytes each: targets answer with a few, whatever is wrong. */
+    /* Classes and statuses by which one publisher's failures are counted, some hundred bytes each:
+     * targets answer with a few, whatever is wrong. */
     BOUND_FAILURE_KINDS = 32,
-    /* Parked messages of one publisher that stay in memory; the others are read
-     * back from the store. */
+    /* Parked messages of one publisher that stay in memory; the others are read back from the
+     * store. */
     BOUND_PARKED_CACHE_MESSAGES = 512,
     BOUND_PARKED_CACHE_BYTES = 256 * 1024,
-    /* Messages of one request that are granted in the entry that stores them.
-     * Those of a larger request are granted once they are applied. */
+    /* Messages of one request that are granted in the entry that stores them. Those of a larger
+     * request are granted once they are applied. */
     BOUND_EARLY_GRANT_MESSAGES = 64,
     BOUND_RESPONSE_READ = 64 * 1024,
     /* Changes of topics and publishers that wait for one another. */
     BOUND_EDITS = 1024,
     /* HTTP API. */
     BOUND_HTTP_CONNECTIONS = 4096,
-    /* Requests of one HTTP/2 connection that are not answered, those included that were
-     * reset. A client may have 100 streams, and may give all up for new ones once. */
+    /* Requests of one HTTP/2 connection that are not answered, those included that were reset. A
+     * client may have 100 streams, and may give all up for new ones once. */
     BOUND_HTTP2_UNANSWERED = 200,
     /* Requests under way beyond one for each connection: HTTP/2 has many in one. */
     BOUND_HTTP2_REQUESTS = 4096,
     BOUND_HTTP_THREADS = 16,
-    /* Messages in one request that gives each an outcome of its own: the loop
-     * reads them in one go, and each is a command. */
+    /* Messages in one request that gives each an outcome of its own: the loop reads them in one go,
+     * and each is a command. */
     BOUND_BATCH_LINES = 10 * 1000,
-    /* Events kept for clients that come again after a break: some minutes of
-     * a busy node, some 200 bytes each. */
+    /* Events kept for clients that come again after a break: some minutes of a busy node, some 200
+     * bytes each. */
     BOUND_EVENTS_KEPT = 4096,
-    /* Backups that one node streams at once: each reads the whole store, and pins
-     * its pages. */
+    /* Backups that one node streams at once: each reads the whole store, and pins its pages. */
     BOUND_BACKUPS = 2,
     /* Clients that follow them: each event is written for each of them. */
     BOUND_EVENT_STREAMS = 256,
-    /* Points of single publishers and topics, 32 bytes each, where something has
-     * happened: 32 and 64 MiB, which are used only when that many are busy. Ten
-     * minutes of 1,700 that are busy each second, a day of 1,400 that are busy
-     * each minute. */
+    /* Points of single publishers and topics, 32 bytes each, where something has happened: 32 and
+     * 64 MiB, which are used only when that many are busy. Ten minutes of 1,700 that are busy each
+     * second, a day of 1,400 that are busy each minute. */
     BOUND_FLOW_SECONDS = 1024 * 1024,
     BOUND_FLOW_MINUTES = 2 * 1024 * 1024,
-    /* Answers that wait for a thread to compress them: beyond it they are sent as
-     * they are. */
+    /* Answers that wait for a thread to compress them: beyond it they are sent as they are. */
     BOUND_PACKING_BYTES = 64 * 1024 * 1024,
     BOUND_LIST_LIMIT = 1000,
     BOUND_LIST_DEFAULT = 50,
@@ -200,20 +188,19 @@ enum {
     BOUND_TOKEN_NAME = 64,
     BOUND_TOKEN_TOPICS = 100,
     BOUND_TOKEN_FILE_BYTES = 8 * 1024 * 1024,
-    /* What is written down of changes: years of people's work, and of programs'
-     * weeks at least; some hundred MiB, in the worst case a few GiB. */
+    /* What is written down of changes: years of people's work, and of programs' weeks at least;
+     * some hundred MiB, in the worst case a few GiB. */
     BOUND_AUDIT_ROWS = 50 * 1000,
     BOUND_AUDIT_DAYS = 400,
     BOUND_AUDIT_DELIVERIES = 100, /* Of one message, told one by one. */
-    /* Replays that are kept: whoever deletes a publisher reads all of them. Those that
-     * run are kept beyond it. */
+    /* Replays that are kept: whoever deletes a publisher reads all of them. Those that run are kept
+     * beyond it. */
     BOUND_REPLAYS = 1000,
-    /* What has happened, some hundred bytes each: changes, and as many circuits
-     * that opened or closed. All are looked at for a search. */
+    /* What has happened, some hundred bytes each: changes, and as many circuits that opened or
+     * closed. All are looked at for a search. */
     BOUND_HISTORY_ROWS = 50 * 1000,
     BOUND_HISTORY_DAYS = 30,
-    /* How long one is signed in to the web admin, at most: a stolen cookie ends
-     * with that. */
+    /* How long one is signed in to the web admin, at most: a stolen cookie ends with that. */
     BOUND_SESSION_SECONDS = 7 * 86400,
     /* What a client presents: longer than any token of ours. */
     BOUND_TOKEN_TEXT = 512,
@@ -222,52 +209,48 @@ enum {
     BOUND_TOPIC_NAME = 255,
     BOUND_KEY = 255,
     BOUND_IDEMPOTENCY_KEY = 255,
-    /* Keys of requests that are remembered: a day of 115 a second, and some
-     * 4 GiB of the store. Beyond it a request with a new key gets 429. */
+    /* Keys of requests that are remembered: a day of 115 a second, and some 4 GiB of the store.
+     * Beyond it a request with a new key gets 429. */
     BOUND_IDEMPOTENCY_KEYS = 10 * 1000 * 1000,
     BOUND_ATTRIBUTES = 100,
     BOUND_ATTRIBUTE_NAME = 256,
     BOUND_ATTRIBUTE_VALUE = 1024,
     BOUND_TARGET = 2048,
-    /* --target-allow and --target-deny, each: looked through for every new
-     * connection. */
+    /* --target-allow and --target-deny, each: looked through for every new connection. */
     BOUND_TARGET_RANGES = 64,
-    /* Names of targets whose addresses are known, some 600 bytes each: those
-     * of thousands of publishers. More than requests can be in flight. */
+    /* Names of targets whose addresses are known, some 600 bytes each: those of thousands of
+     * publishers. More than requests can be in flight. */
     BOUND_NAMES = 16 * 1024,
-    /* Names that are asked for at once, a datagram and some KiB each: about as
-     * many as requests can be in flight, so that hundreds of names whose
-     * server is dead keep no other from being asked for. */
+    /* Names that are asked for at once, a datagram and some KiB each: about as many as requests can
+     * be in flight, so that hundreds of names whose server is dead keep no other from being asked
+     * for. */
     BOUND_LOOKUPS = 1024,
-    /* Addresses and ports that members of the cluster listen on: two each, of
-     * up to eight addresses. */
+    /* Addresses and ports that members of the cluster listen on: two each, of up to eight
+     * addresses. */
     BOUND_OWN_PORTS = 256,
     /* Targets that speak HTTP/2 alone, 16 bytes each. There are few. */
     BOUND_HTTP2_TARGETS = 1024,
     /* TLS sessions with targets that can be resumed, some KiB each. */
     BOUND_TLS_SESSIONS = 1024,
     BOUND_DESCRIPTION = 1024,
-    /* Terms of new messages that the index has not taken in yet: of half a
-     * second of hundreds of thousands. */
+    /* Terms of new messages that the index has not taken in yet: of half a second of hundreds of
+     * thousands. */
     BOUND_TERM_FEED_BYTES = 4 * 1024 * 1024,
-    /* JSON pointers by which a topic's messages are found: each costs a row a
-     * message. */
+    /* JSON pointers by which a topic's messages are found: each costs a row a message. */
     BOUND_INDEXED_FIELDS = 16,
     BOUND_INDEXED_POINTER = 512,
-    /* Publishers that /metrics tells of one by one, each with some fifty
-     * series; a scraper is to get its answer in a moment. */
+    /* Publishers that /metrics tells of one by one, each with some fifty series; a scraper is to
+     * get its answer in a moment. */
     BOUND_METRICS_PUBLISHERS = 500,
     /* A publisher's own headers: what receivers take without complaint. */
     BOUND_HEADERS = 32,
     BOUND_HEADER_NAME = 128,
     BOUND_HEADER_VALUE = 1024,
     BOUND_BEARER_TOKEN = 4096,
-    /* A client's certificate with its chain, and its key; each connection parses
-     * them anew. */
+    /* A client's certificate with its chain, and its key; each connection parses them anew. */
     BOUND_CLIENT_CERTIFICATE = 16 * 1024,
     BOUND_CLIENT_KEY = 8 * 1024,
-    BOUND_OAUTH_TEXT =
-        2048, /* A client's id or secret, a scope, an audience. */
+    BOUND_OAUTH_TEXT = 2048, /* A client's id or secret, a scope, an audience. */
     BOUND_JSON_DEPTH = 512,
     /* A publisher's filter: each message that is examined costs time by it. */
     BOUND_FILTER_BYTES = 16 * 1024,

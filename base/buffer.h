@@ -1,9 +1,8 @@
 /* buffer.h - one heap block of bytes shared by reference count.
  *
- * An entry's bytes are written once, by HTTP or the transport, and from then
- * on only referred to: by the log's tail, the log writer, the store, the
- * network. References are counted without atomics: take and drop them on the
- * loop only. Other threads borrow and hand back.
+ * An entry's bytes are written once, by HTTP or the transport, and from then on only referred to:
+ * by the log's tail, the log writer, the store, the network. References are counted without
+ * atomics: take and drop them on the loop only. Other threads borrow and hand back.
  * Thread: the loop. */
 #ifndef POSTOFFICE_BASE_BUFFER_H
 #define POSTOFFICE_BASE_BUFFER_H
@@ -17,8 +16,7 @@ struct buffer {
     uint8_t data[];
 };
 
-/* One reference, length 0. NULL when there is no memory: the size may come
- * from a peer. */
+/* One reference, length 0. NULL when there is no memory: the size may come from a peer. */
 struct buffer *buffer_new(size_t capacity);
 struct buffer *buffer_ref(struct buffer *buffer); /* Returns its argument. */
 void buffer_unref(struct buffer *buffer);         /* NULL is fine. */

@@ -18,35 +18,31 @@ static int no_passphrase(char *buffer, int size, int writing, void *context)
 int certificate_error(struct error *error, const char *doing, const char *file)
 {
     unsigned long code = ERR_get_error();
-    const char *reason = ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code))
-                                                : ERR_reason_error_string(code);
+    const char *reason =
+        ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
     ERR_clear_error();
     return error_set(error, ERR_INVALID, "%s %s: %s", doing, file,
                      reason == NULL ? "it is not usable" : reason);
 }
 
-int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file,
-                    const char *key_file, struct error *error)
+int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const char *key_file,
+                    struct error *error)
 {
     ERR_clear_error();
     SSL_CTX_set_default_passwd_cb(tls, no_passphrase);
     if (SSL_CTX_use_certificate_chain_file(tls, certificate_file) != 1)
-        return certificate_error(error, "read the certificate in",
-                                 certificate_file);
+        return certificate_error(error, "read the certificate in", certificate_file);
     if (SSL_CTX_use_PrivateKey_file(tls, key_file, SSL_FILETYPE_PEM) != 1)
         return certificate_error(error, "read the key in", key_file);
     if (SSL_CTX_check_private_key(tls) != 1)
-        return certificate_error(error, "fit the certificate to the key in",
-                                 key_file);
+        return certificate_error(error, "fit the certificate to the key in", key_file);
     return 0;
 }
 
 static uint64_t end_of(const X509 *certificate)
 {
     struct tm end = {0};
-    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1
-               ? (uint64_t)timegm(&end)
-               : 0;
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? (uint64_t)timegm(&end) : 0;
 }
 
 uint64_t certificate_expires_s(const struct ssl_ctx_st *tls)
@@ -59,8 +55,7 @@ uint64_t certificate_expires_s(const struct ssl_ctx_st *tls)
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     SSL_CTX_get0_chain_certs((SSL_CTX *)tls, &sent);
     /* The chain is built as far as it is known, also if it is not valid. */
-    if (check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(tls),
-                                             own, sent) == 1) {
+    if (check != NULL && X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(tls), own, sent) == 1) {
         (void)X509_verify_cert(check);
         STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
         for (int i = 0; i < sk_X509_num(chain); i++) {

@@ -1,5 +1,4 @@
-/* certificate.h - reads a certificate with its key for a server or client that
- * speaks TLS.
+/* certificate.h - reads a certificate with its key for a server or client that speaks TLS.
  * Thread: any; blocks on the disk. */
 #ifndef POSTOFFICE_BASE_CERTIFICATE_H
 #define POSTOFFICE_BASE_CERTIFICATE_H
@@ -10,18 +9,18 @@
 
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 
-/* Puts a chain of certificates, the own one first, and its private key into the
- * context; both are PEM, the key without a passphrase. Errors: ERR_INVALID, with
- * the file and what is wrong with it. */
-int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file,
-                    const char *key_file, struct error *error);
+/* Puts a chain of certificates, the own one first, and its private key into the context; both are
+ * PEM, the key without a passphrase. Errors: ERR_INVALID, with the file and what is wrong with
+ * it. */
+int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const char *key_file,
+                    struct error *error);
 
-/* Returns when the context's own certificate expires, or an authority above it if that is
- * earlier, in seconds since the epoch. NULL: 0. */
+/* Returns when the context's own certificate expires, or an authority above it if that is earlier,
+ * in seconds since the epoch. NULL: 0. */
 uint64_t certificate_expires_s(const struct ssl_ctx_st *tls);
 
-/* Sets the words for the first thing that went wrong in OpenSSL, which is the
- * cause, and empties its queue: "DOING FILE: reason". Returns ERR_INVALID. */
+/* Sets the words for the first thing that went wrong in OpenSSL, which is the cause, and empties
+ * its queue: "DOING FILE: reason". Returns ERR_INVALID. */
 int certificate_error(struct error *error, const char *doing, const char *file);
 
 #endif

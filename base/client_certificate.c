@@ -9,16 +9,15 @@
 
 /* ---- Texts in and out ---- */
 
-/* Copies the text without byte order marks: files that were joined have them in
- * the middle, where OpenSSL would overlook the block behind one. */
+/* Copies the text without byte order marks: files that were joined have them in the middle, where
+ * OpenSSL would overlook the block behind one. */
 static BIO *open_text(struct slice text, struct arena *arena)
 {
     static const uint8_t mark[] = {0xef, 0xbb, 0xbf};
     uint8_t *copy = arena_take(arena, text.length + 1);
     size_t length = 0;
     for (size_t i = 0; i < text.length;) {
-        if (text.length - i >= sizeof mark &&
-            memcmp(text.data + i, mark, sizeof mark) == 0)
+        if (text.length - i >= sizeof mark && memcmp(text.data + i, mark, sizeof mark) == 0)
             i += sizeof mark;
         else
             copy[length++] = text.data[i++];
@@ -37,12 +36,10 @@ static struct slice close_text(BIO *out, struct arena *arena)
 
 static bool holds(struct slice text, const char *words)
 {
-    return text.length > 0 &&
-           memmem(text.data, text.length, words, strlen(words)) != NULL;
+    return text.length > 0 && memmem(text.data, text.length, words, strlen(words)) != NULL;
 }
 
-static const char *print(struct arena *arena, const char *format,
-                         const char *detail)
+static const char *print(struct arena *arena, const char *format, const char *detail)
 {
     char text[256];
     snprintf(text, sizeof text, format, detail);
@@ -77,8 +74,7 @@ static uint64_t expires_ms(const X509 *certificate)
     return seconds > 0 ? (uint64_t)seconds * 1000u : 0;
 }
 
-static const char *expiry_fault(const X509 *certificate, uint64_t now_ms,
-                                struct arena *arena)
+static const char *expiry_fault(const X509 *certificate, uint64_t now_ms, struct arena *arena)
 {
     struct tm end;
     char day[32] = "";
@@ -95,8 +91,7 @@ static const char *use_fault(X509 *certificate, struct arena *arena)
     SSL_CTX *tls = SSL_CTX_new(TLS_client_method());
     const char *fault = NULL;
     if (tls == NULL || SSL_CTX_use_certificate(tls, certificate) != 1)
-        fault = print(arena, "the certificate cannot be used: %s",
-                      openssl_reason());
+        fault = print(arena, "the certificate cannot be used: %s", openssl_reason());
     SSL_CTX_free(tls);
     return fault;
 }
@@ -129,8 +124,8 @@ static void describe(BIO *out, const X509 *certificate, uint64_t until_ms)
     BIO_puts(out, "\n");
 }
 
-const char *client_certificate_read(struct slice text, uint64_t now_ms,
-                                    struct arena *arena, struct slice *ret_text)
+const char *client_certificate_read(struct slice text, uint64_t now_ms, struct arena *arena,
+                                    struct slice *ret_text)
 {
     const char *fault = NULL;
     uint32_t count = 0;
@@ -139,8 +134,7 @@ const char *client_certificate_read(struct slice text, uint64_t now_ms,
     BIO *in = open_text(text, arena);
     BIO *out = BIO_new(BIO_s_mem());
     ERR_clear_error();
-    while (fault == NULL &&
-           (certificate = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL) {
+    while (fault == NULL && (certificate = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL) {
         if (count++ == 0) {
             fault = expiry_fault(certificate, now_ms, arena);
             if (fault == NULL)
@@ -152,13 +146,11 @@ const char *client_certificate_read(struct slice text, uint64_t now_ms,
     }
     bool is_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     if (fault == NULL && !is_end)
-        fault =
-            print(arena, "a certificate cannot be read: %s", openssl_reason());
+        fault = print(arena, "a certificate cannot be read: %s", openssl_reason());
     else if (fault == NULL && count == 0)
         fault = holds(text, "PRIVATE KEY-----")
                     ? "it holds a private key and no certificate"
-                    : "it holds no certificate in PEM "
-                      "(-----BEGIN CERTIFICATE-----)";
+                    : "it holds no certificate in PEM (-----BEGIN CERTIFICATE-----)";
     ERR_clear_error();
     BIO_free(in);
     struct slice kept = close_text(out, arena);
@@ -179,8 +171,7 @@ static X509 *first_certificate(struct slice pem)
 /* Takes a line off the text. */
 static struct slice next_line(struct slice *text)
 {
-    const uint8_t *end =
-        text->length == 0 ? NULL : memchr(text->data, '\n', text->length);
+    const uint8_t *end = text->length == 0 ? NULL : memchr(text->data, '\n', text->length);
     if (end == NULL)
         return slice_of(NULL, 0);
     struct slice line = slice_of(text->data, (size_t)(end - text->data));
@@ -188,8 +179,7 @@ static struct slice next_line(struct slice *text)
     return line;
 }
 
-bool client_certificate_describe(struct slice text,
-                                 struct client_certificate *ret)
+bool client_certificate_describe(struct slice text, struct client_certificate *ret)
 {
     struct slice lines = client_certificate_description(text);
     ret->subject = next_line(&lines);
@@ -197,19 +187,17 @@ bool client_certificate_describe(struct slice text,
     ret->fingerprint = next_line(&lines);
     ret->expires_ms = 0;
     for (size_t i = 0; i < digits.length; i++)
-        ret->expires_ms =
-            ret->expires_ms * 10 + (uint64_t)(digits.data[i] - '0');
+        ret->expires_ms = ret->expires_ms * 10 + (uint64_t)(digits.data[i] - '0');
     return ret->fingerprint.length > 0;
 }
 
 /* ---- Keys ---- */
 
-static const char *key_fault(struct slice text, bool wants_passphrase,
-                             struct arena *arena)
+static const char *key_fault(struct slice text, bool wants_passphrase, struct arena *arena)
 {
     if (wants_passphrase)
-        return "the key is protected by a passphrase; remove it: openssl pkey "
-               "-in KEY -out PLAIN_KEY";
+        return "the key is protected by a passphrase; remove it: openssl pkey -in KEY -out "
+               "PLAIN_KEY";
     if (holds(text, "OPENSSH PRIVATE KEY-----"))
         return "the key is in the format of OpenSSH; PEM is expected";
     if (holds(text, "PRIVATE KEY-----"))
@@ -219,15 +207,13 @@ static const char *key_fault(struct slice text, bool wants_passphrase,
                : "it holds no private key in PEM (-----BEGIN PRIVATE KEY-----)";
 }
 
-const char *client_key_read(struct slice text, struct arena *arena,
-                            struct slice *ret_pem)
+const char *client_key_read(struct slice text, struct arena *arena, struct slice *ret_pem)
 {
     const char *fault = NULL;
     bool wants_passphrase = false;
     BIO *in = open_text(text, arena);
     ERR_clear_error();
-    EVP_PKEY *key =
-        PEM_read_bio_PrivateKey(in, NULL, refuse_passphrase, &wants_passphrase);
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(in, NULL, refuse_passphrase, &wants_passphrase);
     if (key == NULL) {
         fault = key_fault(text, wants_passphrase, arena);
     } else {
@@ -245,11 +231,9 @@ bool client_key_fits(struct slice key, struct slice certificate)
 {
     bool unused = false;
     BIO *in = BIO_new_mem_buf(key.data, (int)key.length);
-    EVP_PKEY *own =
-        PEM_read_bio_PrivateKey(in, NULL, refuse_passphrase, &unused);
+    EVP_PKEY *own = PEM_read_bio_PrivateKey(in, NULL, refuse_passphrase, &unused);
     X509 *first = first_certificate(certificate);
-    bool fits =
-        own != NULL && first != NULL && X509_check_private_key(first, own) == 1;
+    bool fits = own != NULL && first != NULL && X509_check_private_key(first, own) == 1;
     X509_free(first);
     EVP_PKEY_free(own);
     BIO_free(in);

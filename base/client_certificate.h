@@ -1,12 +1,11 @@
-/* client_certificate.h - the certificate and key by which a client proves itself
- * to a server that speaks TLS: texts that people paste, read and made one.
+/* client_certificate.h - the certificate and key by which a client proves itself to a server that
+ * speaks TLS: texts that people paste, read and made one.
  *
- * Files come with byte order marks, CRLF, text around the blocks, and several
- * blocks in one file. What is kept is PEM with LF: the own certificate and its
- * chain, or one key in PKCS #8.
+ * Files come with byte order marks, CRLF, text around the blocks, and several blocks in one file.
+ * What is kept is PEM with LF: the own certificate and its chain, or one key in PKCS #8.
  *
- * Reading a certificate takes 0.3 ms, and lists show thousands. So what may be
- * shown stands before it, in lines that readers of PEM ignore:
+ * Reading a certificate takes 0.3 ms, and lists show thousands. So what may be shown stands before
+ * it, in lines that readers of PEM ignore:
  *
  *     CN=shop,O=Example
  *     1800000060000
@@ -27,15 +26,12 @@ struct client_certificate {
     struct slice fingerprint; /* SHA-256, in hexadecimal digits. */
 };
 
-/* Reads the certificates of a text. Returns NULL, or what is wrong, in words that
- * stand behind "is invalid: "; they never hold a part of the text. What is
- * returned lives in the arena. */
-const char *client_certificate_read(struct slice text, uint64_t now_ms,
-                                    struct arena *arena,
+/* Reads the certificates of a text. Returns NULL, or what is wrong, in words that stand behind "is
+ * invalid: "; they never hold a part of the text. What is returned lives in the arena. */
+const char *client_certificate_read(struct slice text, uint64_t now_ms, struct arena *arena,
                                     struct slice *ret_text);
 /* Reads the private key of a text in the same way. */
-const char *client_key_read(struct slice text, struct arena *arena,
-                            struct slice *ret_pem);
+const char *client_key_read(struct slice text, struct arena *arena, struct slice *ret_pem);
 
 /* Returns whether the key belongs to the first certificate. */
 bool client_key_fits(struct slice key, struct slice certificate);
@@ -44,14 +40,11 @@ bool client_key_fits(struct slice key, struct slice certificate);
 static inline struct slice client_certificate_description(struct slice text)
 {
     static const char begin[] = "\n-----BEGIN ";
-    const uint8_t *found = text.length == 0 ? NULL
-                                            : memmem(text.data, text.length,
-                                                     begin, sizeof begin - 1);
-    return found == NULL ? text
-                         : slice_of(text.data, (size_t)(found - text.data) + 1);
+    const uint8_t *found =
+        text.length == 0 ? NULL : memmem(text.data, text.length, begin, sizeof begin - 1);
+    return found == NULL ? text : slice_of(text.data, (size_t)(found - text.data) + 1);
 }
 /* Reads them. Returns false if there are none. */
-bool client_certificate_describe(struct slice text,
-                                 struct client_certificate *ret);
+bool client_certificate_describe(struct slice text, struct client_certificate *ret);
 
 #endif

@@ -7,8 +7,8 @@
 
 /* Milliseconds since the Unix epoch; may jump. For what people read. */
 uint64_t clock_wall_ms(void);
-/* Never runs back and goes on while the machine sleeps (CLOCK_BOOTTIME). For
- * timeouts, leases and durations. */
+/* Never runs back and goes on while the machine sleeps (CLOCK_BOOTTIME). For timeouts, leases and
+ * durations. */
 uint64_t clock_ms(void);
 uint64_t clock_us(void);
 /* CLOCK_MONOTONIC in nanoseconds: what queue_wait() takes. */

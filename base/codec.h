@@ -1,10 +1,9 @@
 /* codec.h - fixed-width integers and byte strings to and from memory.
  *
- * Values are little-endian; keys are big-endian, so that bytes compare as
- * numbers do. An encoder grows and never fails (small sizes) or is bounded by
- * its caller; a decoder never reads beyond its end: the first overrun sets
- * `failed`, and everything read after it is zero, so that a caller checks
- * once, at the end.
+ * Values are little-endian; keys are big-endian, so that bytes compare as numbers do. An encoder
+ * grows and never fails (small sizes) or is bounded by its caller; a decoder never reads beyond its
+ * end: the first overrun sets `failed`, and everything read after it is zero, so that a caller
+ * checks once, at the end.
  * Thread: any. */
 #ifndef POSTOFFICE_BASE_CODEC_H
 #define POSTOFFICE_BASE_CODEC_H
@@ -17,8 +16,8 @@ struct encoder {
     size_t capacity;
 };
 
-/* Room for `size` more bytes; returns where they start and counts them as
- * used. Aborts when there is no memory. */
+/* Room for `size` more bytes; returns where they start and counts them as used. Aborts when there
+ * is no memory. */
 uint8_t *encoder_extend(struct encoder *encoder, size_t size);
 void encoder_u8(struct encoder *encoder, uint8_t value);
 void encoder_u16(struct encoder *encoder, uint16_t value);
@@ -32,8 +31,8 @@ void encoder_decimal(struct encoder *encoder, uint64_t number);
 /* Text as by printf(), of any length; without a terminating NUL. */
 void encoder_print(struct encoder *encoder, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* What is there as text: a NUL stands behind it and is not counted. Borrowed
- * until the encoder changes. */
+/* What is there as text: a NUL stands behind it and is not counted. Borrowed until the encoder
+ * changes. */
 const char *encoder_text(struct encoder *encoder);
 void encoder_close(struct encoder *encoder);
 
@@ -62,8 +61,7 @@ struct slice decoder_bytes(struct decoder *decoder, size_t length);
 struct slice decoder_string(struct decoder *decoder); /* u32 length first. */
 /* Everything was read and nothing overran. */
 bool decoder_done(const struct decoder *decoder);
-/* The same for formats that end where their last field does: 0, or
- * ERR_CORRUPT. */
+/* The same for formats that end where their last field does: 0, or ERR_CORRUPT. */
 int decoder_end(const struct decoder *decoder);
 static inline size_t decoder_left(const struct decoder *decoder)
 {

@@ -10,13 +10,11 @@
 struct slice endpoint_split(struct slice *host)
 {
     const uint8_t *from = host->data;
-    const uint8_t *close = host->length > 0 && from[0] == '['
-                               ? memchr(from, ']', host->length)
-                               : NULL;
+    const uint8_t *close =
+        host->length > 0 && from[0] == '[' ? memchr(from, ']', host->length) : NULL;
     size_t skipped = close == NULL ? 0 : (size_t)(close - from);
     const uint8_t *colon =
-        host->length > 0 ? memchr(from + skipped, ':', host->length - skipped)
-                         : NULL;
+        host->length > 0 ? memchr(from + skipped, ':', host->length - skipped) : NULL;
     if (colon == NULL)
         return slice_of(NULL, 0);
     size_t length = (size_t)(colon - from);
@@ -25,22 +23,19 @@ struct slice endpoint_split(struct slice *host)
     return port;
 }
 
-const char *endpoint_port(const struct endpoint *endpoint,
-                          char text[ENDPOINT_PORT])
+const char *endpoint_port(const struct endpoint *endpoint, char text[ENDPOINT_PORT])
 {
     snprintf(text, ENDPOINT_PORT, "%u", endpoint->port);
     return text;
 }
 
-bool endpoint_socket(const struct endpoint *endpoint,
-                     struct sockaddr_storage *ret)
+bool endpoint_socket(const struct endpoint *endpoint, struct sockaddr_storage *ret)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
                                    .ai_socktype = SOCK_STREAM};
     struct addrinfo *found;
     char port[ENDPOINT_PORT];
-    if (getaddrinfo(endpoint->host, endpoint_port(endpoint, port), &hints,
-                    &found) != 0)
+    if (getaddrinfo(endpoint->host, endpoint_port(endpoint, port), &hints, &found) != 0)
         return false;
     memcpy(ret, found->ai_addr, found->ai_addrlen);
     freeaddrinfo(found);
@@ -90,34 +85,29 @@ int endpoint_parse(const char *text, struct endpoint *ret, struct error *error)
     struct slice host = slice_text(text);
     struct slice port = endpoint_split(&host);
     if (!take_host(host, made.host) || !take_port(port, &made.port))
-        return error_set(error, ERR_INVALID,
-                         "'%.100s' is not HOST:PORT or [IPV6]:PORT", text);
+        return error_set(error, ERR_INVALID, "'%.100s' is not HOST:PORT or [IPV6]:PORT", text);
     *ret = made;
     return 0;
 }
 
-bool endpoint_of_header(struct slice text, uint16_t default_port,
-                        struct endpoint *ret)
+bool endpoint_of_header(struct slice text, uint16_t default_port, struct endpoint *ret)
 {
     struct slice port = endpoint_split(&text);
     ret->port = default_port;
-    return take_host(text, ret->host) &&
-           (port.length == 0 || take_port(port, &ret->port));
+    return take_host(text, ret->host) && (port.length == 0 || take_port(port, &ret->port));
 }
 
 bool endpoint_is_loopback(const struct endpoint *endpoint)
 {
     struct ip_address address;
     return strcasecmp(endpoint->host, "localhost") == 0 ||
-           (ip_address_parse(endpoint->host, &address) &&
-            ip_address_is_loopback(&address));
+           (ip_address_parse(endpoint->host, &address) && ip_address_is_loopback(&address));
 }
 
 static const char *name_fault(struct slice host)
 {
     static const char *const none = "it has no host, or one that cannot be";
-    if (host.length == 0 || host.length > 253 || host.data[0] == '.' ||
-        host.data[0] == '-')
+    if (host.length == 0 || host.length > 253 || host.data[0] == '.' || host.data[0] == '-')
         return none;
     for (size_t i = 0; i < host.length; i++) {
         uint8_t byte = host.data[i];
@@ -139,9 +129,9 @@ const char *endpoint_fault(struct slice authority)
     struct slice port = endpoint_split(&authority);
     bool bracketed = authority.length > 0 && authority.data[0] == '[';
     const char *fault = bracketed ? NULL : name_fault(authority);
-    if (bracketed && (!take_host(authority, endpoint.host) ||
-                      !ip_address_parse(endpoint.host, &address) ||
-                      strchr(endpoint.host, ':') == NULL))
+    if (bracketed &&
+        (!take_host(authority, endpoint.host) || !ip_address_parse(endpoint.host, &address) ||
+         strchr(endpoint.host, ':') == NULL))
         fault = name_fault(slice_of(NULL, 0));
     /* "host:" without digits means the scheme's own port. */
     if (fault == NULL && port.length > 0 &&
@@ -154,9 +144,7 @@ const char *endpoint_fault(struct slice authority)
 
 uint16_t endpoint_take_scheme(struct slice *url)
 {
-    return slice_take_prefix(url, "https://")  ? 443
-           : slice_take_prefix(url, "http://") ? 80
-                                               : 0;
+    return slice_take_prefix(url, "https://") ? 443 : slice_take_prefix(url, "http://") ? 80 : 0;
 }
 
 static bool ends_authority(uint8_t byte)
@@ -176,8 +164,7 @@ bool endpoint_of_url(struct slice url, struct endpoint *ret)
 {
     struct endpoint made = {.port = endpoint_take_scheme(&url)};
     url.length = endpoint_authority_length(url);
-    const uint8_t *at =
-        url.length == 0 ? NULL : memrchr(url.data, '@', url.length);
+    const uint8_t *at = url.length == 0 ? NULL : memrchr(url.data, '@', url.length);
     if (at != NULL)
         url = slice_of(at + 1, url.length - (size_t)(at + 1 - url.data));
     struct slice port = endpoint_split(&url);
@@ -218,16 +205,13 @@ bool endpoint_address(const struct endpoint *endpoint, struct ip_address *ret)
 bool endpoint_is_wildcard(const struct endpoint *endpoint)
 {
     struct ip_address address;
-    return endpoint_address(endpoint, &address) &&
-           ip_address_is_wildcard(&address);
+    return endpoint_address(endpoint, &address) && ip_address_is_wildcard(&address);
 }
 
-bool endpoint_any_ipv4(const struct sockaddr *address,
-                       struct sockaddr_storage *ret)
+bool endpoint_any_ipv4(const struct sockaddr *address, struct sockaddr_storage *ret)
 {
     const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)address;
-    if (address->sa_family != AF_INET6 ||
-        !IN6_IS_ADDR_UNSPECIFIED(&six->sin6_addr))
+    if (address->sa_family != AF_INET6 || !IN6_IS_ADDR_UNSPECIFIED(&six->sin6_addr))
         return false;
     *(struct sockaddr_in *)ret =
         (struct sockaddr_in){.sin_family = AF_INET, .sin_port = six->sin6_port};

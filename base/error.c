@@ -10,8 +10,8 @@ const char *error_text(int code)
     switch (code) {
     case 0:
         return "ok";
-#define ERROR_CASE(name, number, text)                                         \
-    case name:                                                                 \
+#define ERROR_CASE(name, number, text)                                                             \
+    case name:                                                                                     \
         return text;
         ERROR_CODES(ERROR_CASE)
 #undef ERROR_CASE
@@ -42,9 +42,8 @@ int error_wrap(struct error *error, int code, const char *format, ...)
     vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
     char joined[2 * sizeof error->text + 2];
-    const char *reason = error->code == code && error->text[0] != '\0'
-                             ? error->text
-                             : error_text(code);
+    const char *reason =
+        error->code == code && error->text[0] != '\0' ? error->text : error_text(code);
     snprintf(joined, sizeof joined, "%s: %s", words, reason);
     memcpy(error->text, joined, sizeof error->text - 1);
     error->text[sizeof error->text - 1] = '\0';
@@ -67,6 +66,5 @@ int error_system(struct error *error, int number, const char *format, ...)
     vsnprintf(words, sizeof words, format, arguments);
     va_end(arguments);
     char reason[96];
-    return error_set(error, code, "%s: %s", words,
-                     strerror_r(number, reason, sizeof reason));
+    return error_set(error, code, "%s: %s", words, strerror_r(number, reason, sizeof reason));
 }

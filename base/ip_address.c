@@ -27,8 +27,7 @@ bool ip_address_parse(const char *text, struct ip_address *ret)
     return true;
 }
 
-bool ip_address_of_socket(const struct sockaddr *socket, struct ip_address *ret,
-                          uint16_t *ret_port)
+bool ip_address_of_socket(const struct sockaddr *socket, struct ip_address *ret, uint16_t *ret_port)
 {
     struct sockaddr_in v4;
     struct sockaddr_in6 v6;
@@ -69,12 +68,10 @@ bool ip_address_is_loopback(const struct ip_address *address)
 bool ip_address_is_wildcard(const struct ip_address *address)
 {
     static const struct ip_address none;
-    return ip_address_equal(address, &none) ||
-           ip_address_equal(address, &no_v4);
+    return ip_address_equal(address, &none) || ip_address_equal(address, &no_v4);
 }
 
-void ip_address_format(const struct ip_address *address,
-                       char text[IP_ADDRESS_TEXT])
+void ip_address_format(const struct ip_address *address, char text[IP_ADDRESS_TEXT])
 {
     if (ip_address_is_v4(address))
         inet_ntop(AF_INET, address->bytes + 12, text, IP_ADDRESS_TEXT);

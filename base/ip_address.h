@@ -1,5 +1,5 @@
-/* ip_address.h - IPv4 and IPv6 addresses in one form: sixteen bytes, IPv4 as
- * ::ffff:a.b.c.d, so that both kinds are compared alike.
+/* ip_address.h - IPv4 and IPv6 addresses in one form: sixteen bytes, IPv4 as ::ffff:a.b.c.d, so
+ * that both kinds are compared alike.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_BASE_IP_ADDRESS_H
 #define POSTOFFICE_BASE_IP_ADDRESS_H
@@ -15,8 +15,7 @@ struct ip_address {
 };
 
 struct ip_address ip_address_of_v4(const uint8_t v4[4]);
-/* Parses an IPv4 address of four decimal numbers, or an IPv6 address without
- * brackets. */
+/* Parses an IPv4 address of four decimal numbers, or an IPv6 address without brackets. */
 bool ip_address_parse(const char *text, struct ip_address *ret);
 /* Returns false for other families. *ret_port may be NULL. */
 bool ip_address_of_socket(const struct sockaddr *socket, struct ip_address *ret,
@@ -30,7 +29,6 @@ bool ip_address_is_loopback(const struct ip_address *address);
 bool ip_address_is_wildcard(const struct ip_address *address);
 
 /* Writes an IPv4 address as such. */
-void ip_address_format(const struct ip_address *address,
-                       char text[IP_ADDRESS_TEXT]);
+void ip_address_format(const struct ip_address *address, char text[IP_ADDRESS_TEXT]);
 
 #endif

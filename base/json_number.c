@@ -39,11 +39,9 @@ static void read_mantissa(struct slice mantissa, struct json_number *number)
         return; /* Zero, which has no sign. */
     bool point_inside = point > first && point < last;
     number->digits = slice_of(mantissa.data + first, last - first + 1);
-    number->digit_count =
-        (uint32_t)(number->digits.length - (point_inside ? 1 : 0));
+    number->digit_count = (uint32_t)(number->digits.length - (point_inside ? 1 : 0));
     /* 0.00123: the first digit stands two places behind the point. */
-    number->exponent += point > first ? (int64_t)(point - first)
-                                      : -(int64_t)(first - point - 1);
+    number->exponent += point > first ? (int64_t)(point - first) : -(int64_t)(first - point - 1);
 }
 
 bool json_number_of(struct slice text, struct json_number *ret_number)
@@ -57,8 +55,7 @@ bool json_number_of(struct slice text, struct json_number *ret_number)
     while (end < text.length && (text.data[end] | 0x20) != 'e')
         end++;
     mantissa.length = end - (negative ? 1 : 0);
-    if (!read_exponent(slice_of(text.data + end, text.length - end),
-                       &number.exponent))
+    if (!read_exponent(slice_of(text.data + end, text.length - end), &number.exponent))
         return false;
     read_mantissa(mantissa, &number);
     if (number.digit_count == 0)

@@ -2,8 +2,7 @@
 
 #include "base/error.h"
 
-static int unescape(struct slice text, struct arena *arena,
-                    struct slice *ret_name)
+static int unescape(struct slice text, struct arena *arena, struct slice *ret_name)
 {
     uint8_t *start = arena_take(arena, text.length + 1);
     uint8_t *to = start;
@@ -23,8 +22,7 @@ static int unescape(struct slice text, struct arena *arena,
 static uint32_t index_of(struct slice name)
 {
     uint32_t index = 0;
-    if (name.length == 0 || name.length > 9 ||
-        (name.data[0] == '0' && name.length > 1))
+    if (name.length == 0 || name.length > 9 || (name.data[0] == '0' && name.length > 1))
         return JSON_POINTER_NO_INDEX;
     for (size_t i = 0; i < name.length; i++) {
         if (name.data[i] < '0' || name.data[i] > '9')
@@ -34,9 +32,8 @@ static uint32_t index_of(struct slice name)
     return index;
 }
 
-int json_pointer_split(struct slice text, struct arena *arena,
-                       uint32_t count_max, struct json_token **ret_tokens,
-                       uint32_t *ret_count)
+int json_pointer_split(struct slice text, struct arena *arena, uint32_t count_max,
+                       struct json_token **ret_tokens, uint32_t *ret_count)
 {
     uint32_t count = 0;
     for (size_t i = 0; i < text.length; i++)
@@ -51,8 +48,7 @@ int json_pointer_split(struct slice text, struct arena *arena,
         size_t start = at + 1; /* Past the slash. */
         for (at = start; at < text.length && text.data[at] != '/';)
             at++;
-        int rc = unescape(slice_of(text.data + start, at - start), arena,
-                          &tokens[i].name);
+        int rc = unescape(slice_of(text.data + start, at - start), arena, &tokens[i].name);
         if (rc != 0)
             return rc;
         tokens[i].index = index_of(tokens[i].name);

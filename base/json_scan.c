@@ -1,11 +1,10 @@
-/* The grammar of RFC 8259 as one loop: a stack of open brackets (a byte
- * each, bounded) in place of recursion, and a string loop that takes sixteen
- * plain bytes at a time, since most of a body is text.
+/* The grammar of RFC 8259 as one loop: a stack of open brackets (a byte each, bounded) in place of
+ * recursion, and a string loop that takes sixteen plain bytes at a time, since most of a body is
+ * text.
  *
  *     value --> [ or { --push--> value or name
  *       ^                           |
- *       +----- , (and a name) <-- after value --] or }, pop--> after value
- */
+ *       +----- , (and a name) <-- after value --] or }, pop--> after value */
 #include "base/json_scan.h"
 
 #include "base/bounds.h"
@@ -18,8 +17,7 @@ struct json_scan json_scan_of(struct slice text)
 {
     /* An empty slice may have no pointer; comparing needs one. */
     const uint8_t *start = text.length == 0 ? (const uint8_t *)"" : text.data;
-    return (struct json_scan){
-        .start = start, .at = start, .end = start + text.length};
+    return (struct json_scan){.start = start, .at = start, .end = start + text.length};
 }
 
 static bool fail(struct json_scan *scan, const char *words)
@@ -31,8 +29,8 @@ static bool fail(struct json_scan *scan, const char *words)
 
 static void skip_space(struct json_scan *scan)
 {
-    while (scan->at < scan->end && (*scan->at == ' ' || *scan->at == '\n' ||
-                                    *scan->at == '\r' || *scan->at == '\t'))
+    while (scan->at < scan->end &&
+           (*scan->at == ' ' || *scan->at == '\n' || *scan->at == '\r' || *scan->at == '\t'))
         scan->at++;
 }
 
@@ -45,8 +43,8 @@ static bool take(struct json_scan *scan, uint8_t byte)
     return true;
 }
 
-/* Skips bytes that need no look, sixteen at a time: all but quotes, backslashes, control
- * bytes and those beyond ASCII, which are negative here. */
+/* Skips bytes that need no look, sixteen at a time: all but quotes, backslashes, control bytes and
+ * those beyond ASCII, which are negative here. */
 static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
 {
     typedef int8_t block __attribute__((vector_size(16)));
@@ -145,16 +143,14 @@ static bool scan_number(struct json_scan *scan)
 static bool scan_word(struct json_scan *scan, const char *word)
 {
     size_t length = strlen(word);
-    if ((size_t)(scan->end - scan->at) < length ||
-        memcmp(scan->at, word, length) != 0)
+    if ((size_t)(scan->end - scan->at) < length || memcmp(scan->at, word, length) != 0)
         return fail(scan, "a value should begin here");
     scan->at += length;
     return true;
 }
 
 /* A value that holds no others. */
-static bool scan_scalar(struct json_scan *scan, enum json_kind *ret_kind,
-                        bool *ret_escaped)
+static bool scan_scalar(struct json_scan *scan, enum json_kind *ret_kind, bool *ret_escaped)
 {
     *ret_escaped = false;
     switch (*scan->at) {
@@ -186,10 +182,9 @@ static bool scan_name(struct json_scan *scan, struct json_value *ret_name)
     bool escaped;
     if (!scan_string(scan, &escaped))
         return false;
-    *ret_name = (struct json_value){
-        .kind = KIND_STRING,
-        .escaped = escaped,
-        .span = slice_of(start, (size_t)(scan->at - start))};
+    *ret_name = (struct json_value){.kind = KIND_STRING,
+                                    .escaped = escaped,
+                                    .span = slice_of(start, (size_t)(scan->at - start))};
     skip_space(scan);
     return take(scan, ':') ? true : fail(scan, "a colon should stand here");
 }
@@ -201,8 +196,7 @@ struct nesting {
 };
 
 /* Steps in, and past an empty pair. Tells whether a value comes next. */
-static bool open_bracket(struct json_scan *scan, struct nesting *nesting,
-                         bool *ret_value_next)
+static bool open_bracket(struct json_scan *scan, struct nesting *nesting, bool *ret_value_next)
 {
     bool object = *scan->at++ == '{';
     if (nesting->depth == BOUND_JSON_DEPTH)
@@ -217,8 +211,8 @@ static bool open_bracket(struct json_scan *scan, struct nesting *nesting,
     return object ? scan_name(scan, &name) : true;
 }
 
-/* What follows a value inside brackets: a comma and perhaps a name, or the
- * end of one or more of them. */
+/* What follows a value inside brackets: a comma and perhaps a name, or the end of one or more of
+ * them. */
 static bool after_value(struct json_scan *scan, struct nesting *nesting)
 {
     while (nesting->depth > 0) {
@@ -264,9 +258,7 @@ bool json_scan_value(struct json_scan *scan, struct json_value *ret_value)
         escaped = false;
     }
     *ret_value = (struct json_value){
-        .kind = kind,
-        .escaped = escaped,
-        .span = slice_of(start, (size_t)(scan->at - start))};
+        .kind = kind, .escaped = escaped, .span = slice_of(start, (size_t)(scan->at - start))};
     return true;
 }
 
@@ -334,6 +326,5 @@ bool json_scan_end(struct json_scan *scan)
     if (scan->failure != NULL)
         return false;
     skip_space(scan);
-    return scan->at == scan->end ? true
-                                 : fail(scan, "nothing should follow here");
+    return scan->at == scan->end ? true : fail(scan, "nothing should follow here");
 }

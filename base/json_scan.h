@@ -1,9 +1,8 @@
 /* json_scan.h - a validating reader of JSON (RFC 8259) that builds nothing.
  *
- * It walks one level of an object or a list and hands out each value as a
- * span of the input's own bytes, checked to its depths: so a payload is cut
- * out exactly as it was sent, numbers of any size included. Values of a
- * level below are walked by a scan of their span.
+ * It walks one level of an object or a list and hands out each value as a span of the input's own
+ * bytes, checked to its depths: so a payload is cut out exactly as it was sent, numbers of any size
+ * included. Values of a level below are walked by a scan of their span.
  *
  *     struct json_scan scan = json_scan_of(body);
  *     if (json_scan_enter(&scan, KIND_OBJECT))
@@ -11,9 +10,8 @@
  *     json_scan_end(&scan);
  *     if (scan.failure != NULL) -> malformed, at scan.at - scan.start
  *
- * The first failure stays and ends every walk. Nested at most
- * BOUND_JSON_DEPTH levels deep; strings are checked to be UTF-8; no byte
- * order mark. Duplicate names are for the caller to find.
+ * The first failure stays and ends every walk. Nested at most BOUND_JSON_DEPTH levels deep; strings
+ * are checked to be UTF-8; no byte order mark. Duplicate names are for the caller to find.
  * Thread: any. Spans borrow from the input. */
 #ifndef POSTOFFICE_BASE_JSON_SCAN_H
 #define POSTOFFICE_BASE_JSON_SCAN_H
@@ -48,8 +46,8 @@ struct json_scan {
 };
 
 struct json_scan json_scan_of(struct slice text);
-/* The same for a whole text that another program has written: it may begin with a byte
- * order mark. Positions count from there, too. */
+/* The same for a whole text that another program has written: it may begin with a byte order mark.
+ * Positions count from there, too. */
 struct json_scan json_scan_foreign(struct slice text);
 
 /* Takes one whole value of any kind. */
@@ -60,10 +58,9 @@ bool json_scan_enter(struct json_scan *scan, enum json_kind kind);
 bool json_scan_member(struct json_scan *scan, struct json_value *ret_name,
                       struct json_value *ret_value);
 bool json_scan_item(struct json_scan *scan, struct json_value *ret_value);
-/* The same without its value, which the caller takes next: by
- * json_scan_value(), or by entering it, walking it to its end and calling
- * json_scan_leave() with what was entered around it. So a value is read once,
- * however deep one looks into it. */
+/* The same without its value, which the caller takes next: by json_scan_value(), or by entering it,
+ * walking it to its end and calling json_scan_leave() with what was entered around it. So a value
+ * is read once, however deep one looks into it. */
 bool json_scan_name(struct json_scan *scan, struct json_value *ret_name);
 bool json_scan_next(struct json_scan *scan);
 void json_scan_leave(struct json_scan *scan, enum json_kind around);
@@ -72,24 +69,20 @@ uint8_t json_scan_peek(struct json_scan *scan);
 /* Whether nothing but white space is left and nothing failed. */
 bool json_scan_end(struct json_scan *scan);
 
-/* A string's text, escapes decoded: borrowed from the input when there are
- * none, else made in the arena. ERR_INVALID: half of a surrogate pair, which
- * the grammar allows but which is no text. */
-int json_value_text(const struct json_value *value, struct arena *arena,
-                    struct slice *ret_text);
+/* A string's text, escapes decoded: borrowed from the input when there are none, else made in the
+ * arena. ERR_INVALID: half of a surrogate pair, which the grammar allows but which is no text. */
+int json_value_text(const struct json_value *value, struct arena *arena, struct slice *ret_text);
 
-/* JSON as it reads: what is escaped is added to `out` as what it stands for,
- * half of a surrogate pair as it is. The scan has checked the grammar. */
+/* JSON as it reads: what is escaped is added to `out` as what it stands for, half of a surrogate
+ * pair as it is. The scan has checked the grammar. */
 void json_unescape(struct slice json, struct encoder *out);
 
-/* Whether the text of a string is this; compares decoded text, without
- * allocation. False for anything but a string, and for half of a surrogate
- * pair. */
+/* Whether the text of a string is this; compares decoded text, without allocation. False for
+ * anything but a string, and for half of a surrogate pair. */
 bool json_value_equals(const struct json_value *value, struct slice text);
 bool json_value_is(const struct json_value *value, const char *text);
 
-/* False unless the value is an integer without sign, fraction or exponent
- * that fits. */
+/* False unless the value is an integer without sign, fraction or exponent that fits. */
 bool json_value_u64(const struct json_value *value, uint64_t *ret_number);
 
 #endif

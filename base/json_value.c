@@ -1,5 +1,5 @@
-/* What a scanned value means: its text or its number. The scan has checked
- * the grammar, so that only meaning can be wrong here. */
+/* What a scanned value means: its text or its number. The scan has checked the grammar, so that
+ * only meaning can be wrong here. */
 #include "base/error.h"
 #include "base/json_scan.h"
 #include "base/utf8.h"
@@ -9,17 +9,15 @@ static uint32_t four_digits(const uint8_t *at)
     uint32_t unit = 0;
     for (int i = 0; i < 4; i++) {
         uint8_t byte = at[i];
-        uint8_t digit = byte <= '9' ? (uint8_t)(byte - '0')
-                                    : (uint8_t)((byte | 0x20) - 'a' + 10);
+        uint8_t digit = byte <= '9' ? (uint8_t)(byte - '0') : (uint8_t)((byte | 0x20) - 'a' + 10);
         unit = unit << 4 | digit;
     }
     return unit;
 }
 
-/* The character of a \u escape, of two when it begins a surrogate pair. *at
- * stands on the first digit and is moved behind the last. */
-static int unicode_escape(const uint8_t **at, const uint8_t *end,
-                          uint32_t *ret_point)
+/* The character of a \u escape, of two when it begins a surrogate pair. *at stands on the first
+ * digit and is moved behind the last. */
+static int unicode_escape(const uint8_t **at, const uint8_t *end, uint32_t *ret_point)
 {
     uint32_t unit = four_digits(*at);
     *at += 4;
@@ -55,10 +53,9 @@ static uint8_t plain_escape(uint8_t letter)
     }
 }
 
-/* Decodes what comes next inside a string into `to`, which has room for four
- * bytes, and moves *at behind it. */
-static int decode_next(const uint8_t **at, const uint8_t *end, uint8_t *to,
-                       size_t *ret_length)
+/* Decodes what comes next inside a string into `to`, which has room for four bytes, and moves *at
+ * behind it. */
+static int decode_next(const uint8_t **at, const uint8_t *end, uint8_t *to, size_t *ret_length)
 {
     *ret_length = 1;
     if (**at != '\\') {
@@ -90,8 +87,7 @@ struct json_scan json_scan_foreign(struct slice text)
     return scan;
 }
 
-int json_value_text(const struct json_value *value, struct arena *arena,
-                    struct slice *ret_text)
+int json_value_text(const struct json_value *value, struct arena *arena, struct slice *ret_text)
 {
     struct slice inner = inside_quotes(value);
     if (!value->escaped) {
@@ -146,8 +142,7 @@ bool json_value_equals(const struct json_value *value, struct slice text)
     for (const uint8_t *at = inner.data; at < end;) {
         uint8_t piece[4];
         size_t length;
-        if (decode_next(&at, end, piece, &length) != 0 ||
-            text.length - same < length ||
+        if (decode_next(&at, end, piece, &length) != 0 || text.length - same < length ||
             memcmp(text.data + same, piece, length) != 0)
             return false;
         same += length;
@@ -167,8 +162,7 @@ bool json_value_u64(const struct json_value *value, uint64_t *ret_number)
     uint64_t number = 0;
     for (size_t i = 0; i < value->span.length; i++) {
         uint8_t byte = value->span.data[i];
-        if (byte < '0' || byte > '9' ||
-            __builtin_mul_overflow(number, 10u, &number) ||
+        if (byte < '0' || byte > '9' || __builtin_mul_overflow(number, 10u, &number) ||
             __builtin_add_overflow(number, (uint64_t)(byte - '0'), &number))
             return false;
     }

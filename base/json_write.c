@@ -158,8 +158,7 @@ const char *time_text(uint64_t time_ms, char text[TIME_TEXT_SIZE])
     }
     if (known)
         length = strftime(text, TIME_TEXT_SIZE, "%Y-%m-%dT%H:%M:%S", &utc);
-    snprintf(text + length, TIME_TEXT_SIZE - length, ".%03" PRIu64 "Z",
-             time_ms % 1000);
+    snprintf(text + length, TIME_TEXT_SIZE - length, ".%03" PRIu64 "Z", time_ms % 1000);
     return text;
 }
 
@@ -172,15 +171,13 @@ void json_write_time(struct json_writer *json, uint64_t time_ms)
         json_write_text(json, slice_text(time_text(time_ms, text)));
 }
 
-void json_member_text(struct json_writer *json, const char *name,
-                      struct slice text)
+void json_member_text(struct json_writer *json, const char *name, struct slice text)
 {
     json_write_name(json, name);
     json_write_text(json, text);
 }
 
-void json_member_string(struct json_writer *json, const char *name,
-                        const char *text)
+void json_member_string(struct json_writer *json, const char *name, const char *text)
 {
     json_write_name(json, name);
     if (text == NULL)
@@ -189,8 +186,7 @@ void json_member_string(struct json_writer *json, const char *name,
         json_write_text(json, slice_text(text));
 }
 
-void json_member_text_or_null(struct json_writer *json, const char *name,
-                              struct slice text)
+void json_member_text_or_null(struct json_writer *json, const char *name, struct slice text)
 {
     if (text.length == 0)
         json_member_null(json, name);
@@ -198,15 +194,13 @@ void json_member_text_or_null(struct json_writer *json, const char *name,
         json_member_text(json, name, text);
 }
 
-void json_member_u64(struct json_writer *json, const char *name,
-                     uint64_t number)
+void json_member_u64(struct json_writer *json, const char *name, uint64_t number)
 {
     json_write_name(json, name);
     json_write_number(json, number);
 }
 
-void json_member_u64_or_null(struct json_writer *json, const char *name,
-                             uint64_t number)
+void json_member_u64_or_null(struct json_writer *json, const char *name, uint64_t number)
 {
     if (number == 0)
         json_member_null(json, name);
@@ -220,8 +214,7 @@ void json_member_boolean(struct json_writer *json, const char *name, bool value)
     json_write_boolean(json, value);
 }
 
-void json_member_time(struct json_writer *json, const char *name,
-                      uint64_t time_ms)
+void json_member_time(struct json_writer *json, const char *name, uint64_t time_ms)
 {
     json_write_name(json, name);
     json_write_time(json, time_ms);

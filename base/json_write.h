@@ -6,8 +6,8 @@
  *     json_member_u64(&json, "id", 42);
  *     json_write_end(&json, '}');
  *
- * Text that is not UTF-8 (what a receiver answered) is written with U+FFFD in
- * place of each bad byte, so that the result is always JSON.
+ * Text that is not UTF-8 (what a receiver answered) is written with U+FFFD in place of each bad
+ * byte, so that the result is always JSON.
  * Thread: any. */
 #ifndef POSTOFFICE_BASE_JSON_WRITE_H
 #define POSTOFFICE_BASE_JSON_WRITE_H
@@ -24,10 +24,9 @@ static inline struct json_writer json_writer_of(struct encoder *out)
     return (struct json_writer){.out = out};
 }
 
-void json_write_begin(struct json_writer *json, char bracket); /* '{' or '[' */
-void json_write_end(struct json_writer *json, char bracket);   /* '}' or ']' */
-void json_write_name(struct json_writer *json,
-                     const char *name); /* Plain ASCII. */
+void json_write_begin(struct json_writer *json, char bracket);    /* '{' or '[' */
+void json_write_end(struct json_writer *json, char bracket);      /* '}' or ']' */
+void json_write_name(struct json_writer *json, const char *name); /* Plain ASCII. */
 void json_write_name_slice(struct json_writer *json, struct slice name);
 void json_write_text(struct json_writer *json, struct slice text);
 void json_write_number(struct json_writer *json, uint64_t number);
@@ -42,20 +41,16 @@ const char *time_text(uint64_t time_ms, char text[TIME_TEXT_SIZE]);
 void json_write_time(struct json_writer *json, uint64_t time_ms);
 
 /* A name and its value. */
-void json_member_text(struct json_writer *json, const char *name,
-                      struct slice text);
+void json_member_text(struct json_writer *json, const char *name, struct slice text);
 void json_member_string(struct json_writer *json, const char *name,
                         const char *text); /* null for NULL. */
 void json_member_text_or_null(struct json_writer *json, const char *name,
                               struct slice text); /* null when empty. */
-void json_member_u64(struct json_writer *json, const char *name,
-                     uint64_t number);
+void json_member_u64(struct json_writer *json, const char *name, uint64_t number);
 void json_member_u64_or_null(struct json_writer *json, const char *name,
                              uint64_t number); /* null for 0. */
-void json_member_boolean(struct json_writer *json, const char *name,
-                         bool value);
-void json_member_time(struct json_writer *json, const char *name,
-                      uint64_t time_ms);
+void json_member_boolean(struct json_writer *json, const char *name, bool value);
+void json_member_time(struct json_writer *json, const char *name, uint64_t time_ms);
 void json_member_null(struct json_writer *json, const char *name);
 
 #endif

@@ -3,13 +3,11 @@
 #include <assert.h>
 #include <string.h>
 
-bool log_buffer_put(struct log_buffer *buffer, struct slice line,
-                    bool important)
+bool log_buffer_put(struct log_buffer *buffer, struct slice line, bool important)
 {
     assert(line.length > 0 && line.length <= LOG_PART_BYTES);
     uint64_t used = buffer->put - buffer->taken;
-    uint64_t limit =
-        important ? LOG_BUFFER_BYTES : LOG_BUFFER_BYTES - LOG_BUFFER_RESERVE;
+    uint64_t limit = important ? LOG_BUFFER_BYTES : LOG_BUFFER_BYTES - LOG_BUFFER_RESERVE;
     if ((buffer->dropped > 0 && !important) || used + line.length > limit) {
         buffer->dropped++;
         return false;
@@ -24,15 +22,13 @@ bool log_buffer_put(struct log_buffer *buffer, struct slice line,
     return true;
 }
 
-size_t log_buffer_take(struct log_buffer *buffer, uint64_t upto,
-                       uint8_t part[LOG_PART_BYTES])
+size_t log_buffer_take(struct log_buffer *buffer, uint64_t upto, uint8_t part[LOG_PART_BYTES])
 {
     uint64_t end = upto < buffer->put ? upto : buffer->put;
     if (end <= buffer->taken)
         return 0;
-    size_t length = end - buffer->taken < LOG_PART_BYTES
-                        ? (size_t)(end - buffer->taken)
-                        : LOG_PART_BYTES;
+    size_t length =
+        end - buffer->taken < LOG_PART_BYTES ? (size_t)(end - buffer->taken) : LOG_PART_BYTES;
     size_t at = buffer->taken % LOG_BUFFER_BYTES;
     size_t first = LOG_BUFFER_BYTES - at;
     if (first > length)

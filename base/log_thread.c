@@ -20,8 +20,8 @@ static bool waiting;          /* The thread, for lines. */
 static int next_file = -1;    /* Becomes standard error */
 static uint64_t next_file_at; /* behind this byte. */
 
-/* What log_thread_flush() may look at from a signal handler: bytes of lines,
- * and one for each gap. */
+/* What log_thread_flush() may look at from a signal handler: bytes of lines, and one for each
+ * gap. */
 static _Atomic uint64_t owed;
 static _Atomic uint64_t written;
 
@@ -66,14 +66,13 @@ static void change_file_when_due(void)
     next_file = -1;
 }
 
-/* Waits for something to write. Returns its length, and *ret_settled: how much
- * of what is owed it stands for. */
+/* Waits for something to write. Returns its length, and *ret_settled: how much of what is owed it
+ * stands for. */
 static size_t next_part(uint8_t part[LOG_PART_BYTES], uint64_t *ret_settled)
 {
     for (;;) {
         change_file_when_due();
-        size_t length = log_buffer_take(
-            &buffer, next_file < 0 ? UINT64_MAX : next_file_at, part);
+        size_t length = log_buffer_take(&buffer, next_file < 0 ? UINT64_MAX : next_file_at, part);
         *ret_settled = length;
         if (length > 0)
             return length;

@@ -2,20 +2,16 @@
 
 #include <stddef.h>
 
-/* The kind's own entry, else a free one or one whose window is over; NULL: all
- * are taken. */
-static struct log_throttle_kind *find(struct log_throttle *throttle,
-                                      const struct log_rate *rate, uint64_t key,
-                                      uint64_t now_ms)
+/* The kind's own entry, else a free one or one whose window is over; NULL: all are taken. */
+static struct log_throttle_kind *find(struct log_throttle *throttle, const struct log_rate *rate,
+                                      uint64_t key, uint64_t now_ms)
 {
     struct log_throttle_kind *unused = NULL;
     for (size_t i = 0; i < LOG_THROTTLE_KINDS; i++) {
-        struct log_throttle_kind *kind =
-            &throttle->kinds[(key / 8 + i) % LOG_THROTTLE_KINDS];
+        struct log_throttle_kind *kind = &throttle->kinds[(key / 8 + i) % LOG_THROTTLE_KINDS];
         if (kind->key == key)
             return kind;
-        if (unused == NULL &&
-            (kind->key == 0 || now_ms - kind->since_ms >= rate->window_ms))
+        if (unused == NULL && (kind->key == 0 || now_ms - kind->since_ms >= rate->window_ms))
             unused = kind;
         if (kind->key == 0)
             break;
@@ -27,8 +23,7 @@ static struct log_throttle_kind *find(struct log_throttle *throttle,
     return unused;
 }
 
-bool log_throttle_allows(struct log_throttle *throttle,
-                         const struct log_rate *rate, uint64_t key,
+bool log_throttle_allows(struct log_throttle *throttle, const struct log_rate *rate, uint64_t key,
                          uint64_t now_ms, uint64_t *ret_silenced)
 {
     struct log_throttle_kind *kind = find(throttle, rate, key, now_ms);

@@ -20,8 +20,8 @@
 
 enum {
     LINE_SIZE = 2048,
-    /* Whoever reads the log at all has read the last lines by then; a process
-     * that is to end does not wait longer for one who does not. */
+    /* Whoever reads the log at all has read the last lines by then; a process that is to end does
+     * not wait longer for one who does not. */
     FLUSH_MS = 1000,
 };
 
@@ -48,8 +48,7 @@ void logger_setup(enum logger_level level, enum logger_format format)
     file_name[0] = '\0';
     if (fstat(STDERR_FILENO, &status) != 0 || !S_ISREG(status.st_mode))
         return;
-    ssize_t length =
-        readlink("/proc/self/fd/2", file_name, sizeof file_name - 1);
+    ssize_t length = readlink("/proc/self/fd/2", file_name, sizeof file_name - 1);
     file_name[length > 0 ? length : 0] = '\0';
     /* Whoever cuts the file does not leave a hole in it. */
     int flags = fcntl(STDERR_FILENO, F_GETFL);
@@ -63,16 +62,14 @@ int logger_reopen(struct error *error)
         return 0;
     int file = open(file_name, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640);
     if (file < 0)
-        return error_set(error, ERR_IO, "open %s: %s", file_name,
-                         strerror(errno));
+        return error_set(error, ERR_IO, "open %s: %s", file_name, strerror(errno));
     if (threaded) {
         log_thread_change_file(file);
         return 0;
     }
     /* In one step: no line of another thread falls in between. */
     int rc = dup2(file, STDERR_FILENO) < 0
-                 ? error_set(error, ERR_IO, "reopen %s: %s", file_name,
-                             strerror(errno))
+                 ? error_set(error, ERR_IO, "reopen %s: %s", file_name, strerror(errno))
                  : 0;
     close(file);
     return rc;
@@ -88,16 +85,15 @@ struct logger_figures logger_figures(void)
 }
 
 /* Counts the line, or that it is left out. */
-static bool is_allowed(enum logger_level level, const char *sentence,
-                       uint64_t *ret_silenced)
+static bool is_allowed(enum logger_level level, const char *sentence, uint64_t *ret_silenced)
 {
     static const struct log_rate rate = {.lines = LOGGER_LINES_ALIKE,
                                          .window_ms = LOGGER_WINDOW_MS};
     *ret_silenced = 0;
     pthread_mutex_lock(&mutex);
-    bool allowed = lowest == LOGGER_DEBUG ||
-                   log_throttle_allows(&throttle, &rate, (uintptr_t)sentence,
-                                       clock_ms(), ret_silenced);
+    bool allowed =
+        lowest == LOGGER_DEBUG ||
+        log_throttle_allows(&throttle, &rate, (uintptr_t)sentence, clock_ms(), ret_silenced);
     if (allowed)
         figures.lines[level]++;
     else
@@ -140,8 +136,8 @@ static void line_add(struct line *line, const char *format, ...)
         line->length += (size_t)length < room ? (size_t)length : room - 1;
 }
 
-/* Control bytes and quotes are escaped, and what is no UTF-8 becomes U+FFFD,
- * so that a hostile value can neither forge a line nor spoil one. */
+/* Control bytes and quotes are escaped, and what is no UTF-8 becomes U+FFFD, so that a hostile
+ * value can neither forge a line nor spoil one. */
 static void line_add_escaped(struct line *line, struct slice value)
 {
     for (size_t i = 0; i < value.length;) {
@@ -164,15 +160,14 @@ static void line_add_escaped(struct line *line, struct slice value)
     }
 }
 
-/* A JSON string, or for text the same without quotes when it is one plain
- * word. */
+/* A JSON string, or for text the same without quotes when it is one plain word. */
 static void line_add_value(struct line *line, struct slice value, bool quoted)
 {
     if (!quoted) {
         quoted = value.length == 0;
         for (size_t i = 0; i < value.length && !quoted; i++)
-            quoted = value.data[i] <= ' ' || value.data[i] == '"' ||
-                     value.data[i] == '\\' || value.data[i] >= 127;
+            quoted = value.data[i] <= ' ' || value.data[i] == '"' || value.data[i] == '\\' ||
+                     value.data[i] >= 127;
     }
     if (quoted)
         line_add(line, "\"");
@@ -199,8 +194,8 @@ static void line_add_field(struct line *line, const struct logger_field *field)
 }
 
 /* Time, level, component and sentence. */
-static void line_begin(struct line *line, enum logger_level level,
-                       const char *component, const char *sentence)
+static void line_begin(struct line *line, enum logger_level level, const char *component,
+                       const char *sentence)
 {
     struct timespec now;
     struct tm parts;
@@ -210,13 +205,13 @@ static void line_begin(struct line *line, enum logger_level level,
     strftime(second, sizeof second, "%Y-%m-%dT%H:%M:%S", &parts);
     int millisecond = (int)(now.tv_nsec / 1000000);
     if (shape == LOGGER_JSON) {
-        line_add(line, "{\"time\":\"%s.%03dZ\",\"level\":\"%s\",", second,
-                 millisecond, level_name(level));
+        line_add(line, "{\"time\":\"%s.%03dZ\",\"level\":\"%s\",", second, millisecond,
+                 level_name(level));
         line_add(line, "\"component\":\"%s\",\"message\":", component);
         line_add_value(line, slice_text(sentence), true);
     } else {
-        line_add(line, "%s.%03dZ %-5s %s: %s", second, millisecond,
-                 level_name(level), component, sentence);
+        line_add(line, "%s.%03dZ %-5s %s: %s", second, millisecond, level_name(level), component,
+                 sentence);
     }
 }
 
@@ -230,24 +225,23 @@ static void line_end(struct line *line)
 static void line_write(const struct line *line, enum logger_level level)
 {
     if (threaded) {
-        log_thread_put(slice_of(line->bytes, line->length),
-                       level == LOGGER_ERROR);
+        log_thread_put(slice_of(line->bytes, line->length), level == LOGGER_ERROR);
     } else {
         ssize_t ignored = write(STDERR_FILENO, line->bytes, line->length);
         (void)ignored;
     }
 }
 
-void logger_write(enum logger_level level, const char *component,
-                  const char *sentence, const struct logger_field *fields)
+void logger_write(enum logger_level level, const char *component, const char *sentence,
+                  const struct logger_field *fields)
 {
     struct line line = {.length = 0};
     uint64_t silenced;
     if (!is_allowed(level, sentence, &silenced))
         return;
     line_begin(&line, level, component, sentence);
-    /* A field that would not fit whole is left out, so that JSON stays
-     * JSON: 700 bytes hold any single value after its own cut. */
+    /* A field that would not fit whole is left out, so that JSON stays JSON: 700 bytes hold any
+     * single value after its own cut. */
     for (; fields->name != NULL; fields++) {
         struct line before = line;
         line_add_field(&line, fields);
@@ -265,8 +259,7 @@ void logger_write(enum logger_level level, const char *component,
 static size_t tell_gap(uint64_t dropped, uint8_t *bytes, size_t size)
 {
     struct line line = {.length = 0};
-    line_begin(&line, LOGGER_WARN, "log",
-               "lines are missing here: nobody read the log in time");
+    line_begin(&line, LOGGER_WARN, "log", "lines are missing here: nobody read the log in time");
     line_add_field(&line, &FIELD_U64("lines", dropped));
     line_end(&line);
     assert(line.length <= size);

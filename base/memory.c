@@ -36,8 +36,7 @@ void *memory_new(size_t size)
 
 void *memory_new_zeroed(size_t count, size_t size)
 {
-    return or_abort(calloc(count == 0 ? 1 : count, size == 0 ? 1 : size),
-                    count * size);
+    return or_abort(calloc(count == 0 ? 1 : count, size == 0 ? 1 : size), count * size);
 }
 
 void *memory_resize(void *pointer, size_t size)
@@ -65,9 +64,8 @@ void *arena_try(struct arena *arena, size_t size)
     size_t rounded = (size + 15) & ~(size_t)15;
     struct arena_block *block = arena->block;
     if (block == NULL || block->size - block->used < rounded) {
-        size_t room = arena->total < ARENA_SMALL_TOTAL
-                          ? ARENA_SMALL_SIZE + arena->total
-                          : ARENA_BLOCK_SIZE;
+        size_t room =
+            arena->total < ARENA_SMALL_TOTAL ? ARENA_SMALL_SIZE + arena->total : ARENA_BLOCK_SIZE;
         if (room < rounded)
             room = rounded;
         struct arena_block *fresh = malloc(sizeof *fresh + room);
@@ -76,8 +74,8 @@ void *arena_try(struct arena *arena, size_t size)
         fresh->used = 0;
         fresh->size = room;
         arena->total += sizeof *fresh + room;
-        /* A large single block goes behind the current one, so that the
-         * room left there is still used. */
+        /* A large single block goes behind the current one, so that the room left there is still
+         * used. */
         if (block != NULL && rounded > ARENA_BLOCK_SIZE / 2) {
             fresh->next = block->next;
             block->next = fresh;

@@ -15,8 +15,7 @@
 static socklen_t fill_address(struct sockaddr_un *address, const char *path)
 {
     size_t length = strlen(path);
-    if ((path[0] != '/' && path[0] != '@') ||
-        length >= sizeof address->sun_path)
+    if ((path[0] != '/' && path[0] != '@') || length >= sizeof address->sun_path)
         return 0;
     *address = (struct sockaddr_un){.sun_family = AF_UNIX};
     memcpy(address->sun_path, path, length);
@@ -30,8 +29,7 @@ static int send_to(const char *path, const char *state, struct error *error)
     struct sockaddr_un address;
     socklen_t size = fill_address(&address, path);
     if (size == 0)
-        return error_set(error, ERR_INVALID,
-                         "NOTIFY_SOCKET '%s' names no socket", path);
+        return error_set(error, ERR_INVALID, "NOTIFY_SOCKET '%s' names no socket", path);
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return error_system(error, errno, "open a socket");
@@ -48,6 +46,6 @@ void notify(const char *state)
     const char *path = getenv("NOTIFY_SOCKET");
     struct error error = {0};
     if (path != NULL && path[0] != '\0' && send_to(path, state, &error) != 0)
-        LOG_WARN("node", "the service manager cannot be told",
-                 FIELD_TEXT("state", state), FIELD_TEXT("error", error.text));
+        LOG_WARN("node", "the service manager cannot be told", FIELD_TEXT("state", state),
+                 FIELD_TEXT("error", error.text));
 }

@@ -6,9 +6,9 @@
 
 int page_cache_drop(int file, const char *name, struct error *error)
 {
-    /* The first failure may be that of a former process, which the system
-     * reports to the next one that syncs. Trying again is safe here, and only
-     * here: nothing is believed because of it, the disk is read instead. */
+    /* The first failure may be that of a former process, which the system reports to the next one
+     * that syncs. Trying again is safe here, and only here: nothing is believed because of it, the
+     * disk is read instead. */
     int failed = fdatasync(file);
     if (failed != 0)
         failed = fdatasync(file);

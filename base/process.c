@@ -15,12 +15,10 @@ enum {
 
 static uint64_t microseconds(struct timespec moment)
 {
-    return (uint64_t)moment.tv_sec * MICROSECONDS +
-           (uint64_t)moment.tv_nsec / 1000;
+    return (uint64_t)moment.tv_sec * MICROSECONDS + (uint64_t)moment.tv_nsec / 1000;
 }
 
-/* The start is told in ticks since the machine's: on the wall clock that is
- * now less the age. */
+/* The start is told in ticks since the machine's: on the wall clock that is now less the age. */
 static uint64_t started_us(uint64_t ticks)
 {
     struct timespec wall, since_boot;
@@ -33,8 +31,8 @@ static uint64_t started_us(uint64_t ticks)
            ticks * MICROSECONDS / (uint64_t)per_second;
 }
 
-/* proc(5): the second field is the program's name in brackets, which may hold
- * anything; what is wanted stands behind it. */
+/* proc(5): the second field is the program's name in brackets, which may hold anything; what is
+ * wanted stands behind it. */
 static void read_statistics(struct process_figures *figures)
 {
     char text[STATISTICS_SIZE];
@@ -48,12 +46,11 @@ static void read_statistics(struct process_figures *figures)
     const char *behind = strrchr(text, ')');
     if (behind == NULL)
         return;
-    int found = sscanf(behind + 1,
-                       " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u "
-                       "%*d %*d %*d %*d %" SCNu64 " %*d %" SCNu64 " %" SCNu64
-                       " %" SCNu64,
-                       &figures->threads, &start_ticks, &figures->virtual_bytes,
-                       &resident_pages);
+    int found =
+        sscanf(behind + 1,
+               " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %*u %*u %*d %*d %*d %*d %" SCNu64
+               " %*d %" SCNu64 " %" SCNu64 " %" SCNu64,
+               &figures->threads, &start_ticks, &figures->virtual_bytes, &resident_pages);
     if (found != 4)
         return;
     figures->started_us = started_us(start_ticks);

@@ -1,9 +1,8 @@
-/* process.h - what the kernel says of this process: processor time, memory,
- * descriptors. Named and meant as Prometheus's client libraries do
- * (`process_*`), so that ready dashboards find them.
+/* process.h - what the kernel says of this process: processor time, memory, descriptors. Named and
+ * meant as Prometheus's client libraries do (`process_*`), so that ready dashboards find them.
  *
- * Reads /proc, which takes no disk but walks a list of descriptors: not for
- * the loop. Thread: any. */
+ * Reads /proc, which takes no disk but walks a list of descriptors: not for the loop. Thread:
+ * any. */
 #ifndef POSTOFFICE_BASE_PROCESS_H
 #define POSTOFFICE_BASE_PROCESS_H
 

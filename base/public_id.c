@@ -24,11 +24,9 @@ void public_id_format(char text[PUBLIC_ID_SIZE], uint64_t id_space, uint64_t id)
     text[PUBLIC_ID_LENGTH] = '\0';
 }
 
-bool public_id_parse(struct slice text, uint64_t *ret_id_space,
-                     uint64_t *ret_id)
+bool public_id_parse(struct slice text, uint64_t *ret_id_space, uint64_t *ret_id)
 {
-    if (text.length != PUBLIC_ID_LENGTH ||
-        memcmp(text.data, prefix, PREFIX_LENGTH) != 0)
+    if (text.length != PUBLIC_ID_LENGTH || memcmp(text.data, prefix, PREFIX_LENGTH) != 0)
         return false;
     uint8_t bytes[BYTES + 2] = {0};
     for (unsigned digit = 0; digit < DIGITS; digit++) {

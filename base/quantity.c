@@ -57,15 +57,14 @@ const char *quantity_words(enum quantity_unit unit)
         [QUANTITY_PLAIN] = "",
         [QUANTITY_MS] = "in milliseconds, or with ms, s, m, h or d",
         [QUANTITY_SECONDS] = "in whole seconds, or with s, m, h, d or w",
-        [QUANTITY_BYTES] = ("in bytes, or with KiB, MiB, GiB or TiB (of 1024), "
-                            "or kB, MB, GB or TB (of 1000)"),
+        [QUANTITY_BYTES] =
+            ("in bytes, or with KiB, MiB, GiB or TiB (of 1024), or kB, MB, GB or TB (of 1000)"),
     };
     return words[unit];
 }
 
 /* Reads digits; false: there are none, or too many. */
-static bool take_digits(const char **at, unsigned most, uint64_t *ret_number,
-                        unsigned *ret_count)
+static bool take_digits(const char **at, unsigned most, uint64_t *ret_number, unsigned *ret_count)
 {
     uint64_t number = 0;
     unsigned count = 0;
@@ -81,8 +80,7 @@ static bool take_digits(const char **at, unsigned most, uint64_t *ret_number,
 }
 
 /* Reads the name of a unit; 0: it is none of these. */
-static uint64_t take_factor(const char **at, const struct named_factor *factors,
-                            bool any_case)
+static uint64_t take_factor(const char **at, const struct named_factor *factors, bool any_case)
 {
     const char *name = *at;
     while (isalpha((unsigned char)**at))
@@ -97,8 +95,8 @@ static uint64_t take_factor(const char **at, const struct named_factor *factors,
 }
 
 /* Adds one number with its unit, such as 1.5h, to the sum. */
-static bool take_part(const char **at, const struct named_factor *factors,
-                      bool any_case, uint64_t *sum)
+static bool take_part(const char **at, const struct named_factor *factors, bool any_case,
+                      uint64_t *sum)
 {
     uint64_t whole, fraction = 0, scale = 1;
     unsigned count = 0;
@@ -119,8 +117,7 @@ static bool take_part(const char **at, const struct named_factor *factors,
            !__builtin_add_overflow(*sum, fraction * factor / scale, sum);
 }
 
-bool quantity_parse(const char *text, enum quantity_unit unit,
-                    uint64_t *ret_number)
+bool quantity_parse(const char *text, enum quantity_unit unit, uint64_t *ret_number)
 {
     const char *at = text;
     uint64_t sum = 0;
@@ -134,8 +131,8 @@ bool quantity_parse(const char *text, enum quantity_unit unit,
     at = text;
     sum = 0;
     do {
-        if (!take_part(&at, unit == QUANTITY_BYTES ? sizes : durations,
-                       unit == QUANTITY_BYTES, &sum))
+        if (!take_part(&at, unit == QUANTITY_BYTES ? sizes : durations, unit == QUANTITY_BYTES,
+                       &sum))
             return false;
     } while (unit != QUANTITY_BYTES && *at != '\0');
     if (*at != '\0' || (unit == QUANTITY_SECONDS && sum % 1000 != 0))

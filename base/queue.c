@@ -72,10 +72,8 @@ bool queue_wait(struct queue *queue, uint64_t deadline_ns)
                              .tv_nsec = (long)(deadline_ns % 1000000000u)};
     pthread_mutex_lock(&queue->mutex);
     while (STAILQ_EMPTY(&queue->items) && !queue->ended && !queue->nudged) {
-        int rc =
-            deadline_ns == 0
-                ? pthread_cond_wait(&queue->filled, &queue->mutex)
-                : pthread_cond_timedwait(&queue->filled, &queue->mutex, &until);
+        int rc = deadline_ns == 0 ? pthread_cond_wait(&queue->filled, &queue->mutex)
+                                  : pthread_cond_timedwait(&queue->filled, &queue->mutex, &until);
         if (rc != 0)
             break;
     }

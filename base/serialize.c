@@ -59,8 +59,7 @@ void serialize_string(struct serializer *s, struct slice *bytes)
 
 void serialize_rest(struct serializer *s, struct slice *bytes)
 {
-    serialize_bytes(s, bytes,
-                    s->in != NULL ? decoder_left(s->in) : bytes->length);
+    serialize_bytes(s, bytes, s->in != NULL ? decoder_left(s->in) : bytes->length);
 }
 
 void serialize_fixed(struct serializer *s, void *array, size_t size)
@@ -80,8 +79,8 @@ void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity)
         *count = byte <= capacity ? byte : 0;
 }
 
-void *serialize_items(struct serializer *s, const void *items, uint32_t count,
-                      size_t item_size, size_t encoded_min)
+void *serialize_items(struct serializer *s, const void *items, uint32_t count, size_t item_size,
+                      size_t encoded_min)
 {
     if (s->in == NULL)
         return serialize_const(items);
@@ -96,8 +95,7 @@ void *serialize_items(struct serializer *s, const void *items, uint32_t count,
     return read;
 }
 
-void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
-                         uint32_t count)
+void serialize_u64_array(struct serializer *s, const uint64_t **numbers, uint32_t count)
 {
     static const uint64_t none[1];
     if (count == 0) {
@@ -105,8 +103,7 @@ void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
             *numbers = none;
         return;
     }
-    uint64_t *items =
-        serialize_items(s, *numbers, count, sizeof *items, sizeof *items);
+    uint64_t *items = serialize_items(s, *numbers, count, sizeof *items, sizeof *items);
     for (uint32_t i = 0; items != NULL && i < count; i++)
         serialize_u64(s, &items[i]);
     if (s->in != NULL)

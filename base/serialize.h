@@ -12,13 +12,13 @@
  *     DEFINE_ENCODER(pause_encode, struct pause, pause_serialize)
  *     DEFINE_DECODER(pause_decode, struct pause, pause_serialize)
  *
- * It may branch on the fields that it has named so far. It changes the record only while it
- * reads, so the record may be constant otherwise. Reading starts with a zeroed record, whose
- * slices then borrow from the input. The byte order is that of codec.h.
+ * It may branch on the fields that it has named so far. It changes the record only while it reads,
+ * so the record may be constant otherwise. Reading starts with a zeroed record, whose slices then
+ * borrow from the input. The byte order is that of codec.h.
  *
- * The first fault ends the reading: later fields are zero, and the caller checks once, at
- * the end. Malformed input is ERR_CORRUPT; a value that only a newer program knows is
- * ERR_VERSION. Thread: any. */
+ * The first fault ends the reading: later fields are zero, and the caller checks once, at the end.
+ * Malformed input is ERR_CORRUPT; a value that only a newer program knows is ERR_VERSION. Thread:
+ * any. */
 #ifndef POSTOFFICE_BASE_SERIALIZE_H
 #define POSTOFFICE_BASE_SERIALIZE_H
 
@@ -60,8 +60,8 @@ static inline void serialize_check_known(struct serializer *s, bool known)
         serialize_fail(s, ERR_VERSION);
 }
 
-/* Returns whether an optional part at the end of the record is there: `present` when
- * writing, and whether input is left when reading. */
+/* Returns whether an optional part at the end of the record is there: `present` when writing, and
+ * whether input is left when reading. */
 static inline bool serialize_has_more(const struct serializer *s, bool present)
 {
     return s->in != NULL ? decoder_left(s->in) > 0 : present;
@@ -71,8 +71,7 @@ static inline bool serialize_has_more(const struct serializer *s, bool present)
 
 /* Takes the low `size` bytes of a number, and returns the number that was read or written. It is
  * inline because it is on the path of every delivery. */
-static inline uint64_t serialize_number(struct serializer *s, uint64_t value,
-                                        size_t size)
+static inline uint64_t serialize_number(struct serializer *s, uint64_t value, size_t size)
 {
     struct decoder *in = s->in;
     struct encoder *out = s->out;
@@ -131,8 +130,7 @@ static inline void serialize_u64(struct serializer *s, uint64_t *value)
 void serialize_bool(struct serializer *s, bool *value);
 
 /* Takes one byte. A value above `last` is that of a newer program. */
-static inline void serialize_enum(struct serializer *s, unsigned *value,
-                                  unsigned last)
+static inline void serialize_enum(struct serializer *s, unsigned *value, unsigned last)
 {
     uint8_t byte = (uint8_t)*value;
     serialize_u8(s, &byte);
@@ -141,13 +139,11 @@ static inline void serialize_enum(struct serializer *s, unsigned *value,
         *value = byte <= last ? byte : 0;
 }
 
-/* Takes one byte for up to eight `bool *`, of which the first is the lowest bit. Further
- * bits are those of a newer program. */
-#define SERIALIZE_FLAGS(s, ...)                                                \
-    serialize_flags(s, (bool *const[]){__VA_ARGS__},                           \
-                    sizeof(bool *[]){__VA_ARGS__} / sizeof(bool *))
-static inline void serialize_flags(struct serializer *s, bool *const *flags,
-                                   unsigned count)
+/* Takes one byte for up to eight `bool *`, of which the first is the lowest bit. Further bits are
+ * those of a newer program. */
+#define SERIALIZE_FLAGS(s, ...)                                                                    \
+    serialize_flags(s, (bool *const[]){__VA_ARGS__}, sizeof(bool *[]){__VA_ARGS__} / sizeof(bool *))
+static inline void serialize_flags(struct serializer *s, bool *const *flags, unsigned count)
 {
     uint8_t byte = 0;
     for (unsigned i = 0; s->in == NULL && i < count; i++)
@@ -171,17 +167,16 @@ void serialize_fixed(struct serializer *s, void *array, size_t size);
 
 /* ---- Arrays ---- */
 
-/* Takes one byte with the number of items in an array. More than `capacity` is malformed, and
- * is read as 0. */
+/* Takes one byte with the number of items in an array. More than `capacity` is malformed, and is
+ * read as 0. */
 void serialize_count(struct serializer *s, uint32_t *count, uint32_t capacity);
-/* Returns the `count` items that the caller is to describe next: `items` when writing, and
- * zeroed ones in the arena when reading. Returns NULL if the input is too short for items of
- * at least `encoded_min` bytes each, or after any other fault. */
-void *serialize_items(struct serializer *s, const void *items, uint32_t count,
-                      size_t item_size, size_t encoded_min);
+/* Returns the `count` items that the caller is to describe next: `items` when writing, and zeroed
+ * ones in the arena when reading. Returns NULL if the input is too short for items of at least
+ * `encoded_min` bytes each, or after any other fault. */
+void *serialize_items(struct serializer *s, const void *items, uint32_t count, size_t item_size,
+                      size_t encoded_min);
 /* Takes `count` numbers, without the count. An array that was read is never NULL. */
-void serialize_u64_array(struct serializer *s, const uint64_t **numbers,
-                         uint32_t count);
+void serialize_u64_array(struct serializer *s, const uint64_t **numbers, uint32_t count);
 
 /* ---- Functions that are made from a description ---- */
 
@@ -192,37 +187,36 @@ static inline void *serialize_const(const void *record)
 }
 
 /* Defines a function that appends the record. */
-#define DEFINE_ENCODER(name, type, describe)                                   \
-    void name(struct encoder *out, const typeof(type) *record)                 \
-    {                                                                          \
-        describe(&(struct serializer){.out = out}, serialize_const(record));   \
+#define DEFINE_ENCODER(name, type, describe)                                                       \
+    void name(struct encoder *out, const typeof(type) *record)                                     \
+    {                                                                                              \
+        describe(&(struct serializer){.out = out}, serialize_const(record));                       \
     }
 
-/* Defines a function that reads a record which fills `content`. It leaves *ret_record
- * untouched on failure. */
-#define DEFINE_DECODER(name, type, describe)                                   \
-    int name(struct slice content, typeof(type) *ret_record)                   \
-    {                                                                          \
-        SERIALIZE_READ(content, NULL, type, describe, ret_record);             \
+/* Defines a function that reads a record which fills `content`. It leaves *ret_record untouched on
+ * failure. */
+#define DEFINE_DECODER(name, type, describe)                                                       \
+    int name(struct slice content, typeof(type) *ret_record)                                       \
+    {                                                                                              \
+        SERIALIZE_READ(content, NULL, type, describe, ret_record);                                 \
     }
 
 /* Defines the same for a record with arrays, which are put into the arena. */
-#define DEFINE_ARENA_DECODER(name, type, describe)                             \
-    int name(struct slice content, struct arena *arena,                        \
-             typeof(type) *ret_record)                                         \
-    {                                                                          \
-        SERIALIZE_READ(content, arena, type, describe, ret_record);            \
+#define DEFINE_ARENA_DECODER(name, type, describe)                                                 \
+    int name(struct slice content, struct arena *arena, typeof(type) *ret_record)                  \
+    {                                                                                              \
+        SERIALIZE_READ(content, arena, type, describe, ret_record);                                \
     }
 
 /* This is the body of both; it returns from the function. */
-#define SERIALIZE_READ(content, memory, type, describe, ret_record)            \
-    struct decoder in = decoder_of(content);                                   \
-    struct serializer s = {.in = &in, .arena = (memory)};                      \
-    typeof(type) record = {0};                                                 \
-    describe(&s, &record);                                                     \
-    int rc = serializer_end(&s);                                               \
-    if (rc == 0)                                                               \
-        *(ret_record) = record;                                                \
+#define SERIALIZE_READ(content, memory, type, describe, ret_record)                                \
+    struct decoder in = decoder_of(content);                                                       \
+    struct serializer s = {.in = &in, .arena = (memory)};                                          \
+    typeof(type) record = {0};                                                                     \
+    describe(&s, &record);                                                                         \
+    int rc = serializer_end(&s);                                                                   \
+    if (rc == 0)                                                                                   \
+        *(ret_record) = record;                                                                    \
     return rc
 
 #endif

@@ -14,18 +14,16 @@ static struct arena texts;
 
 static struct slice without_quotes(struct slice text)
 {
-    bool quoted = text.length >= 2 &&
-                  (text.data[0] == '"' || text.data[0] == '\'') &&
+    bool quoted = text.length >= 2 && (text.data[0] == '"' || text.data[0] == '\'') &&
                   text.data[text.length - 1] == text.data[0];
     return quoted ? slice_of(text.data + 1, text.length - 2) : text;
 }
 
-/* Returns whether a path begins with `~/` or is `~`. Homes of other users
- * (`~name`) are not supported. */
+/* Returns whether a path begins with `~/` or is `~`. Homes of other users (`~name`) are not
+ * supported. */
 static bool is_in_home(struct slice text)
 {
-    return text.length > 0 && text.data[0] == '~' &&
-           (text.length == 1 || text.data[1] == '/');
+    return text.length > 0 && text.data[0] == '~' && (text.length == 1 || text.data[1] == '/');
 }
 
 const char *setting_text_clean(const char *text, bool path)
@@ -34,8 +32,7 @@ const char *setting_text_clean(const char *text, bool path)
     struct slice meant = slice_trim(without_quotes(slice_trim(whole)));
     const char *home = getenv("HOME");
     bool expand = path && home != NULL && is_in_home(meant);
-    if ((meant.length == whole.length && !expand) ||
-        (path && access(text, F_OK) == 0))
+    if ((meant.length == whole.length && !expand) || (path && access(text, F_OK) == 0))
         return text;
     if (!expand)
         return (const char *)arena_copy(&texts, meant).data;
@@ -83,8 +80,7 @@ static bool looks_like_path(const char *text)
 
 bool setting_text_may_be_secret(const char *path)
 {
-    return !looks_like_path(path) && access(path, F_OK) != 0 &&
-           !has_folder(path);
+    return !looks_like_path(path) && access(path, F_OK) != 0 && !has_folder(path);
 }
 
 const char *setting_text_shown_path(const char *path)

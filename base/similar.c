@@ -18,8 +18,7 @@ static unsigned least(unsigned one, unsigned other)
  * (Damerau-Levenshtein, optimal string alignment). */
 static unsigned distance(const char *one, const char *other)
 {
-    unsigned
-        rows[3][LENGTH_MAX + 1]; /* The last three letters of `one`, in turn. */
+    unsigned rows[3][LENGTH_MAX + 1]; /* The last three letters of `one`, in turn. */
     size_t length = strlen(other);
     if (length > LENGTH_MAX)
         return UINT32_MAX;
@@ -32,10 +31,9 @@ static unsigned distance(const char *one, const char *other)
         const unsigned *swapped = rows[(at + 2) % 3];
         row[0] = at + 1;
         for (size_t i = 1; i <= length; i++) {
-            row[i] = least(before[i - 1] + (one[at] != other[i - 1]),
-                           least(before[i], row[i - 1]) + 1);
-            if (at > 0 && i > 1 && one[at] == other[i - 2] &&
-                one[at - 1] == other[i - 1])
+            row[i] =
+                least(before[i - 1] + (one[at] != other[i - 1]), least(before[i], row[i - 1]) + 1);
+            if (at > 0 && i > 1 && one[at] == other[i - 2] && one[at - 1] == other[i - 1])
                 row[i] = least(row[i], swapped[i - 2] + 1);
         }
     }
@@ -49,8 +47,8 @@ static unsigned most_changes(const char *word)
     return length < 4 ? 1 : length < 8 ? 2 : CHANGES_MAX;
 }
 
-/* Returns whether the word lacks the end of the candidate, as "retention" lacks that
- * of "retention_seconds". */
+/* Returns whether the word lacks the end of the candidate, as "retention" lacks that of
+ * "retention_seconds". */
 static bool begins(const char *candidate, const char *word)
 {
     size_t length = strlen(word);
@@ -59,9 +57,7 @@ static bool begins(const char *candidate, const char *word)
 
 void similar_offer(struct similar *similar, const char *candidate)
 {
-    unsigned changes = begins(candidate, similar->word)
-                           ? 1
-                           : distance(similar->word, candidate);
+    unsigned changes = begins(candidate, similar->word) ? 1 : distance(similar->word, candidate);
     if (changes > most_changes(similar->word) ||
         (similar->best != NULL && changes >= similar->changes))
         return;

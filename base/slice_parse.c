@@ -21,8 +21,8 @@ struct slice slice_take_until(struct slice *rest, char separator)
     if (rest->length == 0)
         return *rest;
     const uint8_t *at = memchr(rest->data, separator, rest->length);
-    struct slice taken = slice_of(
-        rest->data, at == NULL ? rest->length : (size_t)(at - rest->data));
+    struct slice taken =
+        slice_of(rest->data, at == NULL ? rest->length : (size_t)(at - rest->data));
     size_t length = taken.length + (at != NULL);
     *rest = slice_of(rest->data + length, rest->length - length);
     return taken;
@@ -31,8 +31,7 @@ struct slice slice_take_until(struct slice *rest, char separator)
 bool slice_take_prefix(struct slice *text, const char *prefix)
 {
     size_t length = strlen(prefix);
-    if (text->length < length ||
-        strncasecmp((const char *)text->data, prefix, length) != 0)
+    if (text->length < length || strncasecmp((const char *)text->data, prefix, length) != 0)
         return false;
     *text = slice_of(text->data + length, text->length - length);
     return true;

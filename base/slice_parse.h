@@ -11,8 +11,8 @@
 static inline bool slice_equal_ignoring_case(struct slice a, struct slice b)
 {
     return a.length == b.length &&
-           (a.length == 0 || strncasecmp((const char *)a.data,
-                                         (const char *)b.data, a.length) == 0);
+           (a.length == 0 ||
+            strncasecmp((const char *)a.data, (const char *)b.data, a.length) == 0);
 }
 
 static inline bool slice_is_word(struct slice text, const char *word)
@@ -28,8 +28,8 @@ static inline struct slice slice_after(struct slice text, size_t length)
 /* Returns the text without ASCII white space at either end. */
 struct slice slice_trim(struct slice text);
 
-/* Returns the text before the first separator, or all of it if there is none. Removes that
- * text and the separator from *rest. */
+/* Returns the text before the first separator, or all of it if there is none. Removes that text and
+ * the separator from *rest. */
 struct slice slice_take_until(struct slice *rest, char separator);
 
 /* Removes the prefix if the text begins with it, ignoring case. Returns whether it did. */

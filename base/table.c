@@ -12,8 +12,7 @@ void table_set(struct table *table, uint32_t id, void *object)
         uint32_t size = table->size == 0 ? 64 : table->size;
         while (size <= id)
             size = size > UINT32_MAX / 2 ? UINT32_MAX : size * 2;
-        table->objects =
-            memory_resize(table->objects, size * sizeof *table->objects);
+        table->objects = memory_resize(table->objects, size * sizeof *table->objects);
         for (uint32_t i = table->size; i < size; i++)
             table->objects[i] = NULL;
         table->size = size;

@@ -1,7 +1,7 @@
 /* table.h - objects by their number: a growing array of pointers.
  *
- * For ids that are allotted in sequence from 1 (topics, publishers). An entry
- * costs eight bytes, whether its object still exists or not.
+ * For ids that are allotted in sequence from 1 (topics, publishers). An entry costs eight bytes,
+ * whether its object still exists or not.
  * Thread: one at a time. */
 #ifndef POSTOFFICE_BASE_TABLE_H
 #define POSTOFFICE_BASE_TABLE_H
@@ -16,7 +16,7 @@ struct table {
 };
 
 void table_set(struct table *table, uint32_t id, void *object); /* Or NULL. */
-void table_close(struct table *table); /* The objects are the caller's. */
+void table_close(struct table *table);                          /* The objects are the caller's. */
 
 static inline void *table_get(const struct table *table, uint32_t id)
 {

@@ -18,14 +18,12 @@ static uint32_t unit_at(const uint8_t *at, size_t size, bool big)
 }
 
 /* `size` bytes a unit: UTF-16 or UTF-32. */
-static int decode_units(struct slice bytes, size_t size, struct encoder *text,
-                        struct error *error)
+static int decode_units(struct slice bytes, size_t size, struct encoder *text, struct error *error)
 {
     bool big = bytes.data[0] == 0 || bytes.data[0] == 0xfe;
     for (size_t at = 0; at < bytes.length; at += size) {
         size_t left = bytes.length - at;
-        uint32_t code =
-            left < size ? 0xd800 : unit_at(bytes.data + at, size, big);
+        uint32_t code = left < size ? 0xd800 : unit_at(bytes.data + at, size, big);
         if (size == 2 && code >= 0xd800 && code <= 0xdbff && left >= 4) {
             uint32_t low = unit_at(bytes.data + at + 2, size, big);
             if (low >= 0xdc00 && low <= 0xdfff) {
@@ -35,13 +33,11 @@ static int decode_units(struct slice bytes, size_t size, struct encoder *text,
         }
         if (code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
             return error_set(error, ERR_INVALID,
-                             "it is no whole UTF-%zu: byte %zu begins half a "
-                             "character",
-                             size * 8, at + 1);
+                             "it is no whole UTF-%zu: byte %zu begins half a character", size * 8,
+                             at + 1);
         uint8_t utf8[4];
         if (at > 0 || code != 0xfeff)
-            encoder_bytes(
-                text, slice_of(utf8, (size_t)(utf8_put(utf8, code) - utf8)));
+            encoder_bytes(text, slice_of(utf8, (size_t)(utf8_put(utf8, code) - utf8)));
     }
     return 0;
 }
@@ -50,15 +46,13 @@ int text_decode(struct slice bytes, struct encoder *text, struct error *error)
 {
     const char *encoding = utf8_other_encoding(bytes);
     if (encoding != NULL)
-        return decode_units(bytes, strcmp(encoding, "UTF-16") == 0 ? 2 : 4,
-                            text, error);
+        return decode_units(bytes, strcmp(encoding, "UTF-16") == 0 ? 2 : 4, text, error);
     encoder_bytes(text, utf8_without_mark(bytes));
     return 0;
 }
 
 /* Reads to the end of the file, or past `most`. */
-static int read_all(int file, size_t most, struct encoder *bytes,
-                    struct error *error)
+static int read_all(int file, size_t most, struct encoder *bytes, struct error *error)
 {
     ssize_t length = 1;
     while (length != 0 && bytes->length <= most) {
@@ -69,8 +63,7 @@ static int read_all(int file, size_t most, struct encoder *bytes,
             return error_system(error, errno, "read");
     }
     if (bytes->length > most)
-        return error_set(error, ERR_TOO_LARGE, "it is larger than %zu MiB",
-                         most >> 20);
+        return error_set(error, ERR_TOO_LARGE, "it is larger than %zu MiB", most >> 20);
     return 0;
 }
 
@@ -86,8 +79,7 @@ static void take_over(struct encoder *bytes, struct encoder *text)
     *bytes = empty;
 }
 
-int text_file_read(const char *path, size_t most, struct encoder *text,
-                   struct error *error)
+int text_file_read(const char *path, size_t most, struct encoder *text, struct error *error)
 {
     struct encoder bytes = {0};
     bool standard = strcmp(path, "-") == 0;
@@ -97,8 +89,7 @@ int text_file_read(const char *path, size_t most, struct encoder *text,
     int rc = read_all(file, most, &bytes, error);
     if (!standard)
         close(file);
-    if (rc == 0 && text->length == 0 &&
-        utf8_other_encoding(encoder_slice(&bytes)) == NULL)
+    if (rc == 0 && text->length == 0 && utf8_other_encoding(encoder_slice(&bytes)) == NULL)
         take_over(&bytes, text);
     else if (rc == 0)
         rc = text_decode(encoder_slice(&bytes), text, error);

@@ -32,8 +32,7 @@ static void sift_down(struct timer_heap *heap, uint32_t i)
         uint32_t child = 2 * i + 1;
         if (child >= heap->count)
             break;
-        if (child + 1 < heap->count &&
-            is_before(heap->timers[child + 1], heap->timers[child]))
+        if (child + 1 < heap->count && is_before(heap->timers[child + 1], heap->timers[child]))
             child++;
         if (!is_before(heap->timers[child], timer))
             break;
@@ -55,8 +54,7 @@ static void take_out(struct timer_heap *heap, struct timer *timer)
     sift_down(heap, last->index - 1);
 }
 
-void timer_heap_set(struct timer_heap *heap, struct timer *timer,
-                    uint64_t at_ms)
+void timer_heap_set(struct timer_heap *heap, struct timer *timer, uint64_t at_ms)
 {
     if (timer_is_set(timer)) {
         if (timer->at_ms == at_ms)
@@ -67,8 +65,7 @@ void timer_heap_set(struct timer_heap *heap, struct timer *timer,
         return;
     if (heap->count == heap->capacity) {
         heap->capacity = heap->capacity == 0 ? 16 : heap->capacity * 2;
-        heap->timers =
-            memory_resize(heap->timers, heap->capacity * sizeof(*heap->timers));
+        heap->timers = memory_resize(heap->timers, heap->capacity * sizeof(*heap->timers));
     }
     timer->at_ms = at_ms;
     timer->order = heap->order++;

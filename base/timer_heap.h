@@ -1,7 +1,7 @@
 /* timer_heap.h - timers in a binary heap, earliest first.
  *
- * Timers are embedded in the objects that they wake. Timers of equal time
- * expire in the order in which they were set. The caller supplies the time.
+ * Timers are embedded in the objects that they wake. Timers of equal time expire in the order in
+ * which they were set. The caller supplies the time.
  * Thread: one at a time. */
 #ifndef POSTOFFICE_BASE_TIMER_HEAP_H
 #define POSTOFFICE_BASE_TIMER_HEAP_H
@@ -30,8 +30,7 @@ static inline bool timer_is_set(const struct timer *timer)
 }
 
 /* Sets a timer, or moves it; at_ms 0 removes it. */
-void timer_heap_set(struct timer_heap *heap, struct timer *timer,
-                    uint64_t at_ms);
+void timer_heap_set(struct timer_heap *heap, struct timer *timer, uint64_t at_ms);
 uint64_t timer_heap_first_ms(const struct timer_heap *heap); /* 0: empty. */
 /* Removes and returns the first timer that is due, or returns NULL. */
 struct timer *timer_heap_take(struct timer_heap *heap, uint64_t now_ms);

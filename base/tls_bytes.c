@@ -17,13 +17,11 @@ static int on_read(BIO *bio, char *room, size_t size, size_t *ret_length)
         return 0;
     }
     memcpy(room, bytes->input.data, length);
-    bytes->input =
-        slice_of(bytes->input.data + length, bytes->input.length - length);
+    bytes->input = slice_of(bytes->input.data + length, bytes->input.length - length);
     return 1;
 }
 
-static int on_write(BIO *bio, const char *data, size_t length,
-                    size_t *ret_length)
+static int on_write(BIO *bio, const char *data, size_t length, size_t *ret_length)
 {
     struct tls_bytes *bytes = BIO_get_data(bio);
     size_t whole = bytes->output_length + length;
@@ -52,8 +50,7 @@ static void make_method(void)
 {
     method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "memory");
     if (method == NULL || BIO_meth_set_read_ex(method, on_read) != 1 ||
-        BIO_meth_set_write_ex(method, on_write) != 1 ||
-        BIO_meth_set_ctrl(method, on_control) != 1)
+        BIO_meth_set_write_ex(method, on_write) != 1 || BIO_meth_set_ctrl(method, on_control) != 1)
         abort();
 }
 

@@ -1,8 +1,8 @@
-/* utf8.h - one well-formed UTF-8 sequence (RFC 3629, Unicode table 3-7), and
- * texts that editors have saved in other ways.
+/* utf8.h - one well-formed UTF-8 sequence (RFC 3629, Unicode table 3-7), and texts that editors
+ * have saved in other ways.
  *
- * Shared by the JSON reader, which refuses what is malformed, and the writer,
- * which replaces it. Thread: any. */
+ * Shared by the JSON reader, which refuses what is malformed, and the writer, which replaces it.
+ * Thread: any. */
 #ifndef POSTOFFICE_BASE_UTF8_H
 #define POSTOFFICE_BASE_UTF8_H
 
@@ -22,17 +22,15 @@ static inline struct slice utf8_without_mark(struct slice text)
     return slice_of(text.data + sizeof mark, text.length - sizeof mark);
 }
 
-/* Names the encoding of a text that begins like JSON or plain words in another
- * one than UTF-8; NULL: it does not. */
+/* Names the encoding of a text that begins like JSON or plain words in another one than UTF-8;
+ * NULL: it does not. */
 static inline const char *utf8_other_encoding(struct slice text)
 {
     const uint8_t *at = text.data;
     if (text.length < 2)
         return NULL;
-    bool marked =
-        (at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff);
-    if (text.length >= 4 && at[1] == 0 && at[2] == 0 &&
-        (at[0] == 0) != (at[3] == 0))
+    bool marked = (at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff);
+    if (text.length >= 4 && at[1] == 0 && at[2] == 0 && (at[0] == 0) != (at[3] == 0))
         return "UTF-32";
     if (text.length >= 4 && marked && at[2] == 0 && at[3] == 0)
         return "UTF-32";
@@ -63,9 +61,8 @@ static inline uint8_t *utf8_put(uint8_t *to, uint32_t point)
     return to;
 }
 
-/* The length of the sequence that starts at `at`, of which `left` bytes can
- * be read; 0 when it is malformed: cut short, overlong, a surrogate or above
- * U+10FFFF. */
+/* The length of the sequence that starts at `at`, of which `left` bytes can be read; 0 when it is
+ * malformed: cut short, overlong, a surrogate or above U+10FFFF. */
 static inline size_t utf8_length(const uint8_t *at, size_t left)
 {
     if (left == 0)
@@ -76,8 +73,7 @@ static inline size_t utf8_length(const uint8_t *at, size_t left)
         return 0;
     if (at[0] < 0xe0)
         return left >= 2 && utf8_continues(at[1]) ? 2 : 0;
-    /* The first continuation byte tells overlong forms, surrogates and what
-     * is beyond Unicode. */
+    /* The first continuation byte tells overlong forms, surrogates and what is beyond Unicode. */
     uint8_t low = at[0] == 0xe0 ? 0xa0 : at[0] == 0xf0 ? 0x90 : 0x80;
     uint8_t high = at[0] == 0xed ? 0x9f : at[0] == 0xf4 ? 0x8f : 0xbf;
     if (left < 3 || at[1] < low || at[1] > high || !utf8_continues(at[2]))

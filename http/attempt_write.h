@@ -5,21 +5,17 @@
 #include "base/json_write.h"
 #include "storage/model/model.h"
 
-/* Writes the attempt as an object. The signature is masked unless the reader may operate,
- * because with it anybody can repeat the request. */
-void attempt_write(struct json_writer *json, const struct attempt *attempt,
-                   enum role reader);
+/* Writes the attempt as an object. The signature is masked unless the reader may operate, because
+ * with it anybody can repeat the request. */
+void attempt_write(struct json_writer *json, const struct attempt *attempt, enum role reader);
 /* Writes the member `headers` from a text list of names and values; null if it is empty. */
-void headers_write(struct json_writer *json, struct slice headers,
-                   bool with_signature);
-/* Appends one clause on why it failed: class, status and the start of the response. Appends
- * nothing for an attempt that was never made. */
+void headers_write(struct json_writer *json, struct slice headers, bool with_signature);
+/* Appends one clause on why it failed: class, status and the start of the response. Appends nothing
+ * for an attempt that was never made. */
 void attempt_describe(struct encoder *out, const struct attempt *attempt);
 /* Writes the object `last_error` of publishers and deliveries. */
-void attempt_write_error(struct json_writer *json,
-                         const struct attempt *attempt, uint64_t at_ms);
+void attempt_write_error(struct json_writer *json, const struct attempt *attempt, uint64_t at_ms);
 /* Writes the member `last_error`. */
-void delivery_write_last_error(struct json_writer *json,
-                               const struct delivery *delivery);
+void delivery_write_last_error(struct json_writer *json, const struct delivery *delivery);
 
 #endif

@@ -6,8 +6,7 @@
 
 /* ---- Snapshots ---- */
 
-static void write_publisher(struct json_writer *json,
-                            const struct audit_snapshot *snapshot)
+static void write_publisher(struct json_writer *json, const struct audit_snapshot *snapshot)
 {
     const struct publisher *publisher = &snapshot->publisher;
     json_write_begin(json, '{');
@@ -34,24 +33,21 @@ static void write_deliveries(struct json_writer *json, struct slice deliveries)
         uint8_t state = decoder_u8(&in);
         json_write_begin(json, '{');
         json_member_u64(json, "publisher", publisher);
-        json_member_string(json, "state",
-                           delivery_state_text((enum delivery_state)state));
+        json_member_string(json, "state", delivery_state_text((enum delivery_state)state));
         json_write_end(json, '}');
     }
     json_write_end(json, ']');
     json_write_end(json, '}');
 }
 
-static void write_number(struct json_writer *json, const char *name,
-                         uint64_t number)
+static void write_number(struct json_writer *json, const char *name, uint64_t number)
 {
     json_write_begin(json, '{');
     json_member_u64_or_null(json, name, number);
     json_write_end(json, '}');
 }
 
-static void write_snapshot(struct json_writer *json, const char *name,
-                           enum audit_action action,
+static void write_snapshot(struct json_writer *json, const char *name, enum audit_action action,
                            const struct audit_snapshot *snapshot)
 {
     json_write_name(json, name);
@@ -92,8 +88,7 @@ static void write_snapshot(struct json_writer *json, const char *name,
 
 /* ---- The list ---- */
 
-static void write_entry(struct json_writer *json,
-                        const struct audit_entry *entry)
+static void write_entry(struct json_writer *json, const struct audit_entry *entry)
 {
     char subject[AUDIT_SUBJECT_SIZE];
     const struct audit_row *row = &entry->row;
@@ -109,8 +104,7 @@ static void write_entry(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-static void on_list(struct request *request,
-                    const struct backend_result *result)
+static void on_list(struct request *request, const struct backend_result *result)
 {
     const struct audit_page *page = result->audit;
     struct json_writer json = request_data_begin(request);
@@ -132,17 +126,14 @@ void audit_list(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     struct problem problem = {0};
-    struct audit_query query = {.without_tokens =
-                                    request->caller.role != ROLE_ADMIN,
+    struct audit_query query = {.without_tokens = request->caller.role != ROLE_ADMIN,
                                 .reach = request->caller.topics};
     query_string_get(&request->query, "who", &query.who);
     query_string_get(&request->query, "subject", &query.subject);
-    if (query_string_get(&request->query, "action", &query.action) &&
-        !is_action(query.action))
+    if (query_string_get(&request->query, "action", &query.action) && !is_action(query.action))
         problem_parameter(&problem, "action", PROBLEM_INVALID);
-    query_string_page(&request->query, 'a', UINT64_MAX, &query.before,
-                      &query.limit, &problem);
+    query_string_page(&request->query, 'a', UINT64_MAX, &query.before, &query.limit, &problem);
     if (!request_failed(request, &problem))
-        backend->audit_list(backend->context, request_wait(request, on_list),
-                            request->consistency, &query);
+        backend->audit_list(backend->context, request_wait(request, on_list), request->consistency,
+                            &query);
 }

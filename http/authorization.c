@@ -35,8 +35,7 @@ static bool take_password(struct slice *value, struct arena *arena)
     return true;
 }
 
-bool authorization_token(struct slice value, struct arena *arena,
-                         struct slice *ret_token)
+bool authorization_token(struct slice value, struct arena *arena, struct slice *ret_token)
 {
     if (value.length > BOUND_TOKEN_HEADER ||
         (!take_scheme(&value, "bearer") &&

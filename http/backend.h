@@ -4,9 +4,9 @@
  * knows nothing of the log, of transactions or of delivery.
  *
  * An operation with a ticket is asynchronous. It reports its result exactly once, through
- * http_server_done(), and never before the call has returned. If the request has gone by then,
- * the result is dropped. An operation borrows its slices until it returns, and a result's
- * pointers are valid during http_server_done(). The other operations return at once.
+ * http_server_done(), and never before the call has returned. If the request has gone by then, the
+ * result is dropped. An operation borrows its slices until it returns, and a result's pointers are
+ * valid during http_server_done(). The other operations return at once.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_BACKEND_H
 #define POSTOFFICE_HTTP_BACKEND_H
@@ -21,8 +21,8 @@
 #include "storage/model/id_space.h"
 #include "storage/model/results.h"
 
-/* A caller is anonymous as long as no token exists. Otherwise its token is in a node's file or
- * in the store. */
+/* A caller is anonymous as long as no token exists. Otherwise its token is in a node's file or in
+ * the store. */
 enum backend_caller_kind {
     CALLER_ANONYMOUS,
     CALLER_OF_FILE,
@@ -30,21 +30,20 @@ enum backend_caller_kind {
 };
 struct backend_caller {
     enum backend_caller_kind kind;
-    uint32_t token_id; /* Only a token of the store has one. */
-    enum role role;    /* An anonymous caller is an admin. */
-    struct slice name; /* This is the token's name, or "anonymous". */
-    struct slice
-        topics; /* The caller is limited to this text list; empty: it is not limited. */
+    uint32_t token_id;   /* Only a token of the store has one. */
+    enum role role;      /* An anonymous caller is an admin. */
+    struct slice name;   /* This is the token's name, or "anonymous". */
+    struct slice topics; /* The caller is limited to this text list; empty: it is not limited. */
 };
 
-/* These messages go to one topic, all or none. attribute_encode() has encoded their attributes.
- * The backend fills in topic and times. */
+/* These messages go to one topic, all or none. attribute_encode() has encoded their attributes. The
+ * backend fills in topic and times. */
 struct backend_publish {
     struct slice topic;
     const struct message *messages;
     uint32_t count;
     const struct idempotency *idempotency; /* NULL: the request has no key. */
-    struct slice traceparent; /* Each message gets it; empty: there is none. */
+    struct slice traceparent;              /* Each message gets it; empty: there is none. */
 };
 
 /* This describes the recovery of a topic's messages from its origin host. */
@@ -54,8 +53,7 @@ struct backend_recovery {
     struct slice last_error; /* Empty: none. */
     uint64_t next_poll_ms;   /* 0: none is planned. */
     uint64_t waiting;        /* So many entries have stayed at the host. */
-    uint64_t
-        recovered; /* So many messages were recovered since this node began to lead. */
+    uint64_t recovered;      /* So many messages were recovered since this node began to lead. */
 };
 
 /* This is the result of one request in a batch. */
@@ -84,18 +82,16 @@ enum backend_topic_given {
 };
 struct backend_topic_change {
     struct slice name;
-    struct slice
-        if_match;   /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given; /* enum backend_topic_given */
+    struct slice if_match;        /* See entity_tag.h; empty: the change is unconditional. */
+    uint32_t given;               /* enum backend_topic_given */
     struct topic_options options; /* The name cannot be changed. */
 };
 
 /* Options that are not given keep their values. */
 struct backend_publisher_change {
     uint32_t id;
-    struct slice
-        if_match;   /* See entity_tag.h; empty: the change is unconditional. */
-    uint32_t given; /* For publisher_options_merge(). */
+    struct slice if_match; /* See entity_tag.h; empty: the change is unconditional. */
+    uint32_t given;        /* For publisher_options_merge(). */
     struct publisher_options options;
     bool gives_active;
     bool active;
@@ -104,10 +100,9 @@ struct backend_publisher_change {
 /* This describes an invalid option of a publisher. */
 struct backend_fault {
     const char *field;
-    struct slice
-        element; /* It names a part of the field; empty: the whole field is meant. */
-    const char *text; /* The text is static. */
-    bool forbidden;   /* `text` says which kind of address it is. */
+    struct slice element; /* It names a part of the field; empty: the whole field is meant. */
+    const char *text;     /* The text is static. */
+    bool forbidden;       /* `text` says which kind of address it is. */
 };
 enum { BACKEND_FAULTS_MAX = 8 };
 
@@ -117,8 +112,7 @@ struct backend_search {
     struct slice reach;
     struct slice topic;
     uint32_t publisher_id;
-    uint32_t
-        states; /* It has the bit 1 << state for each enum delivery_state. */
+    uint32_t states; /* It has the bit 1 << state for each enum delivery_state. */
     struct failure_filter failure;
     struct slice key;
     struct search_term terms[BOUND_SEARCH_TERMS];
@@ -131,8 +125,7 @@ struct backend_search {
     bool oldest_first; /* It cannot be combined with a processed time. */
     struct search_cursor cursor;
     uint32_t limit;
-    uint32_t
-        deliveries_max; /* Each message comes with at most so many deliveries. */
+    uint32_t deliveries_max; /* Each message comes with at most so many deliveries. */
 };
 
 struct backend_replay {
@@ -154,8 +147,7 @@ struct backend_explanation {
 struct backend_page {
     uint32_t after_id;
     uint32_t limit;
-    struct slice
-        reach; /* Only topics with these names are listed; empty: all are. */
+    struct slice reach; /* Only topics with these names are listed; empty: all are. */
 };
 
 /* ---- Results ---- */
@@ -163,8 +155,7 @@ struct backend_page {
 struct backend_published {
     uint64_t id; /* This is the first of `count` consecutive ids. */
     uint32_t count;
-    bool
-        replayed; /* An earlier request with the same key has published them. */
+    bool replayed; /* An earlier request with the same key has published them. */
 };
 
 struct backend_batch {
@@ -182,19 +173,16 @@ struct backend_topics {
 
 struct backend_publishers {
     const struct publisher_view *all;
-    const struct publisher_activity
-        *activities; /* There is one for each publisher. */
+    const struct publisher_activity *activities; /* There is one for each publisher. */
     uint32_t count;
     /* Some operations add one of these. */
     union {
         const struct publisher_page *page;
         const struct attempt *test;
         const struct backend_metrics *metrics;
-        const struct replay_page
-            *replays; /* `all` has the publishers of those that run. */
+        const struct replay_page *replays; /* `all` has the publishers of those that run. */
     };
-    bool
-        replayed; /* An earlier request with the same key has started the replay. */
+    bool replayed; /* An earlier request with the same key has started the replay. */
 };
 
 struct backend_messages {
@@ -205,16 +193,13 @@ struct backend_messages {
     struct search_cursor next; /* Its id is 0 on the last page. */
     bool incomplete;           /* The search, or a dry run, ran out of time. */
     uint64_t searched_ms;      /* See storage/search.h. */
-    uint64_t
-        matched; /* A dry run counts all messages, and `all` is a sample. */
+    uint64_t matched;          /* A dry run counts all messages, and `all` is a sample. */
 
     /* These describe a single message. */
-    const uint32_t
-        *replicas; /* These members certainly have it; NULL: that is unknown. */
+    const uint32_t *replicas; /* These members certainly have it; NULL: that is unknown. */
     uint32_t replica_count;
     const struct backend_explanation *explanations;
-    const struct publisher_activity
-        *activities; /* There is one for each explanation. */
+    const struct publisher_activity *activities; /* There is one for each explanation. */
     uint32_t explanation_count;
 };
 
@@ -232,12 +217,11 @@ struct backend_failures {
 
 struct backend_result {
     uint64_t ticket;
-    int code; /* 0 or ERR_*; http/problem.c maps it to a status. */
-    const char *
-        field; /* The error is about this field of the request; NULL: about none. */
+    int code;           /* 0 or ERR_*; http/problem.c maps it to a status. */
+    const char *field;  /* The error is about this field of the request; NULL: about none. */
     const char *detail; /* NULL: the code's own text describes the error. */
     const struct id_spaces *id_spaces; /* Public ids are made from them. */
-    uint64_t applied_index; /* A read has seen the state up to this entry. */
+    uint64_t applied_index;            /* A read has seen the state up to this entry. */
     /* Each operation of struct backend names the member that it sets. */
     union {
         struct backend_published published;
@@ -260,11 +244,9 @@ struct publisher_activity {
     uint32_t in_flight;
     double rate_per_second;
     double published_per_second;
-    double
-        latency_ms; /* This is the mean; negative: there were no requests lately. */
+    double latency_ms; /* This is the mean; negative: there were no requests lately. */
     uint64_t next_attempt_ms;
-    uint64_t
-        limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
+    uint64_t limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
     struct backend_outcomes {
         uint64_t by_class[ATTEMPT_EXPIRED + 1]; /* enum attempt_class */
         uint64_t dead;
@@ -281,8 +263,7 @@ struct publisher_activity {
     } delivery, end_to_end;
 };
 
-typedef void (*backend_done)(void *context,
-                             const struct backend_result *result);
+typedef void (*backend_done)(void *context, const struct backend_result *result);
 
 /* This is a member as this node knows it. Its texts are static or live as long as the node. */
 struct backend_member {
@@ -292,20 +273,16 @@ struct backend_member {
     const char *state_reason; /* NULL: nothing is wrong. */
     /* These describe the copy of the state that a "fetching" member gets. */
     uint64_t copy_bytes;
-    uint64_t
-        copy_about; /* The copy has about so many bytes; 0: there is no copy. */
+    uint64_t copy_about; /* The copy has about so many bytes; 0: there is no copy. */
     uint64_t copy_bytes_per_second;
     const char *raft_address;
-    const char *
-        url; /* This and the version are NULL if the member has never reported. */
+    const char *url; /* This and the version are NULL if the member has never reported. */
     const char *version;
     uint64_t applied_index;
     uint64_t lag;
     struct state_hash state_hash;
-    uint32_t
-        level; /* The member knows this feature level; 0: it has not reported it. */
-    uint64_t
-        unreachable_since_ms; /* 0: it is reachable, or has never been reached. */
+    uint32_t level; /* The member knows this feature level; 0: it has not reported it. */
+    uint64_t unreachable_since_ms; /* 0: it is reachable, or has never been reached. */
     /* The following are 0 if they are not known. */
     uint64_t started_ms;
     uint64_t disk_free_bytes;
@@ -320,14 +297,13 @@ struct backend_member {
 enum {
     BACKEND_MEMBERS_MAX = 16,
     BACKEND_CLUSTER_ID_SIZE = 37, /* It holds a UUID as text. */
-    BACKEND_SESSION_SIZE = 130, /* It holds a session as text, with its NUL. */
+    BACKEND_SESSION_SIZE = 130,   /* It holds a session as text, with its NUL. */
 };
 
 /* This is the state of the file of `serve --definitions` while this node leads. */
 struct backend_definitions {
-    const char
-        *state; /* "applying", "applied" or "failed"; NULL: there is none. */
-    char reason[768]; /* Why it is not applied; empty: it is, or will be. */
+    const char *state; /* "applying", "applied" or "failed"; NULL: there is none. */
+    char reason[768];  /* Why it is not applied; empty: it is, or will be. */
 };
 
 struct backend_status {
@@ -335,9 +311,8 @@ struct backend_status {
     bool live;
     bool ready;
     bool writable;
-    bool removed; /* This node is no member any more. */
-    const char *
-        live_reason; /* Each reason says why its check fails; NULL: the check passes. */
+    bool removed;            /* This node is no member any more. */
+    const char *live_reason; /* Each reason says why its check fails; NULL: the check passes. */
     const char *ready_reason;
     const char *writable_reason;
     /* This label of a metric says why the node needs a person; NULL: it needs none. */
@@ -351,8 +326,7 @@ struct backend_status {
     uint32_t level; /* storage/model/feature_level.h */
     bool level_held;
     uint64_t applied_index;
-    struct state_hash
-        state_hash; /* The store had this hash at its last commit. */
+    struct state_hash state_hash; /* The store had this hash at its last commit. */
     bool leader;
     struct backend_member members[BACKEND_MEMBERS_MAX];
     uint32_t member_count;
@@ -376,12 +350,10 @@ struct backend_metrics {
     uint64_t attempts_failed;
     uint64_t deliveries_delivered;
     uint64_t deliveries_dead;
-    uint64_t
-        duplicates_possible; /* These deliveries were marked as possible duplicates. */
+    uint64_t duplicates_possible; /* These deliveries were marked as possible duplicates. */
     uint64_t topics;
     uint64_t publishers;
-    uint64_t
-        publishers_untold; /* These publishers have no series of their own. */
+    uint64_t publishers_untold; /* These publishers have no series of their own. */
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
@@ -407,8 +379,7 @@ struct backend_metrics {
     uint64_t scrub_errors;
     uint64_t disk_free_bytes;
     uint64_t disk_reserve_bytes;
-    uint64_t
-        certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
+    uint64_t certificate_expires_s; /* It is the certificate for other nodes; 0: there is none. */
     uint64_t idempotency_keys;
     uint64_t idempotency_keys_limit;
     uint64_t proposals_waiting_bytes;
@@ -440,8 +411,8 @@ struct backend_stats_query {
     uint32_t publisher_id; /* 0: not given. */
     struct slice topic;    /* By name; empty: not given. */
 };
-/* The points are ordered oldest first across both parts. They are borrowed until the next turn
- * of the loop. */
+/* The points are ordered oldest first across both parts. They are borrowed until the next turn of
+ * the loop. */
 struct backend_stats {
     uint32_t node_id;
     uint64_t since_ms; /* This node has no points from before that time. */
@@ -455,13 +426,10 @@ struct backend_stats {
 struct backend_event {
     enum event_type type;
     uint64_t at_ms; /* 0: now. */
-    uint32_t
-        id; /* It names the topic, the publisher or the leader; 0: no leader is known. */
-    struct slice
-        topic; /* This is the topic's name; empty: the event is about no topic. */
-    const char *
-        action; /* TOPIC, PUBLISHER, CIRCUIT: this static text says what was done. */
-    uint64_t dead; /* DEAD: so many died since the last such event. */
+    uint32_t id;    /* It names the topic, the publisher or the leader; 0: no leader is known. */
+    struct slice topic; /* This is the topic's name; empty: the event is about no topic. */
+    const char *action; /* TOPIC, PUBLISHER, CIRCUIT: this static text says what was done. */
+    uint64_t dead;      /* DEAD: so many died since the last such event. */
     uint64_t ambiguous;
     /* MESSAGES: so many came since the last such event. Other topics may have ids in the same
      * range. */
@@ -493,181 +461,154 @@ struct backend {
     /* Sets `published`. Errors: ERR_NOT_FOUND on `topic`, ERR_BUSY (429), ERR_UNAVAILABLE (503),
      * ERR_NO_SPACE (507), ERR_UNKNOWN_OUTCOME (504), and ERR_CONFLICT (422) if the key came with
      * another body before. */
-    void (*publish)(void *context, uint64_t ticket,
-                    const struct backend_publish *publish);
+    void (*publish)(void *context, uint64_t ticket, const struct backend_publish *publish);
     /* Publishes each request on its own, and sets `batch` in their order. An error that concerns
      * all of them and stores nothing is the error of the whole result. */
-    void (*publish_each)(void *context, uint64_t ticket,
-                         const struct backend_publish *publishes,
+    void (*publish_each)(void *context, uint64_t ticket, const struct backend_publish *publishes,
                          uint32_t count);
 
     /* Sets `topics`, as all operations on topics do except the deletion. Errors: ERR_EXISTS on
      * `name`. */
-    void (*topic_create)(void *context, uint64_t ticket,
-                         const struct topic_options *options);
+    void (*topic_create)(void *context, uint64_t ticket, const struct topic_options *options);
     /* Errors: ERR_NOT_FOUND. */
-    void (*topic_get)(void *context, uint64_t ticket,
-                      enum backend_consistency consistency, struct slice name);
+    void (*topic_get)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                      struct slice name);
     /* Returns the changed topic. Errors: ERR_NOT_FOUND; ERR_STALE if `if_match` does not match. */
-    void (*topic_change)(void *context, uint64_t ticket,
-                         const struct backend_topic_change *change);
-    /* Errors: ERR_NOT_FOUND; ERR_STALE; ERR_CONFLICT without `force` if the topic has publishers
-     * or scheduled messages. */
-    void (*topic_delete)(void *context, uint64_t ticket, struct slice name,
-                         bool force, struct slice if_match);
+    void (*topic_change)(void *context, uint64_t ticket, const struct backend_topic_change *change);
+    /* Errors: ERR_NOT_FOUND; ERR_STALE; ERR_CONFLICT without `force` if the topic has publishers or
+     * scheduled messages. */
+    void (*topic_delete)(void *context, uint64_t ticket, struct slice name, bool force,
+                         struct slice if_match);
     /* Lists topics by ascending id. */
-    void (*topic_list)(void *context, uint64_t ticket,
-                       enum backend_consistency consistency,
+    void (*topic_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                        const struct backend_page *page);
 
     /* Checks the options that are not empty as delivery would, and returns the number of faults. */
-    uint32_t (*publisher_faults)(
-        void *context, const struct publisher_options *options,
-        struct backend_fault ret_faults[BACKEND_FAULTS_MAX]);
+    uint32_t (*publisher_faults)(void *context, const struct publisher_options *options,
+                                 struct backend_fault ret_faults[BACKEND_FAULTS_MAX]);
     /* Sets `publishers`. Errors: ERR_NOT_FOUND on `topic`, ERR_EXISTS on `target`. */
     void (*publisher_create)(void *context, uint64_t ticket,
                              const struct backend_publisher_create *create);
-    /* Sets `publishers` with its `page`. The backend fills in `limited` and `now_ms` of the
-     * query. Errors: ERR_NOT_FOUND on `topic`. */
-    void (*publisher_list)(void *context, uint64_t ticket,
-                           enum backend_consistency consistency,
+    /* Sets `publishers` with its `page`. The backend fills in `limited` and `now_ms` of the query.
+     * Errors: ERR_NOT_FOUND on `topic`. */
+    void (*publisher_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                            const struct publisher_query *query);
     /* Sets `publishers`. Errors: ERR_NOT_FOUND. */
-    void (*publisher_get)(void *context, uint64_t ticket,
-                          enum backend_consistency consistency, uint32_t id);
+    void (*publisher_get)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                          uint32_t id);
     /* This and the next three return ERR_STALE if `if_match` does not match. */
     /* With `if_settled` it returns ERR_CONFLICT if the publisher has a backlog. */
-    void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id,
-                             bool if_settled, struct slice if_match);
+    void (*publisher_delete)(void *context, uint64_t ticket, uint32_t id, bool if_settled,
+                             struct slice if_match);
     /* The next four set `publishers` to the publisher as it is afterwards, or return
      * ERR_NOT_FOUND. */
     /* Errors: ERR_EXISTS on `target`; ERR_INVALID on a field, with a detail. */
     void (*publisher_change)(void *context, uint64_t ticket,
                              const struct backend_publisher_change *change);
-    void (*publisher_pause)(void *context, uint64_t ticket, uint32_t id,
-                            bool paused, struct slice reason,
-                            struct slice if_match);
+    void (*publisher_pause)(void *context, uint64_t ticket, uint32_t id, bool paused,
+                            struct slice reason, struct slice if_match);
     /* Makes a new secret. The old one also signs for a while. */
-    void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id,
-                             struct slice if_match);
+    void (*publisher_rotate)(void *context, uint64_t ticket, uint32_t id, struct slice if_match);
     /* Sends the message now, as a test, and sets `publishers.test`. Errors: ERR_BUSY. */
     void (*publisher_test)(void *context, uint64_t ticket, uint32_t id,
                            const struct message *message);
     /* Sets `failures`, with the most frequent one first. Errors: ERR_NOT_FOUND. */
-    void (*publisher_errors)(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint32_t id);
+    void (*publisher_errors)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint32_t id);
 
     /* Sets `messages`, with the replicas and with explanations of the first BOUND_EXPLAINED
      * deliveries. Errors: ERR_NOT_FOUND. */
-    void (*message_get)(void *context, uint64_t ticket,
-                        enum backend_consistency consistency, uint64_t id);
+    void (*message_get)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                        uint64_t id);
     /* Sets `messages`. Errors: ERR_NOT_FOUND on `topic` or `publisher`. */
-    void (*message_list)(void *context, uint64_t ticket,
-                         enum backend_consistency consistency,
+    void (*message_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                          const struct backend_search *search);
     /* Sets one of `messages.explanations`. Errors: ERR_NOT_FOUND. */
-    void (*message_explain)(void *context, uint64_t ticket,
-                            enum backend_consistency consistency, uint64_t id,
-                            uint32_t publisher_id);
+    void (*message_explain)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                            uint64_t id, uint32_t publisher_id);
     /* Sets `outgoing` to the request that the target would get now. Errors: ERR_NOT_FOUND. */
-    void (*message_request)(void *context, uint64_t ticket,
-                            enum backend_consistency consistency, uint64_t id,
-                            uint32_t publisher_id);
-    /* These two retry or discard the message at one publisher, or with 0 at all of them. The
-     * result is that of message_get() afterwards. Errors: ERR_NOT_FOUND; ERR_CONFLICT with a
-     * detail. */
-    void (*message_retry)(void *context, uint64_t ticket, uint64_t id,
-                          uint32_t publisher_id);
-    void (*message_discard)(void *context, uint64_t ticket, uint64_t id,
-                            uint32_t publisher_id);
+    void (*message_request)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                            uint64_t id, uint32_t publisher_id);
+    /* These two retry or discard the message at one publisher, or with 0 at all of them. The result
+     * is that of message_get() afterwards. Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
+    void (*message_retry)(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
+    void (*message_discard)(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
 
     /* Sets `publishers.replays`; a dry run sets `messages` instead. Errors: ERR_NOT_FOUND;
      * ERR_CONFLICT with a detail. */
-    void (*replay_start)(void *context, uint64_t ticket,
-                         const struct backend_replay *replay);
+    void (*replay_start)(void *context, uint64_t ticket, const struct backend_replay *replay);
     /* Sets `publishers.replays`, as the next two do. */
-    void (*replay_list)(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+    void (*replay_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct replay_query *query);
     /* Errors: ERR_NOT_FOUND. */
-    void (*replay_get)(void *context, uint64_t ticket,
-                       enum backend_consistency consistency, uint32_t id);
+    void (*replay_get)(void *context, uint64_t ticket, enum backend_consistency consistency,
+                       uint32_t id);
     /* Returns the cancelled replay. Errors: ERR_NOT_FOUND. */
     void (*replay_cancel)(void *context, uint64_t ticket, uint32_t id);
 
-    /* Makes the id, the secret and the digest, and sets `tokens`. The secret is never shown
-     * again. This and token_revoke() answer once every reachable member has applied the change.
+    /* Makes the id, the secret and the digest, and sets `tokens`. The secret is never shown again.
+     * This and token_revoke() answer once every reachable member has applied the change.
      * Errors: ERR_EXISTS on `name`; ERR_CONFLICT with a detail. */
-    void (*token_create)(void *context, uint64_t ticket,
-                         const struct token *token);
+    void (*token_create)(void *context, uint64_t ticket, const struct token *token);
     /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*token_revoke)(void *context, uint64_t ticket, struct slice name);
     /* Sets `tokens` to those of the cluster, by ascending id. */
-    void (*token_list)(void *context, uint64_t ticket,
-                       enum backend_consistency consistency,
+    void (*token_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                        const struct backend_page *page);
     /* Sets `audit`. */
-    void (*audit_list)(void *context, uint64_t ticket,
-                       enum backend_consistency consistency,
+    void (*audit_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                        const struct audit_query *query);
 
     /* Sets `history`. */
-    void (*history_list)(void *context, uint64_t ticket,
-                         enum backend_consistency consistency,
+    void (*history_list)(void *context, uint64_t ticket, enum backend_consistency consistency,
                          const struct history_query *query);
 
-    /* Waits for the deliveries in flight, and transfers leadership to node `to`, or with 0 to
-     * any other. Errors: ERR_NOT_FOUND on `to`, ERR_BUSY. */
+    /* Waits for the deliveries in flight, and transfers leadership to node `to`, or with 0 to any
+     * other. Errors: ERR_NOT_FOUND on `to`, ERR_BUSY. */
     void (*transfer)(void *context, uint64_t ticket, uint32_t to);
 
     /* Invites a node that is in no cluster, and answers once it is a learner. With id 0 the node
      * may have any id. Errors: ERR_EXISTS and ERR_INVALID on `raft`, ERR_EXISTS on `id`;
      * ERR_CONFLICT and ERR_UNKNOWN_OUTCOME with a detail. */
-    void (*member_add)(void *context, uint64_t ticket, uint32_t node_id,
-                       struct slice raft_address);
+    void (*member_add)(void *context, uint64_t ticket, uint32_t node_id, struct slice raft_address);
     /* Errors: ERR_NOT_FOUND; ERR_CONFLICT with a detail. */
     void (*member_remove)(void *context, uint64_t ticket, uint32_t node_id);
 
     /* Returns whether another node leads, so that requests for the leader must be forwarded. */
     bool (*must_forward)(void *context);
-    /* Forwards an encoded request (http/forward.h), and sets `forwarded`. Errors:
-     * ERR_UNAVAILABLE if it was certainly not carried out, ERR_UNKNOWN_OUTCOME. */
+    /* Forwards an encoded request (http/forward.h), and sets `forwarded`. Errors: ERR_UNAVAILABLE
+     * if it was certainly not carried out, ERR_UNKNOWN_OUTCOME. */
     void (*forward)(void *context, uint64_t ticket, struct slice request);
 
     /* Sets the author of the next operation with a ticket. Its texts are borrowed until that
      * operation returns. */
     void (*asked_by)(void *context, const struct author *author);
-    /* Finds the caller with this token; a request without one has NULL data. Returns false if
-     * the token is unknown, or is missing and needed. The caller's texts are borrowed until the
-     * next turn of the loop. If this function is NULL, all callers are anonymous. */
-    bool (*authenticate)(void *context, struct slice token,
-                         struct backend_caller *ret_caller);
+    /* Finds the caller with this token; a request without one has NULL data. Returns false if the
+     * token is unknown, or is missing and needed. The caller's texts are borrowed until the next
+     * turn of the loop. If this function is NULL, all callers are anonymous. */
+    bool (*authenticate)(void *context, struct slice token, struct backend_caller *ret_caller);
     /* Returns whether a caller that another member has authenticated is still valid. The leader
      * checks tokens of the store and anonymous callers again, because its state is newer. */
     bool (*recognize)(void *context, const struct backend_caller *caller);
     /* Makes a session for a token. The session stands for the token on every node that has the
-     * token and the cluster secret, until it expires or the token is revoked. Returns false if
-     * the token is unknown. If this function is NULL, there are no sessions. */
-    bool (*session_make)(void *context, struct slice token,
-                         char ret_text[BACKEND_SESSION_SIZE]);
+     * token and the cluster secret, until it expires or the token is revoked. Returns false if the
+     * token is unknown. If this function is NULL, there are no sessions. */
+    bool (*session_make)(void *context, struct slice token, char ret_text[BACKEND_SESSION_SIZE]);
     /* Finds the caller of a session. Returns false if the session is invalid or has expired. */
-    bool (*session_caller)(void *context, struct slice session,
-                           struct backend_caller *ret_caller);
+    bool (*session_caller)(void *context, struct slice session, struct backend_caller *ret_caller);
     /* Writes the cluster's id; empty: it is not known yet. */
     void (*cluster_id)(void *context, char ret_text[BACKEND_CLUSTER_ID_SIZE]);
     /* Sets `topics` to the topic of a publisher, a message or a replay. Errors: ERR_NOT_FOUND. */
-    void (*topic_of)(void *context, uint64_t ticket,
-                     enum backend_consistency consistency,
+    void (*topic_of)(void *context, uint64_t ticket, enum backend_consistency consistency,
                      enum backend_resource resource, uint64_t id);
 
-    /* Opens this node's whole state as one stream (storage/copy.h). After backup_take() has
-     * found nothing, ready() is called when there is more. Errors: ERR_BUSY. */
+    /* Opens this node's whole state as one stream (storage/copy.h). After backup_take() has found
+     * nothing, ready() is called when there is more. Errors: ERR_BUSY. */
     int (*backup_open)(void *context, void (*ready)(void *reader), void *reader,
                        struct backup **ret_backup);
     /* Exchanges the buffer for the next part, which is empty if it is not ready yet. Returns
      * ERR_END after the last part, and another error if the backup has failed. */
-    int (*backup_take)(struct backup *backup, struct encoder *part,
-                       struct error *error);
+    int (*backup_take)(struct backup *backup, struct encoder *part, struct error *error);
     void (*backup_close)(struct backup *backup);
 
     const struct id_spaces *(*id_spaces)(void *context);
@@ -675,8 +616,8 @@ struct backend {
     /* Errors: ERR_NOT_FOUND. */
     int (*stats)(void *context, const struct backend_stats_query *query,
                  struct backend_stats *ret_stats);
-    /* Returns the name of the publisher's topic, borrowed until the next turn of the loop;
-     * empty: there is no such publisher. */
+    /* Returns the name of the publisher's topic, borrowed until the next turn of the loop; empty:
+     * there is no such publisher. */
     struct slice (*publisher_topic)(void *context, uint32_t publisher_id);
     /* Returns the publisher's target in the same way. */
     struct slice (*publisher_target)(void *context, uint32_t publisher_id);

@@ -28,18 +28,15 @@ static void send_part(struct backup_stream *stream, bool last)
 static void log_end(struct backup_stream *stream)
 {
     stream->over = true;
-    LOG_INFO("backup", "complete",
-             FIELD_SLICE("request_id", stream->request->id),
+    LOG_INFO("backup", "complete", FIELD_SLICE("request_id", stream->request->id),
              FIELD_U64("bytes", stream->bytes),
-             FIELD_U64("duration_ms", uv_now(stream->request->server->loop) -
-                                          stream->began_ms));
+             FIELD_U64("duration_ms", uv_now(stream->request->server->loop) - stream->began_ms));
 }
 
 static void cut(struct backup_stream *stream, const struct error *error)
 {
     LOG_WARN("backup", "the backup was cut: the client's file is incomplete",
-             FIELD_SLICE("request_id", stream->request->id),
-             FIELD_U64("bytes", stream->bytes),
+             FIELD_SLICE("request_id", stream->request->id), FIELD_U64("bytes", stream->bytes),
              FIELD_TEXT("error", error->text));
     stream->over = true;
     client_cut(stream->request);
@@ -78,15 +75,14 @@ static void forget(struct request *request)
     struct backup_stream *stream = request->held;
     if (!stream->over)
         LOG_WARN("backup", "the client left, or was too slow",
-                 FIELD_SLICE("request_id", request->id),
-                 FIELD_U64("bytes", stream->bytes));
+                 FIELD_SLICE("request_id", request->id), FIELD_U64("bytes", stream->bytes));
     request_backend(request)->backup_close(stream->backup);
 }
 
 /* ---- The beginning ---- */
 
-/* Names the file "postoffice-NAME-20261223T160000Z.backup", with characters that every file
- * system accepts. */
+/* Names the file "postoffice-NAME-20261223T160000Z.backup", with characters that every file system
+ * accepts. */
 static void name_file(struct request *request)
 {
     const char *cluster = request->server->options.cluster_name;
@@ -101,8 +97,7 @@ static void name_file(struct request *request)
         encoder_u8(&text, plain ? (uint8_t)*at : '-');
     }
     strftime(time, sizeof time, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
-    encoder_print(&text, "%s%s.backup\"",
-                  cluster == NULL || *cluster == '\0' ? "" : "-", time);
+    encoder_print(&text, "%s%s.backup\"", cluster == NULL || *cluster == '\0' ? "" : "-", time);
     request_header(request, "content-disposition",
                    arena_copy(&request->arena, encoder_slice(&text)));
     encoder_close(&text);
@@ -118,12 +113,11 @@ static void begin(struct request *request)
         .request = request,
         .began_ms = uv_now(request->server->loop),
     };
-    int rc = backend->backup_open(backend->context, on_ready, stream,
-                                  &stream->backup);
+    int rc = backend->backup_open(backend->context, on_ready, stream, &stream->backup);
     if (rc != 0) {
-        problem_from_code(&problem, rc, NULL,
-                          "This node is sending too many backups: wait "
-                          "for one to end, or ask another node.");
+        problem_from_code(
+            &problem, rc, NULL,
+            "This node is sending too many backups: wait for one to end, or ask another node.");
         request_fail(request, &problem);
         return;
     }
@@ -133,8 +127,7 @@ static void begin(struct request *request)
     name_file(request);
     request_header(request, "cache-control", slice_text("no-store"));
     request_header(request, "x-accel-buffering", slice_text("no"));
-    client_begin_parts(request, &stream->answer, 200,
-                       "application/octet-stream");
+    client_begin_parts(request, &stream->answer, 200, "application/octet-stream");
     pump(stream);
 }
 
@@ -143,8 +136,7 @@ void backup_get(struct request *request)
     struct problem problem = {0};
     const struct backend *backend = request_backend(request);
     if (backend->id_spaces(backend->context)->count == 0)
-        problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
-                          "This node has no state yet.");
+        problem_from_code(&problem, ERR_UNAVAILABLE, NULL, "This node has no state yet.");
     if (request_failed(request, &problem))
         return;
     if (request->head)

@@ -1,8 +1,8 @@
 /* Serves POST /api/messages/batch: each line is a message, and gets a line in the answer.
  *
  * An invalid line is answered with its problem, and the others go to the backend together. Blank
- * lines are not counted. With an idempotency key the lines get the keys KEY:1, KEY:2 and so on,
- * so a repeated batch stores only what is missing. With ?group=topic the lines of one topic are
+ * lines are not counted. With an idempotency key the lines get the keys KEY:1, KEY:2 and so on, so
+ * a repeated batch stores only what is missing. With ?group=topic the lines of one topic are
  * published together, under the key of the first of them. */
 #include "http/idempotency_key.h"
 #include "http/identity.h"
@@ -24,8 +24,7 @@ struct place {
 };
 
 struct batch {
-    struct slice *
-        refusals; /* Each line has one: its answer if it is invalid, or else empty. */
+    struct slice *refusals; /* Each line has one: its answer if it is invalid, or else empty. */
     uint32_t count;
     struct backend_publish *publishes; /* They publish the valid lines. */
     uint32_t publish_count;
@@ -35,18 +34,16 @@ struct batch {
 
 /* ---- Answers ---- */
 
-static void write_problem(struct request *request,
-                          const struct problem *problem, struct encoder *out)
+static void write_problem(struct request *request, const struct problem *problem,
+                          struct encoder *out)
 {
     encoder_bytes(out, slice_text("{\"error\":"));
     problem_write(problem, request->path, request->id, out);
     encoder_bytes(out, slice_text("}\n"));
 }
 
-static void write_outcome(struct request *request,
-                          const struct id_spaces *id_spaces,
-                          const struct backend_outcome *outcome,
-                          uint32_t offset)
+static void write_outcome(struct request *request, const struct id_spaces *id_spaces,
+                          const struct backend_outcome *outcome, uint32_t offset)
 {
     if (outcome->code != 0) {
         struct problem problem = {0};
@@ -76,8 +73,7 @@ static bool all_replayed(const struct backend_result *result)
     return stored > 0 && replayed == stored;
 }
 
-static void on_published(struct request *request,
-                         const struct backend_result *result)
+static void on_published(struct request *request, const struct backend_result *result)
 {
     const struct batch *batch = request->held;
     const struct place *place = batch->places;
@@ -86,8 +82,8 @@ static void on_published(struct request *request,
             encoder_bytes(&request->answer, batch->refusals[i]);
             continue;
         }
-        write_outcome(request, result->id_spaces,
-                      &result->batch.outcomes[place->publish], place->offset);
+        write_outcome(request, result->id_spaces, &result->batch.outcomes[place->publish],
+                      place->offset);
         place++;
     }
     if (all_replayed(result))
@@ -99,8 +95,8 @@ static void on_published(struct request *request,
 
 /* Adds a line to those that are published, or adds its refusal. It copies the attributes to the
  * arena, because the next line reuses the scratch buffer. */
-static void add_line(struct request *request, struct batch *batch,
-                     struct slice key, struct slice line)
+static void add_line(struct request *request, struct batch *batch, struct slice key,
+                     struct slice line)
 {
     struct arena *arena = &request->arena;
     struct encoder *scratch = request_scratch(request);
@@ -109,17 +105,14 @@ static void add_line(struct request *request, struct batch *batch,
     struct backend_publish *publish = &batch->publishes[batch->publish_count];
     struct slice *refusal = &batch->refusals[batch->count++];
     *refusal = slice_of(NULL, 0);
-    request_body_line(line, request_limits(request), arena, scratch, &problem,
-                      message, publish);
+    request_body_line(line, request_limits(request), arena, scratch, &problem, message, publish);
     if (problem.status == 0)
         identity_check_topic(request, publish->topic, &problem);
     if (problem.status == 0) {
         message->attributes = arena_copy(arena, message->attributes);
-        publish->idempotency =
-            idempotency_key_line(request, key, batch->count, line);
+        publish->idempotency = idempotency_key_line(request, key, batch->count, line);
         publish->traceparent = batch->traceparent;
-        batch->places[batch->publish_count] =
-            (struct place){.publish = batch->publish_count};
+        batch->places[batch->publish_count] = (struct place){.publish = batch->publish_count};
         batch->publish_count++;
         return;
     }
@@ -137,8 +130,7 @@ static uint32_t count_lines(struct slice body, struct problem *problem)
         count++;
     static_assert(BOUND_BATCH_LINES == 10000, "as the text says");
     if (count > BOUND_BATCH_LINES)
-        problem_set(problem, 413, "too_large",
-                    "The batch has more than 10000 lines.");
+        problem_set(problem, 413, "too_large", "The batch has more than 10000 lines.");
     return count;
 }
 
@@ -156,8 +148,7 @@ static int compare_lines(const void *one, const void *other)
 }
 
 /* Makes the first of the lines publish all of them. Its key then stands for all. */
-static void join_lines(struct arena *arena, struct backend_publish **lines,
-                       uint32_t count)
+static void join_lines(struct arena *arena, struct backend_publish **lines, uint32_t count)
 {
     struct backend_publish *first = lines[0];
     struct message *messages = arena_take(arena, count * sizeof *messages);
@@ -173,8 +164,8 @@ static void join_lines(struct arena *arena, struct backend_publish **lines,
     uint8_t *hashes = arena_take(arena, size);
     struct idempotency *all = arena_take(arena, sizeof *all);
     for (size_t i = 0; i < count; i++)
-        memcpy(hashes + i * REQUEST_HASH_SIZE,
-               lines[i]->idempotency->request_hash, REQUEST_HASH_SIZE);
+        memcpy(hashes + i * REQUEST_HASH_SIZE, lines[i]->idempotency->request_hash,
+               REQUEST_HASH_SIZE);
     *all = *first->idempotency;
     idempotency_hash(slice_of(hashes, size), all->request_hash);
     first->idempotency = all;
@@ -185,18 +176,14 @@ static void group_by_topic(struct arena *arena, struct batch *batch)
 {
     uint32_t count = batch->publish_count;
     struct backend_publish *all = batch->publishes;
-    struct backend_publish **lines =
-        arena_take(arena, count * sizeof(void *) + 1);
+    struct backend_publish **lines = arena_take(arena, count * sizeof(void *) + 1);
     for (uint32_t i = 0; i < count; i++)
         lines[i] = &all[i];
     qsort(lines, count, sizeof(void *), compare_lines);
     for (uint32_t first = 0, end = 0; first < count; first = end) {
-        for (;
-             end < count && slice_equal(lines[end]->topic, lines[first]->topic);
-             end++)
+        for (; end < count && slice_equal(lines[end]->topic, lines[first]->topic); end++)
             batch->places[lines[end] - all] =
-                (struct place){.publish = (uint32_t)(lines[first] - all),
-                               .offset = end - first};
+                (struct place){.publish = (uint32_t)(lines[first] - all), .offset = end - first};
         join_lines(arena, lines + first, end - first);
     }
     batch->publish_count = 0;
@@ -240,12 +227,9 @@ void message_publish_batch(struct request *request)
     struct batch *batch = arena_take(&request->arena, sizeof *batch);
     *batch = (struct batch){
         .traceparent = publish_trace(request),
-        .refusals =
-            arena_take(&request->arena, count * sizeof *batch->refusals + 1),
-        .places =
-            arena_take(&request->arena, count * sizeof *batch->places + 1),
-        .publishes =
-            arena_take(&request->arena, count * sizeof *batch->publishes + 1),
+        .refusals = arena_take(&request->arena, count * sizeof *batch->refusals + 1),
+        .places = arena_take(&request->arena, count * sizeof *batch->places + 1),
+        .publishes = arena_take(&request->arena, count * sizeof *batch->publishes + 1),
     };
     request->held = batch;
     struct slice body = request->body, line;
@@ -257,7 +241,6 @@ void message_publish_batch(struct request *request)
         /* Nothing is stored, so the answer need not wait. */
         on_published(request, &(struct backend_result){0});
     else
-        backend->publish_each(backend->context,
-                              request_wait(request, on_published),
+        backend->publish_each(backend->context, request_wait(request, on_published),
                               batch->publishes, batch->publish_count);
 }

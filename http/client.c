@@ -25,14 +25,13 @@ static struct client_request *client_of(const struct request *request)
 
 static bool is_gone(const struct request *request)
 {
-    return atomic_load_explicit(&client_of(request)->exchange->gone,
-                                memory_order_relaxed);
+    return atomic_load_explicit(&client_of(request)->exchange->gone, memory_order_relaxed);
 }
 
 /* ---- Answers ---- */
 
-/* The request lives until the end of the turn, because the code that has answered it may still
- * read it. */
+/* The request lives until the end of the turn, because the code that has answered it may still read
+ * it. */
 static void give_back(struct request *request, enum exchange_step step)
 {
     exchange_send(client_of(request)->exchange, step, &request->answer);
@@ -73,8 +72,7 @@ static void write_header(struct request *request, int status, const char *type)
         exchange_header(exchange, "cache-control", slice_text("no-store"));
     cors_add_headers(request, exchange);
     for (uint32_t i = 0; i < request->header_count; i++)
-        exchange_header(exchange, request->headers[i].name,
-                        request->headers[i].value);
+        exchange_header(exchange, request->headers[i].name, request->headers[i].value);
     request_answered(request, is_gone(request) ? 0 : status);
 }
 
@@ -90,13 +88,12 @@ static void send_answer(struct request *request, int status, const char *type)
         send_now(request, status, type);
 }
 
-static const struct request_source from_client = {.send = send_answer,
-                                                  .is_gone = is_gone};
+static const struct request_source from_client = {.send = send_answer, .is_gone = is_gone};
 
 /* ---- Long answers ---- */
 
-void client_begin_parts(struct request *request, struct streamed_answer *parts,
-                        int status, const char *type)
+void client_begin_parts(struct request *request, struct streamed_answer *parts, int status,
+                        const char *type)
 {
     client_of(request)->parts = parts;
     request->body = slice_of(NULL, 0);
@@ -146,8 +143,8 @@ void client_sweep(struct http_server *server, bool all)
 
 /* ---- Requests ---- */
 
-/* Returns an id that is unique in this process, and unlikely to occur in another (splitmix64 of
- * a random seed). */
+/* Returns an id that is unique in this process, and unlikely to occur in another (splitmix64 of a
+ * random seed). */
 static struct slice new_id(struct http_server *server, char text[16])
 {
     uint64_t value = server->id_seed + ++server->id_count * 0x9e3779b97f4a7c15u;
@@ -185,9 +182,7 @@ static void add_field(struct client_request *client, uint32_t at)
     for (uint32_t i = 0; i < request->field_count; i++)
         if (slice_equal_ignoring_case(client->fields[i].name, field.name))
             return;
-    const char *between =
-        slice_equal_ignoring_case(field.name, slice_text("cookie")) ? "; "
-                                                                    : ", ";
+    const char *between = slice_equal_ignoring_case(field.name, slice_text("cookie")) ? "; " : ", ";
     for (uint32_t i = at + 1; i < exchange->field_count; i++) {
         if (!slice_equal_ignoring_case(exchange->fields[i].name, field.name) ||
             slice_equal(exchange->fields[i].value, field.value))
@@ -203,11 +198,10 @@ static void add_field(struct client_request *client, uint32_t at)
     client->fields[request->field_count++] = field;
 }
 
-static struct request *request_new(struct http_server *server,
-                                   struct exchange *exchange)
+static struct request *request_new(struct http_server *server, struct exchange *exchange)
 {
-    struct client_request *client = memory_new(
-        sizeof *client + exchange->field_count * sizeof *client->fields);
+    struct client_request *client =
+        memory_new(sizeof *client + exchange->field_count * sizeof *client->fields);
     struct request *request = &client->request;
     memset(client, 0, sizeof *client);
     client->exchange = exchange;
@@ -220,8 +214,7 @@ static struct request *request_new(struct http_server *server,
     for (uint32_t i = 0; i < exchange->field_count; i++)
         add_field(client, i);
     request_begin(request, exchange->method, exchange->target);
-    if (!request_find_header(request, "x-request-id", &request->id) ||
-        !id_is_sane(request->id))
+    if (!request_find_header(request, "x-request-id", &request->id) || !id_is_sane(request->id))
         request->id = new_id(server, client->id);
     LIST_INSERT_HEAD(&server->requests, request, link);
     server->request_count++;
@@ -248,8 +241,7 @@ void client_arrived(void *context, struct exchange *exchange)
         return;
     }
     struct request *request = request_new(server, exchange);
-    request->spare =
-        exchange->spare || server->request_count > server->requests_max;
+    request->spare = exchange->spare || server->request_count > server->requests_max;
     if (exchange->refusal != 0)
         refuse(request, exchange->refusal, exchange->fault);
     else if (server->request_count > server->requests_max + SPARE_REQUESTS)

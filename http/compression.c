@@ -9,8 +9,7 @@
 #include <stdlib.h>
 
 enum {
-    LEAST_BYTES =
-        1024, /* A smaller answer fits into about one packet with its header. */
+    LEAST_BYTES = 1024, /* A smaller answer fits into about one packet with its header. */
     /* Compressing so much takes a tenth of a millisecond. */
     ON_LOOP_BYTES = 32 * 1024,
 };
@@ -29,9 +28,8 @@ static bool has_header(const struct request *request, const char *name)
 static bool can_be_compressed(const struct request *request, const char *type)
 {
     return request->answer.length >= LEAST_BYTES && type != NULL &&
-           (request->head || slice_is(request->method, "GET")) &&
-           !has_header(request, "vary") && strncmp(type, "font/", 5) != 0 &&
-           request->header_count + 2 <= REQUEST_HEADERS_MAX;
+           (request->head || slice_is(request->method, "GET")) && !has_header(request, "vary") &&
+           strncmp(type, "font/", 5) != 0 && request->header_count + 2 <= REQUEST_HEADERS_MAX;
 }
 
 static bool is_accepted(const struct request *request)
@@ -59,9 +57,8 @@ static void pack(uv_work_t *work)
 {
     struct compression *compression = (struct compression *)work;
     struct gzip *gzip = gzip_new();
-    compression->done =
-        gzip != NULL && gzip_compress(gzip, encoder_slice(&compression->plain),
-                                      &compression->packed);
+    compression->done = gzip != NULL && gzip_compress(gzip, encoder_slice(&compression->plain),
+                                                      &compression->packed);
     gzip_free(gzip);
 }
 
@@ -69,13 +66,11 @@ static void on_packed(uv_work_t *work, int status)
 {
     struct compression *compression = (struct compression *)work;
     struct http_server *server = compression->server;
-    struct request *request =
-        ticket_holder(&server->tickets, compression->ticket);
+    struct request *request = ticket_holder(&server->tickets, compression->ticket);
     (void)status; /* It is never cancelled. */
     server->compressing_bytes -= compression->plain.length;
     if (request != NULL) {
-        struct encoder *answer =
-            compression->done ? &compression->packed : &compression->plain;
+        struct encoder *answer = compression->done ? &compression->packed : &compression->plain;
         request_end_wait(request);
         encoder_close(&request->answer);
         request->answer = *answer;
@@ -90,8 +85,7 @@ static void on_packed(uv_work_t *work, int status)
     server->jobs--;
 }
 
-static void pack_later(struct request *request, int status, const char *type,
-                       compression_done send)
+static void pack_later(struct request *request, int status, const char *type, compression_done send)
 {
     struct http_server *server = request->server;
     struct compression *compression = memory_new_zeroed(1, sizeof *compression);
@@ -126,8 +120,7 @@ static void pack_now(struct request *request)
     encoder_close(&packed);
 }
 
-bool compression_begin(struct request *request, int status, const char *type,
-                       compression_done send)
+bool compression_begin(struct request *request, int status, const char *type, compression_done send)
 {
     if (!can_be_compressed(request, type))
         return false;

@@ -9,11 +9,10 @@
 
 #include "http/request.h"
 
-typedef void (*compression_done)(struct request *request, int status,
-                                 const char *type);
+typedef void (*compression_done)(struct request *request, int status, const char *type);
 
-/* Compresses request->answer if that applies. Returns true if send() is called later; `type`
- * must then live as long as the request. */
+/* Compresses request->answer if that applies. Returns true if send() is called later; `type` must
+ * then live as long as the request. */
 bool compression_begin(struct request *request, int status, const char *type,
                        compression_done send);
 

@@ -1,8 +1,8 @@
 /* cors.h - lets web pages of other origins read and publish (the CORS protocol of the Fetch
  * standard).
  *
- * It is off unless the settings name origins. Such a page can use only routes that read or
- * publish, and never the cookie of the web admin.
+ * It is off unless the settings name origins. Such a page can use only routes that read or publish,
+ * and never the cookie of the web admin.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_CORS_H
 #define POSTOFFICE_HTTP_CORS_H
@@ -13,8 +13,7 @@
 /* Returns whether the text is an origin: a scheme, a host and maybe a port. */
 bool cors_is_origin(const char *text);
 
-/* Returns whether a page of the origin that the header names may make this
- * request. */
+/* Returns whether a page of the origin that the header names may make this request. */
 bool cors_admits(const struct request *request);
 
 /* Answers a preflight request. Returns false if this is none, or if it is not allowed. */

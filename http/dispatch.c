@@ -8,8 +8,7 @@
 #include "http/origin.h"
 #include "http/resources.h"
 
-static void fail(struct request *request, int status, const char *code,
-                 const char *detail)
+static void fail(struct request *request, int status, const char *code, const char *detail)
 {
     struct problem problem = {0};
     problem_set(&problem, status, code, detail);
@@ -24,12 +23,10 @@ static bool type_is_json(const struct request *request)
     if (request->content_type.data == NULL || request->body.length == 0)
         return true;
     struct slice given = request_bare_type(request);
-    return request_type_is(request, "application/json") ||
-           request_type_is(request, "text/json") ||
+    return request_type_is(request, "application/json") || request_type_is(request, "text/json") ||
            (given.length > suffix_length &&
             slice_equal_ignoring_case(
-                slice_of(given.data + given.length - suffix_length,
-                         suffix_length),
+                slice_of(given.data + given.length - suffix_length, suffix_length),
                 slice_text(suffix)));
 }
 
@@ -41,8 +38,7 @@ static void read_consistency(struct request *request, struct problem *problem)
     if (slice_is(value, "local"))
         request->consistency = BACKEND_LOCAL;
     else if (!slice_is(value, "linearizable"))
-        problem_parameter(problem, "consistency",
-                          "is invalid: local or linearizable is expected");
+        problem_parameter(problem, "consistency", "is invalid: local or linearizable is expected");
 }
 
 static bool read_query(struct request *request, const struct route *route)
@@ -50,8 +46,8 @@ static bool read_query(struct request *request, const struct route *route)
     if (request->query_text.data == NULL || route_is_page(route))
         return true;
     struct problem problem = {0};
-    query_string_parse(request->query_text, route->parameters, &request->arena,
-                       &request->query, &problem);
+    query_string_parse(request->query_text, route->parameters, &request->arena, &request->query,
+                       &problem);
     read_consistency(request, &problem);
     if (problem.status == 0)
         return true;
@@ -79,8 +75,7 @@ static void call_handler_first(struct request *request)
 static bool is_encoded(const struct request *request)
 {
     struct slice coding;
-    return request->body.length > 0 &&
-           request_find_header(request, "content-encoding", &coding) &&
+    return request->body.length > 0 && request_find_header(request, "content-encoding", &coding) &&
            !slice_equal_ignoring_case(coding, slice_text("identity"));
 }
 
@@ -88,8 +83,7 @@ static bool is_encoded(const struct request *request)
 static void refuse_encoding(struct request *request)
 {
     request_header(request, "accept-encoding", slice_text("identity"));
-    fail(request, 415, "unsupported_media_type",
-         "The body must not have a content-encoding.");
+    fail(request, 415, "unsupported_media_type", "The body must not have a content-encoding.");
 }
 
 static void run(struct request *request, const struct route *route)
@@ -98,8 +92,7 @@ static void run(struct request *request, const struct route *route)
         refuse_encoding(request);
     else if (route->json && !type_is_json(request))
         fail(request, 415, "unsupported_media_type",
-             "The header Content-Type must be application/json (curl sets it "
-             "with --json).");
+             "The header Content-Type must be application/json (curl sets it with --json).");
     else if (read_query(request, route))
         call_handler_first(request);
 }
@@ -122,16 +115,13 @@ static bool is_probe(const struct route *route)
 }
 
 /* Some load balancers probe by OPTIONS. */
-static enum router_verdict find_route(const struct request *request,
-                                      struct router_match *ret_match)
+static enum router_verdict find_route(const struct request *request, struct router_match *ret_match)
 {
     struct slice path = request->path;
     struct router_match probe;
-    enum router_verdict verdict =
-        router_find(http_routes, request->method, path, ret_match);
+    enum router_verdict verdict = router_find(http_routes, request->method, path, ret_match);
     if (verdict == ROUTER_METHOD && slice_is(request->method, "OPTIONS") &&
-        router_find(http_routes, slice_text("GET"), path, &probe) ==
-            ROUTER_FOUND &&
+        router_find(http_routes, slice_text("GET"), path, &probe) == ROUTER_FOUND &&
         (is_probe(probe.route) || probe.route->handle == page_get)) {
         *ret_match = probe;
         return ROUTER_FOUND;
@@ -157,21 +147,17 @@ void dispatch(struct request *request)
     switch (find_route(request, &match)) {
     case ROUTER_FOUND:
         /* Some clients escape characters that need no escape, above all "~". */
-        if (!percent_decode(match.parameter, &request->arena,
-                            &request->parameter))
+        if (!percent_decode(match.parameter, &request->arena, &request->parameter))
             request->parameter = match.parameter;
         request->route = match.route;
-        if (check_room(request, match.route) && identity_admit(request) &&
-            origin_admit(request))
+        if (check_room(request, match.route) && identity_admit(request) && origin_admit(request))
             run(request, match.route);
         return;
     case ROUTER_METHOD:
         if (cors_preflight(request))
             return;
-        request_header(request, "allow",
-                       arena_copy(&request->arena, slice_text(match.allow)));
-        fail(request, 405, "method_not_allowed",
-             "This path does not allow that method.");
+        request_header(request, "allow", arena_copy(&request->arena, slice_text(match.allow)));
+        fail(request, 405, "method_not_allowed", "This path does not allow that method.");
         return;
     case ROUTER_NONE:
         fail(request, 404, "not_found", "There is no such path.");

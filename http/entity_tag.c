@@ -10,8 +10,7 @@
 
 static void format(struct encoder *content, char tag[ENTITY_TAG_SIZE])
 {
-    snprintf(tag, ENTITY_TAG_SIZE, "\"%016" PRIx64 "\"",
-             key_hash(encoder_slice(content)));
+    snprintf(tag, ENTITY_TAG_SIZE, "\"%016" PRIx64 "\"", key_hash(encoder_slice(content)));
     encoder_close(content);
 }
 
@@ -23,8 +22,7 @@ void entity_tag_topic(const struct topic *topic, char tag[ENTITY_TAG_SIZE])
     format(&content, tag);
 }
 
-void entity_tag_publisher(const struct publisher *publisher,
-                          char tag[ENTITY_TAG_SIZE])
+void entity_tag_publisher(const struct publisher *publisher, char tag[ENTITY_TAG_SIZE])
 {
     struct encoder content = {0};
     struct arena arena = {0};
@@ -42,14 +40,13 @@ void entity_tag_publisher(const struct publisher *publisher,
 
 static struct slice without_separators(struct slice list)
 {
-    while (list.length > 0 &&
-           (list.data[0] == ' ' || list.data[0] == '\t' || list.data[0] == ','))
+    while (list.length > 0 && (list.data[0] == ' ' || list.data[0] == '\t' || list.data[0] == ','))
         list = slice_of(list.data + 1, list.length - 1);
     return list;
 }
 
-/* Takes the next tag, with its quotes, off the front; false: there is none, or
- * it is malformed and *list stays. */
+/* Takes the next tag, with its quotes, off the front; false: there is none, or it is malformed and
+ * *list stays. */
 static bool next_tag(struct slice *list, struct slice *ret_tag)
 {
     struct slice rest = without_separators(*list);
@@ -77,27 +74,25 @@ static bool is_condition(struct slice condition)
     return count > 0 && without_separators(condition).length == 0;
 }
 
-struct slice entity_tag_condition(const struct request *request,
-                                  struct problem *problem)
+struct slice entity_tag_condition(const struct request *request, struct problem *problem)
 {
     struct slice condition;
     if (!request_find_header(request, "if-match", &condition))
         return slice_of(NULL, 0);
     if (!is_condition(condition))
         problem_header(problem, "If-Match",
-                       "is invalid: * is expected, or tags as in the header "
-                       "ETag, with their quotes and commas between them");
+                       "is invalid: * is expected, or tags as in the header ETag, with their "
+                       "quotes and commas between them");
     return condition;
 }
 
-/* A proxy that compresses an answer appends its coding to the tag, as in "...-gzip", and
- * need not remove it from requests. */
+/* A proxy that compresses an answer appends its coding to the tag, as in "...-gzip", and need not
+ * remove it from requests. */
 static bool is_tag(struct slice given, const char *tag)
 {
     size_t open = strlen(tag) - 1; /* Without the closing quote. */
     return given.length > open && memcmp(given.data, tag, open) == 0 &&
-           (given.data[open] == '"' || given.data[open] == '-' ||
-            given.data[open] == ';');
+           (given.data[open] == '"' || given.data[open] == '-' || given.data[open] == ';');
 }
 
 bool entity_tag_match(struct slice condition, const char *tag)
@@ -111,6 +106,5 @@ bool entity_tag_match(struct slice condition, const char *tag)
 
 void entity_tag_send(struct request *request, const char *tag)
 {
-    request_header(request, "etag",
-                   arena_copy(&request->arena, slice_text(tag)));
+    request_header(request, "etag", arena_copy(&request->arena, slice_text(tag)));
 }

@@ -31,11 +31,10 @@ void event_ring_close(struct event_ring *ring)
     *ring = (struct event_ring){0};
 }
 
-uint64_t event_ring_add(struct event_ring *ring, enum event_type type,
-                        struct slice topic, struct slice text)
+uint64_t event_ring_add(struct event_ring *ring, enum event_type type, struct slice topic,
+                        struct slice text)
 {
-    struct kept_event *event =
-        memory_new(sizeof *event + topic.length + text.length);
+    struct kept_event *event = memory_new(sizeof *event + topic.length + text.length);
     event->type = type;
     event->topic_length = topic.length;
     event->text_length = text.length;
@@ -56,8 +55,7 @@ bool event_ring_reaches(const struct event_ring *ring, uint64_t after)
     return after + 1 >= ring->first && after <= ring->last;
 }
 
-bool event_ring_next(const struct event_ring *ring, uint64_t after,
-                     struct ring_event *ret_event)
+bool event_ring_next(const struct event_ring *ring, uint64_t after, struct ring_event *ret_event)
 {
     assert(event_ring_reaches(ring, after));
     if (after == ring->last)
@@ -67,8 +65,7 @@ bool event_ring_next(const struct event_ring *ring, uint64_t after,
         .number = after + 1,
         .type = event->type,
         .topic = slice_of(event->bytes, event->topic_length),
-        .text =
-            slice_of(event->bytes + event->topic_length, event->text_length),
+        .text = slice_of(event->bytes + event->topic_length, event->text_length),
     };
     return true;
 }

@@ -1,14 +1,12 @@
 #include "http/event_text.h"
 
 static const char *const names[EVENT_TYPES] = {
-    [EVENT_TOPIC] = "topic",       [EVENT_PUBLISHER] = "publisher",
-    [EVENT_CIRCUIT] = "circuit",   [EVENT_DEAD] = "dead",
-    [EVENT_MESSAGES] = "messages", [EVENT_LEADER] = "leader",
+    [EVENT_TOPIC] = "topic", [EVENT_PUBLISHER] = "publisher", [EVENT_CIRCUIT] = "circuit",
+    [EVENT_DEAD] = "dead",   [EVENT_MESSAGES] = "messages",   [EVENT_LEADER] = "leader",
     [EVENT_STATS] = "stats",
 };
 
-static void write_data(struct json_writer *json,
-                       const struct backend_event *event)
+static void write_data(struct json_writer *json, const struct backend_event *event)
 {
     switch (event->type) {
     case EVENT_TOPIC:
@@ -71,10 +69,8 @@ bool event_types_read(struct slice list, uint32_t *ret_types)
 {
     uint32_t types = 0;
     for (;;) {
-        const uint8_t *comma =
-            list.length == 0 ? NULL : memchr(list.data, ',', list.length);
-        size_t length =
-            comma == NULL ? list.length : (size_t)(comma - list.data);
+        const uint8_t *comma = list.length == 0 ? NULL : memchr(list.data, ',', list.length);
+        size_t length = comma == NULL ? list.length : (size_t)(comma - list.data);
         if (!read_type(slice_of(list.data, length), &types))
             return false;
         if (comma == NULL)

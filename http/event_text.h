@@ -1,5 +1,5 @@
-/* event_text.h - an event as the text that a client gets (server-sent events:
- * the HTML standard, section 9.2), without its id.
+/* event_text.h - an event as the text that a client gets (server-sent events: the HTML standard,
+ * section 9.2), without its id.
  *
  *     event: publisher
  *     data: {"publisher":7,"topic":"orders","action":"paused","at":"2026-..."}

@@ -14,8 +14,7 @@
 #include <stdlib.h>
 
 enum {
-    PART_BYTES =
-        16 * 1024, /* A part ends with the event that exceeds this size. */
+    PART_BYTES = 16 * 1024, /* A part ends with the event that exceeds this size. */
     /* A client whose connection has broken reconnects after this time. */
     RETRY_MS = 1000,
     /* A stream's token is checked this often. */
@@ -26,10 +25,9 @@ struct event_stream {
     struct streamed_answer answer;
     struct request *request;
     LIST_ENTRY(event_stream) link;
-    uint64_t read;  /* The stream has sent the events up to this one. */
-    uint32_t types; /* It has a bit for each selected type. */
-    struct slice
-        topic; /* Only events about this topic are sent; empty: all are. */
+    uint64_t read;      /* The stream has sent the events up to this one. */
+    uint32_t types;     /* It has a bit for each selected type. */
+    struct slice topic; /* Only events about this topic are sent; empty: all are. */
     bool ending;
     bool cut;
     uint64_t spoken_ms;
@@ -77,8 +75,7 @@ static void end(struct event_stream *stream)
     send_part(stream, true);
 }
 
-static bool is_wanted(const struct event_stream *stream,
-                      const struct ring_event *event)
+static bool is_wanted(const struct event_stream *stream, const struct ring_event *event)
 {
     const struct request *request = stream->request;
     if ((stream->types & 1u << event->type) == 0)
@@ -86,8 +83,7 @@ static bool is_wanted(const struct event_stream *stream,
     if (stream->topic.length > 0 && !slice_equal(stream->topic, event->topic))
         return false;
     return request->caller.topics.length == 0 ||
-           (event->topic.length > 0 &&
-            identity_has_topic(request, event->topic));
+           (event->topic.length > 0 && identity_has_topic(request, event->topic));
 }
 
 static void write_id(const struct event_stream *stream, uint64_t number)
@@ -105,8 +101,7 @@ static void pump(struct event_stream *stream)
     if (stream->answer.sending)
         return;
     answer->length = 0;
-    while (answer->length < PART_BYTES &&
-           event_ring_next(ring, stream->read, &event)) {
+    while (answer->length < PART_BYTES && event_ring_next(ring, stream->read, &event)) {
         stream->read = event.number;
         if (!is_wanted(stream, &event))
             continue;
@@ -143,8 +138,7 @@ static void cut(struct event_stream *stream)
     client_cut(stream->request);
 }
 
-void http_server_event(struct http_server *server,
-                       const struct backend_event *event)
+void http_server_event(struct http_server *server, const struct backend_event *event)
 {
     struct event_ring *ring = &server->events.ring;
     struct backend_event timed = *event;
@@ -152,8 +146,7 @@ void http_server_event(struct http_server *server,
         timed.at_ms = clock_wall_ms();
     server->scratch.length = 0;
     event_text_write(&server->scratch, &timed);
-    event_ring_add(ring, event->type, event->topic,
-                   encoder_slice(&server->scratch));
+    event_ring_add(ring, event->type, event->topic, encoder_slice(&server->scratch));
     struct event_stream *stream, *next;
     LIST_FOREACH_SAFE(stream, &server->events.streams, link, next)
     {
@@ -185,8 +178,7 @@ void events_sweep(struct http_server *server, uint64_t now_ms)
             stream->vetted_ms = now_ms;
         if (vet && !identity_is_still_valid(stream->request))
             finish(stream);
-        else if (!stream->answer.sending &&
-                 now_ms - stream->spoken_ms >= beat_ms)
+        else if (!stream->answer.sending && now_ms - stream->spoken_ms >= beat_ms)
             beat(stream);
     }
 }
@@ -204,20 +196,18 @@ void events_end(struct http_server *server)
 /* ---- The beginning ---- */
 
 /* Returns whether the ring still has the events after the client's last one. */
-static bool can_resume(struct request *request, struct slice id,
-                       uint64_t *ret_read)
+static bool can_resume(struct request *request, struct slice id, uint64_t *ret_read)
 {
     char run[18], text[40];
     char *end = NULL;
     snprintf(run, sizeof run, "%016" PRIx64 "-", request->server->id_seed);
-    if (id.length <= 17 || id.length >= sizeof text ||
-        memcmp(id.data, run, 17) != 0 || id.data[17] < '0' || id.data[17] > '9')
+    if (id.length <= 17 || id.length >= sizeof text || memcmp(id.data, run, 17) != 0 ||
+        id.data[17] < '0' || id.data[17] > '9')
         return false;
     memcpy(text, id.data + 17, id.length - 17);
     text[id.length - 17] = '\0';
     uint64_t read = strtoull(text, &end, 10);
-    if (*end != '\0' ||
-        !event_ring_reaches(&request->server->events.ring, read))
+    if (*end != '\0' || !event_ring_reaches(&request->server->events.ring, read))
         return false;
     *ret_read = read;
     return true;
@@ -240,14 +230,12 @@ static void write_beginning(struct event_stream *stream)
     write_id(stream, stream->read);
     char now[TIME_TEXT_SIZE];
     encoder_print(&request->answer,
-                  "event: %s\ndata: {\"node\":%" PRIu32
-                  ",\"version\":\"%s\",\"at\":\"%s\"}\n\n",
-                  name, status.node_id, POSTOFFICE_VERSION,
-                  time_text(clock_wall_ms(), now));
+                  "event: %s\ndata: {\"node\":%" PRIu32 ",\"version\":\"%s\",\"at\":\"%s\"}\n\n",
+                  name, status.node_id, POSTOFFICE_VERSION, time_text(clock_wall_ms(), now));
 }
 
-static void read_filters(struct request *request, uint32_t *ret_types,
-                         struct slice *ret_topic, struct problem *problem)
+static void read_filters(struct request *request, uint32_t *ret_types, struct slice *ret_topic,
+                         struct problem *problem)
 {
     struct slice types;
     *ret_types = (1u << EVENT_TYPES) - 1;
@@ -258,11 +246,10 @@ static void read_filters(struct request *request, uint32_t *ret_types,
         else
             problem_parameter(problem, "topic", PROBLEM_INVALID);
     }
-    if (query_string_get(&request->query, "types", &types) &&
-        !event_types_read(types, ret_types))
+    if (query_string_get(&request->query, "types", &types) && !event_types_read(types, ret_types))
         problem_parameter(problem, "types",
-                          "is not a list of topic, publisher, circuit, dead, "
-                          "messages, leader, stats, with commas between them");
+                          "is not a list of topic, publisher, circuit, dead, messages, leader, "
+                          "stats, with commas between them");
 }
 
 static void begin(struct request *request, uint32_t types, struct slice topic)
@@ -293,11 +280,9 @@ void events_get(struct request *request)
     uint32_t types;
     struct slice topic;
     read_filters(request, &types, &topic, &problem);
-    if (problem.status == 0 &&
-        request->server->events.stream_count >= BOUND_EVENT_STREAMS)
+    if (problem.status == 0 && request->server->events.stream_count >= BOUND_EVENT_STREAMS)
         problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
-                          "Too many clients follow the events of this node: "
-                          "ask another node.");
+                          "Too many clients follow the events of this node: ask another node.");
     if (request_failed(request, &problem))
         return;
     if (request->head)

@@ -4,12 +4,12 @@
  *                               ^         |
  *                               +- next --+  once the last part was taken
  *
- * Only the part that is on its way is buffered for a client. A client is disconnected if it
- * reads too slowly (timeouts.h) or falls behind the ring. It then reconnects with Last-Event-ID.
+ * Only the part that is on its way is buffered for a client. A client is disconnected if it reads
+ * too slowly (timeouts.h) or falls behind the ring. It then reconnects with Last-Event-ID.
  *
- * An id names this run of the node and a number: "9f2c4e1ab0d37755-42". An id of another run, or
- * of an event that is no longer kept, gets the event `reset`, after which the client reads the
- * state again.
+ * An id names this run of the node and a number: "9f2c4e1ab0d37755-42". An id of another run, or of
+ * an event that is no longer kept, gets the event `reset`, after which the client reads the state
+ * again.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_EVENTS_H
 #define POSTOFFICE_HTTP_EVENTS_H

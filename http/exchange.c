@@ -18,8 +18,7 @@ static struct slice keep(struct exchange *exchange, struct slice text)
     return slice_of(copy, text.length);
 }
 
-void exchange_header(struct exchange *exchange, const char *name,
-                     struct slice value)
+void exchange_header(struct exchange *exchange, const char *name, struct slice value)
 {
     assert(exchange->header_count < EXCHANGE_HEADERS_MAX);
     struct head_field *header = &exchange->headers[exchange->header_count++];
@@ -28,8 +27,7 @@ void exchange_header(struct exchange *exchange, const char *name,
 }
 
 /* Small answers are copied, so that each thread frees what it has allocated. */
-void exchange_send(struct exchange *exchange, enum exchange_step step,
-                   struct encoder *content)
+void exchange_send(struct exchange *exchange, enum exchange_step step, struct encoder *content)
 {
     struct outbox *outbox = exchange->outbox;
     exchange->step = step;

@@ -5,11 +5,11 @@
  *                 <--- part -------
  *                 ---- taken ----->          the loop sends the next part, or cuts it
  *
- * One side has an exchange at a time, so it needs no lock; only its two atomic flags cross
- * that line. The loop must give back each exchange that it gets, also when the client has
- * gone. What it gives back leaves at the end of its turn (threads.h). The head of the
- * request never changes, and the loop may read it until the exchange leaves for good. The
- * body is valid until the exchange leaves for the first time.
+ * One side has an exchange at a time, so it needs no lock; only its two atomic flags cross that
+ * line. The loop must give back each exchange that it gets, also when the client has gone. What it
+ * gives back leaves at the end of its turn (threads.h). The head of the request never changes, and
+ * the loop may read it until the exchange leaves for good. The body is valid until the exchange
+ * leaves for the first time.
  * Thread: the functions belong to the loop. */
 #ifndef POSTOFFICE_HTTP_EXCHANGE_H
 #define POSTOFFICE_HTTP_EXCHANGE_H
@@ -36,8 +36,7 @@ enum exchange_step {
 /* The loop gives these exchanges back to one thread in this turn. */
 struct outbox {
     struct queue_items items;
-    void (*filled)(
-        void *context); /* It is called when the first one is added. */
+    void (*filled)(void *context); /* It is called when the first one is added. */
     void *context;
 };
 
@@ -80,11 +79,9 @@ static inline bool status_is_bodiless(int status)
 }
 
 /* Adds a header to the answer, and copies both texts. The name is in lower case. */
-void exchange_header(struct exchange *exchange, const char *name,
-                     struct slice value);
-/* Gives the exchange back with `status` and the headers so far. May take the memory of
- * *content, which is empty afterwards. */
-void exchange_send(struct exchange *exchange, enum exchange_step step,
-                   struct encoder *content);
+void exchange_header(struct exchange *exchange, const char *name, struct slice value);
+/* Gives the exchange back with `status` and the headers so far. May take the memory of *content,
+ * which is empty afterwards. */
+void exchange_send(struct exchange *exchange, enum exchange_step step, struct encoder *content);
 
 #endif

@@ -2,16 +2,14 @@
  * get. */
 #include "http/resources.h"
 
-static void on_explained(struct request *request,
-                         const struct backend_result *result)
+static void on_explained(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     explanation_write(&json, result, 0);
     request_data_send(request, &json, 200);
 }
 
-static void on_request(struct request *request,
-                       const struct backend_result *result)
+static void on_request(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     json_write_raw(&json, result->outgoing);
@@ -19,8 +17,7 @@ static void on_request(struct request *request,
 }
 
 /* Reads the message and the publisher that the request names. Both are required. */
-static bool read_delivery(struct request *request, uint64_t *ret_id,
-                          uint32_t *ret_publisher)
+static bool read_delivery(struct request *request, uint64_t *ret_id, uint32_t *ret_publisher)
 {
     struct problem problem = {0};
     *ret_publisher = 0;
@@ -37,8 +34,7 @@ void message_explain(struct request *request)
     uint64_t id;
     uint32_t publisher;
     if (read_delivery(request, &id, &publisher))
-        backend->message_explain(backend->context,
-                                 request_wait(request, on_explained),
+        backend->message_explain(backend->context, request_wait(request, on_explained),
                                  request->consistency, id, publisher);
 }
 
@@ -48,7 +44,6 @@ void message_request(struct request *request)
     uint64_t id;
     uint32_t publisher;
     if (read_delivery(request, &id, &publisher))
-        backend->message_request(backend->context,
-                                 request_wait(request, on_request),
+        backend->message_request(backend->context, request_wait(request, on_request),
                                  request->consistency, id, publisher);
 }

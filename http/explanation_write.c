@@ -1,5 +1,5 @@
-/* Writes why a message waits at one publisher: the facts from the store, what the leader's
- * delivery adds, and one sentence. */
+/* Writes why a message waits at one publisher: the facts from the store, what the leader's delivery
+ * adds, and one sentence. */
 #include "http/resources.h"
 
 #include <inttypes.h>
@@ -13,16 +13,13 @@ struct explained {
 };
 
 /* A queued message of a publisher that is at its rate limit waits for that limit. */
-static struct explained explained_of(const struct backend_result *result,
-                                     uint32_t index)
+static struct explained explained_of(const struct backend_result *result, uint32_t index)
 {
-    const struct backend_explanation *explanation =
-        &result->messages.explanations[index];
+    const struct backend_explanation *explanation = &result->messages.explanations[index];
     struct explained explained = {.explanation = explanation,
                                   .facts = &explanation->facts,
                                   .reason = explanation->facts.reason,
-                                  .next_ms =
-                                      explanation->facts.next_attempt_ms};
+                                  .next_ms = explanation->facts.next_attempt_ms};
     uint64_t limited_ms = result->messages.activities[index].limited_until_ms;
     if (explained.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
         explained.reason = REASON_RATE_LIMITED;
@@ -33,8 +30,7 @@ static struct explained explained_of(const struct backend_result *result,
 
 /* ---- Words ---- */
 
-static void describe_time(struct encoder *out, const char *before,
-                          uint64_t time_ms)
+static void describe_time(struct encoder *out, const char *before, uint64_t time_ms)
 {
     char text[TIME_TEXT_SIZE];
     if (time_ms != 0)
@@ -59,8 +55,7 @@ static const struct attempt *last_failure(const struct delivery *delivery)
     return &none;
 }
 
-static void describe_paused(struct encoder *out,
-                            const struct explained *explained)
+static void describe_paused(struct encoder *out, const struct explained *explained)
 {
     const struct publisher *publisher = &explained->facts->publisher.publisher;
     encoder_print(out, "The publisher is paused");
@@ -74,20 +69,17 @@ static void describe_paused(struct encoder *out,
     encoder_print(out, " and holds its messages until it is resumed.");
 }
 
-static void describe_filtered(struct encoder *out,
-                              const struct explained *explained)
+static void describe_filtered(struct encoder *out, const struct explained *explained)
 {
     const struct filter_verdict *verdict = &explained->explanation->verdict;
     if (verdict->clause[0] != '\0')
-        encoder_print(out, "The publisher's filter excludes it: at %s, %s.",
-                      verdict->clause, verdict->text);
+        encoder_print(out, "The publisher's filter excludes it: at %s, %s.", verdict->clause,
+                      verdict->text);
     else
-        encoder_print(out, "The filter that the publisher had when the message "
-                           "came excluded it.");
+        encoder_print(out, "The filter that the publisher had when the message came excluded it.");
 }
 
-static void describe_behind(struct encoder *out,
-                            const struct explained *explained)
+static void describe_behind(struct encoder *out, const struct explained *explained)
 {
     const struct message *message = &explained->facts->message;
     uint64_t blocking = explained->facts->blocking_id;
@@ -95,18 +87,15 @@ static void describe_behind(struct encoder *out,
         encoder_print(out,
                       "It waits behind message %" PRIu64
                       " of the same key \"%.*s\", which is not settled yet.",
-                      blocking, (int)message->key.length,
-                      (const char *)message->key.data);
+                      blocking, (int)message->key.length, (const char *)message->key.data);
     else
-        encoder_print(
-            out,
-            "It waits behind message %" PRIu64
-            ", which is not settled yet: the publisher's order is strict.",
-            blocking);
+        encoder_print(out,
+                      "It waits behind message %" PRIu64
+                      ", which is not settled yet: the publisher's order is strict.",
+                      blocking);
 }
 
-static void describe_ended(struct encoder *out,
-                           const struct explained *explained,
+static void describe_ended(struct encoder *out, const struct explained *explained,
                            const char *ending)
 {
     const struct delivery *delivery = &explained->facts->delivery;
@@ -118,8 +107,7 @@ static void describe_ended(struct encoder *out,
     encoder_print(out, ".");
 }
 
-static void describe_until(struct encoder *out,
-                           const struct explained *explained,
+static void describe_until(struct encoder *out, const struct explained *explained,
                            const char *before, const char *until)
 {
     encoder_print(out, "%s", before);
@@ -127,19 +115,16 @@ static void describe_until(struct encoder *out,
     encoder_print(out, ".");
 }
 
-static void describe_queued(struct encoder *out,
-                            const struct explained *explained)
+static void describe_queued(struct encoder *out, const struct explained *explained)
 {
     if (explained->facts->ahead > 0)
-        encoder_print(
-            out, "It is queued, with %" PRIu64 " message%s before it.",
-            explained->facts->ahead, explained->facts->ahead == 1 ? "" : "s");
+        encoder_print(out, "It is queued, with %" PRIu64 " message%s before it.",
+                      explained->facts->ahead, explained->facts->ahead == 1 ? "" : "s");
     else
         encoder_print(out, "It is queued and about to be sent.");
 }
 
-static void describe_held(struct encoder *out,
-                          const struct explained *explained)
+static void describe_held(struct encoder *out, const struct explained *explained)
 {
     const struct publisher_view *view = &explained->facts->publisher;
     if (explained->reason == REASON_CIRCUIT_OPEN) {
@@ -157,8 +142,7 @@ static void describe_held(struct encoder *out,
     encoder_print(out, ".");
 }
 
-static void describe_reason(struct encoder *out,
-                            const struct explained *explained)
+static void describe_reason(struct encoder *out, const struct explained *explained)
 {
     switch (explained->reason) {
     case REASON_QUEUED:
@@ -180,15 +164,13 @@ static void describe_reason(struct encoder *out,
         describe_behind(out, explained);
         return;
     case REASON_RATE_LIMITED:
-        describe_until(
-            out, explained,
-            "The publisher sends as fast as its rate_limit_per_second "
-            "allows; the next message goes",
-            " at ");
+        describe_until(out, explained,
+                       "The publisher sends as fast as its rate_limit_per_second allows; the next "
+                       "message goes",
+                       " at ");
         return;
     case REASON_RETRY_AFTER:
-        describe_until(out, explained, "The target asked to wait (Retry-After)",
-                       " until ");
+        describe_until(out, explained, "The target asked to wait (Retry-After)", " until ");
         return;
     case REASON_BACKING_OFF:
     case REASON_CIRCUIT_OPEN:
@@ -208,20 +190,18 @@ static void describe_reason(struct encoder *out,
         return;
     case REASON_AMBIGUOUS:
         describe_ended(out, explained, "It became ambiguous");
-        encoder_print(out, " It may have arrived, and at_most_once does not "
-                           "repeat it: retry or discard it.");
+        encoder_print(
+            out, " It may have arrived, and at_most_once does not repeat it: retry or discard it.");
         return;
     case REASON_BEFORE_FROM_NOW:
-        encoder_print(out, "It is older than the publisher, which was created "
-                           "with from_now.");
+        encoder_print(out, "It is older than the publisher, which was created with from_now.");
         return;
     }
 }
 
 /* ---- The answer ---- */
 
-static void write_details(struct json_writer *json,
-                          const struct explained *explained)
+static void write_details(struct json_writer *json, const struct explained *explained)
 {
     const struct explain *facts = explained->facts;
     json_write_begin(json, '{');
@@ -233,8 +213,8 @@ static void write_details(struct json_writer *json,
     if (explained->reason == REASON_QUEUED)
         json_member_u64(json, "ahead", facts->ahead);
     if (explained->reason == REASON_FILTERED)
-        json_member_text_or_null(
-            json, "clause", slice_text(explained->explanation->verdict.clause));
+        json_member_text_or_null(json, "clause",
+                                 slice_text(explained->explanation->verdict.clause));
     if (explained->reason == REASON_PAUSED) {
         const struct publisher *publisher = &facts->publisher.publisher;
         json_member_text_or_null(json, "pause_reason", publisher->pause_reason);
@@ -251,8 +231,8 @@ static void write_details(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-void explanation_write(struct json_writer *json,
-                       const struct backend_result *result, uint32_t index)
+void explanation_write(struct json_writer *json, const struct backend_result *result,
+                       uint32_t index)
 {
     struct explained explained = explained_of(result, index);
     struct encoder text = {0};
@@ -260,8 +240,7 @@ void explanation_write(struct json_writer *json,
     json_write_begin(json, '{');
     json_member_u64(json, "message", explained.facts->message.id);
     json_member_u64(json, "publisher", explained.facts->publisher.publisher.id);
-    json_member_string(json, "state",
-                       delivery_state_text(explained.facts->delivery.state));
+    json_member_string(json, "state", delivery_state_text(explained.facts->delivery.state));
     json_member_string(json, "reason", explain_reason_text(explained.reason));
     json_member_text(json, "text", encoder_slice(&text));
     json_member_time(json, "since", explained.facts->since_ms);

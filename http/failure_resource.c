@@ -1,8 +1,7 @@
 /* Serves GET /api/publishers/{id}/errors, which says why recent attempts have failed. */
 #include "http/resources.h"
 
-static void write_failure(struct json_writer *json,
-                          const struct failure *failure)
+static void write_failure(struct json_writer *json, const struct failure *failure)
 {
     json_write_begin(json, '{');
     json_member_string(json, "class", attempt_class_text(failure->class));
@@ -15,8 +14,7 @@ static void write_failure(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-static void on_errors(struct request *request,
-                      const struct backend_result *result)
+static void on_errors(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = json_writer_of(&request->answer);
     json_write_begin(&json, '{');
@@ -35,7 +33,6 @@ void publisher_errors(struct request *request)
     const struct backend *backend = request_backend(request);
     uint32_t id;
     if (request_small_id(request, &id))
-        backend->publisher_errors(backend->context,
-                                  request_wait(request, on_errors),
+        backend->publisher_errors(backend->context, request_wait(request, on_errors),
                                   request->consistency, id);
 }

@@ -5,8 +5,8 @@
 
 #include "storage/model/feature_level.h"
 
-const char *const forward_headers[FORWARD_HEADERS] = {
-    "content-type", "idempotency-key", "if-match", "traceparent"};
+const char *const forward_headers[FORWARD_HEADERS] = {"content-type", "idempotency-key", "if-match",
+                                                      "traceparent"};
 
 bool forward_is_needed(const struct request *request)
 {
@@ -45,8 +45,7 @@ static void encode_request(const struct request *request, struct encoder *out)
 }
 
 /* Passes the leader's answer on. It already has this node's x-request-id. */
-static void on_answer(struct request *request,
-                      const struct backend_result *result)
+static void on_answer(struct request *request, const struct backend_result *result)
 {
     struct decoder in = decoder_of(result->forwarded);
     uint8_t version = decoder_u8(&in);
@@ -59,8 +58,7 @@ static void on_answer(struct request *request,
             request_header(request, (const char *)name.data, value);
     }
     struct slice body = decoder_string(&in);
-    if (!decoder_done(&in) || version != FORWARD_VERSION || status < 200 ||
-        status > 599) {
+    if (!decoder_done(&in) || version != FORWARD_VERSION || status < 200 || status > 599) {
         struct problem problem = {0};
         request->header_count = 0;
         problem_from_code(&problem, ERR_UNKNOWN_OUTCOME, NULL,
@@ -91,9 +89,8 @@ static bool check_condition(struct request *request)
         if (member->id == status.leader_id && member->level != 0 &&
             member->level < FEATURE_LEVEL_CONDITIONS)
             problem_from_code(&problem, ERR_STALE, NULL,
-                              "The leader runs an older version, which does "
-                              "not know If-Match. Read it again, and send the "
-                              "change without.");
+                              "The leader runs an older version, which does not know If-Match. "
+                              "Read it again, and send the change without.");
     }
     return !request_failed(request, &problem);
 }

@@ -7,9 +7,9 @@
  * the leader need not know it. Members trust each other, because they have proved the cluster
  * secret.
  *
- * A text is a u32 length and its bytes. Headers are a u8 count, followed by names and values;
- * only those that handlers read are sent. A request makes one hop at most: a node that gets one
- * and does not lead answers 503.
+ * A text is a u32 length and its bytes. Headers are a u8 count, followed by names and values; only
+ * those that handlers read are sent. A request makes one hop at most: a node that gets one and does
+ * not lead answers 503.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_FORWARD_H
 #define POSTOFFICE_HTTP_FORWARD_H

@@ -23,10 +23,9 @@ static void decode_headers(struct decoder *in, struct forwarded *forwarded)
         struct slice name = decoder_string(in);
         struct slice value = decoder_string(in);
         for (unsigned i = 0; i < FORWARD_HEADERS; i++)
-            if (slice_is(name, forward_headers[i]) &&
-                request->field_count < FORWARD_HEADERS)
-                forwarded->fields[request->field_count++] = (struct head_field){
-                    name, value.data != NULL ? value : slice_text("")};
+            if (slice_is(name, forward_headers[i]) && request->field_count < FORWARD_HEADERS)
+                forwarded->fields[request->field_count++] =
+                    (struct head_field){name, value.data != NULL ? value : slice_text("")};
     }
 }
 
@@ -34,8 +33,7 @@ static bool decode_request(struct forwarded *forwarded, size_t size)
 {
     struct request *request = &forwarded->request;
     struct decoder in = decoder_of(slice_of(forwarded->bytes, size));
-    bool known = decoder_u8(&in) == FORWARD_VERSION &&
-                 identity_decode(&in, &request->caller);
+    bool known = decoder_u8(&in) == FORWARD_VERSION && identity_decode(&in, &request->caller);
     in.failed |= !known;
     struct slice method = decoder_string(&in);
     struct slice target = decoder_string(&in);
@@ -62,8 +60,7 @@ static void encode_answer(struct encoder *out, int status, const char *type,
 
 static void send_answer(struct request *request, int status, const char *type)
 {
-    struct forwarded *forwarded =
-        container_of(request, struct forwarded, request);
+    struct forwarded *forwarded = container_of(request, struct forwarded, request);
     struct encoder out = {0};
     request_answered(request, status);
     encode_answer(&out, status, type, request);
@@ -80,23 +77,20 @@ static const struct request_source other_node = {.send = send_answer};
 /* Refuses a request without reading it. */
 static void refuse(http_served done, void *context, uint64_t id)
 {
-    static const char words[] =
-        "{\"type\":\"about:blank\",\"title\":\"Service Unavailable\","
-        "\"status\":503,\"detail\":\"The leader has no memory left.\","
-        "\"code\":\"unavailable\"}";
-    struct request request = {
-        .answer = {.data = (uint8_t *)words, .length = sizeof words - 1}};
+    static const char words[] = "{\"type\":\"about:blank\",\"title\":\"Service Unavailable\","
+                                "\"status\":503,\"detail\":\"The leader has no memory left.\","
+                                "\"code\":\"unavailable\"}";
+    struct request request = {.answer = {.data = (uint8_t *)words, .length = sizeof words - 1}};
     struct encoder out = {0};
     encode_answer(&out, 503, PROBLEM_TYPE, &request);
     done(context, id, encoder_slice(&out));
     encoder_close(&out);
 }
 
-void http_server_serve(struct http_server *server, struct slice bytes,
-                       http_served done, void *context, uint64_t id)
+void http_server_serve(struct http_server *server, struct slice bytes, http_served done,
+                       void *context, uint64_t id)
 {
-    bool room =
-        server->state == SERVER_OPEN && server->forwarded_count < FORWARDED_MAX;
+    bool room = server->state == SERVER_OPEN && server->forwarded_count < FORWARDED_MAX;
     struct forwarded *forwarded = malloc(sizeof *forwarded + bytes.length);
     if (forwarded == NULL) {
         refuse(done, context, id);
@@ -113,12 +107,10 @@ void http_server_serve(struct http_server *server, struct slice bytes,
     request->forwarded = true;
     struct problem problem = {0};
     if (!decode_request(forwarded, bytes.length))
-        problem_from_code(&problem, ERR_INVALID, NULL,
-                          "A node forwarded a malformed request.");
+        problem_from_code(&problem, ERR_INVALID, NULL, "A node forwarded a malformed request.");
     else if (!room)
-        problem_from_code(
-            &problem, ERR_UNAVAILABLE, NULL,
-            "The leader has too many forwarded requests in progress.");
+        problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
+                          "The leader has too many forwarded requests in progress.");
     if (problem.status == 0)
         park_begin(request);
     else

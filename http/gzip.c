@@ -4,8 +4,8 @@
 #include <zlib.h>
 
 enum {
-    /* This is the fastest level. Level 6 makes a JSON list a fifth smaller, and takes three
-     * times as long. */
+    /* This is the fastest level. Level 6 makes a JSON list a fifth smaller, and takes three times
+     * as long. */
     LEVEL = 1,
     WINDOW_BITS = 15,
     WITH_GZIP_HEADER = 16,
@@ -20,8 +20,7 @@ struct gzip *gzip_new(void)
 {
     struct gzip *gzip = calloc(1, sizeof *gzip);
     if (gzip != NULL &&
-        deflateInit2(&gzip->stream, LEVEL, Z_DEFLATED,
-                     WINDOW_BITS + WITH_GZIP_HEADER, MEMORY_LEVEL,
+        deflateInit2(&gzip->stream, LEVEL, Z_DEFLATED, WINDOW_BITS + WITH_GZIP_HEADER, MEMORY_LEVEL,
                      Z_DEFAULT_STRATEGY) != Z_OK) {
         free(gzip);
         return NULL;

@@ -1,5 +1,5 @@
-/* Serves the probes. Each checks more than the one before it: live, ready, writable. None
- * depends on targets. With ?verbose each check gets a line. */
+/* Serves the probes. Each checks more than the one before it: live, ready, writable. None depends
+ * on targets. With ?verbose each check gets a line. */
 #include "http/resources.h"
 
 static const char text_type[] = "text/plain; charset=utf-8";

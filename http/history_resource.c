@@ -4,13 +4,10 @@
 #include "http/resources.h"
 
 /* For an opened circuit, it describes the last failure in the same way as other answers do. */
-static void write_detail(struct json_writer *json,
-                         const struct history_row *row)
+static void write_detail(struct json_writer *json, const struct history_row *row)
 {
-    struct attempt cause = {.number = 1,
-                            .class = row->class,
-                            .status = row->status,
-                            .response = row->detail};
+    struct attempt cause = {
+        .number = 1, .class = row->class, .status = row->status, .response = row->detail};
     struct encoder words = {0};
     if (row->action == HISTORY_OPENED)
         attempt_describe(&words, &cause);
@@ -32,17 +29,15 @@ static void write_entry(struct request *request, struct json_writer *json,
     json_member_string(json, "action", history_action_text(row->action));
     json_member_u64_or_null(json, "publisher", row->publisher_id);
     json_member_text_or_null(json, "topic", row->topic);
-    json_member_text_or_null(
-        json, "target",
-        backend->publisher_target(backend->context, row->publisher_id));
+    json_member_text_or_null(json, "target",
+                             backend->publisher_target(backend->context, row->publisher_id));
     json_member_u64_or_null(json, "node", row->node_id);
     json_member_text_or_null(json, "who", row->who);
     write_detail(json, row);
     json_write_end(json, '}');
 }
 
-static void on_list(struct request *request,
-                    const struct backend_result *result)
+static void on_list(struct request *request, const struct backend_result *result)
 {
     const struct history_page *page = result->history;
     struct json_writer json = request_data_begin(request);
@@ -62,15 +57,12 @@ void history_list(struct request *request)
     request_query_id(request, "publisher", &query.publisher_id, &problem);
     if (query_string_get(parameters, "topic", &query.topic))
         identity_check_topic(request, query.topic, &problem);
-    if (query_string_get(parameters, "type", &type) &&
-        !history_type_find(type, &query.type))
+    if (query_string_get(parameters, "type", &type) && !history_type_find(type, &query.type))
         problem_parameter(&problem, "type",
-                          "is invalid: topic, publisher, circuit or leader is "
-                          "expected");
+                          "is invalid: topic, publisher, circuit or leader is expected");
     query_string_time(parameters, "from", &query.from_ms, &problem);
     query_string_time(parameters, "to", &query.to_ms, &problem);
-    query_string_page(parameters, 'h', UINT64_MAX, &query.before, &query.limit,
-                      &problem);
+    query_string_page(parameters, 'h', UINT64_MAX, &query.before, &query.limit, &problem);
     if (!request_failed(request, &problem))
         backend->history_list(backend->context, request_wait(request, on_list),
                               request->consistency, &query);

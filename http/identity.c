@@ -46,8 +46,8 @@ static const char *needed_roles(enum route_right right)
 /* ---- What a request shows ---- */
 
 /* Returns an error text, or NULL. Without the header, *ret_token has no data. */
-static const char *read_header(const struct request *request,
-                               struct arena *arena, struct slice *ret_token)
+static const char *read_header(const struct request *request, struct arena *arena,
+                               struct slice *ret_token)
 {
     struct slice value;
     *ret_token = slice_of(NULL, 0);
@@ -55,8 +55,8 @@ static const char *read_header(const struct request *request,
         return NULL;
     if (authorization_token(value, arena, ret_token))
         return NULL;
-    return "The header Authorization is neither Bearer and a token nor Basic "
-           "with a token as the password.";
+    return "The header Authorization is neither Bearer and a token nor Basic with a token as the "
+           "password.";
 }
 
 bool identity_of_token(const struct request *request, struct slice token,
@@ -65,30 +65,25 @@ bool identity_of_token(const struct request *request, struct slice token,
     const struct backend *backend = request_backend(request);
     if (backend->authenticate != NULL)
         return backend->authenticate(backend->context, token, ret_caller);
-    *ret_caller = (struct backend_caller){.role = ROLE_ADMIN,
-                                          .name = slice_text("anonymous")};
+    *ret_caller = (struct backend_caller){.role = ROLE_ADMIN, .name = slice_text("anonymous")};
     return true;
 }
 
 static const char unknown_token[] =
     "This token is unknown: it was never created, or it was revoked.";
 
-/* A proxy may ask browsers for a password of its own, which they then add to
- * every request. */
+/* A proxy may ask browsers for a password of its own, which they then add to every request. */
 static bool may_be_of_proxy(const struct request *request)
 {
     struct slice value, session;
     return request_find_header(request, "authorization", &value) &&
-           slice_take_prefix(&value, "basic ") &&
-           session_cookie_find(request, &session);
+           slice_take_prefix(&value, "basic ") && session_cookie_find(request, &session);
 }
 
-/* Finds the caller by the header Authorization or else by the cookie. Returns
- * NULL, or why there is none. The caller's texts are borrowed. */
-static const char *find_caller(const struct request *request,
-                               struct arena *arena,
-                               struct backend_caller *ret_caller,
-                               bool *ret_by_cookie)
+/* Finds the caller by the header Authorization or else by the cookie. Returns NULL, or why there is
+ * none. The caller's texts are borrowed. */
+static const char *find_caller(const struct request *request, struct arena *arena,
+                               struct backend_caller *ret_caller, bool *ret_by_cookie)
 {
     const struct backend *backend = request_backend(request);
     struct slice token, session;
@@ -98,10 +93,9 @@ static const char *find_caller(const struct request *request,
         return fault;
     if (token.data != NULL && !may_be_of_proxy(request))
         return unknown_token;
-    if (backend->session_caller == NULL ||
-        !session_cookie_find(request, &session))
-        return "This needs a token: the header Authorization with Bearer and "
-               "the token, or Basic with the token as the password.";
+    if (backend->session_caller == NULL || !session_cookie_find(request, &session))
+        return "This needs a token: the header Authorization with Bearer and the token, or Basic "
+               "with the token as the password.";
     if (!backend->session_caller(backend->context, session, ret_caller))
         return "The session has ended: sign in again.";
     *ret_by_cookie = true;
@@ -111,26 +105,22 @@ static const char *find_caller(const struct request *request,
 bool identity_find(struct request *request, struct backend_caller *ret_caller)
 {
     bool by_cookie;
-    return find_caller(request, &request->arena, ret_caller, &by_cookie) ==
-           NULL;
+    return find_caller(request, &request->arena, ret_caller, &by_cookie) == NULL;
 }
 
 /* ---- Admission ---- */
 
-/* Some clients that were given a name and a password send them only when Basic
- * is asked for. A browser would show a dialog for it. */
+/* Some clients that were given a name and a password send them only when Basic is asked for. A
+ * browser would show a dialog for it. */
 static void challenge(struct request *request)
 {
     struct slice mode;
-    request_header(request, "www-authenticate",
-                   slice_text("Bearer realm=\"postoffice\""));
+    request_header(request, "www-authenticate", slice_text("Bearer realm=\"postoffice\""));
     if (!request_find_header(request, "sec-fetch-mode", &mode))
-        request_header(request, "www-authenticate",
-                       slice_text("Basic realm=\"postoffice\""));
+        request_header(request, "www-authenticate", slice_text("Basic realm=\"postoffice\""));
 }
 
-static void refuse(struct request *request, int status, const char *code,
-                   const char *detail)
+static void refuse(struct request *request, int status, const char *code, const char *detail)
 {
     struct problem problem = {0};
     if (status == 401)
@@ -153,8 +143,7 @@ void identity_refuse_token(struct request *request)
 static bool identify(struct request *request)
 {
     struct backend_caller *caller = &request->caller;
-    const char *fault =
-        find_caller(request, &request->arena, caller, &request->by_cookie);
+    const char *fault = find_caller(request, &request->arena, caller, &request->by_cookie);
     if (fault != NULL)
         return refuse_unknown(request, fault);
     caller->name = arena_copy(&request->arena, caller->name);
@@ -167,13 +156,11 @@ static bool identify(struct request *request)
 static bool recognize(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    if (backend->recognize == NULL ||
-        backend->recognize(backend->context, &request->caller))
+    if (backend->recognize == NULL || backend->recognize(backend->context, &request->caller))
         return true;
-    return refuse_unknown(
-        request, request->caller.kind == CALLER_ANONYMOUS
-                     ? "This needs a token: the cluster's leader requires one."
-                     : "This token was revoked.");
+    return refuse_unknown(request, request->caller.kind == CALLER_ANONYMOUS
+                                       ? "This needs a token: the cluster's leader requires one."
+                                       : "This token was revoked.");
 }
 
 bool identity_admit(struct request *request)
@@ -208,8 +195,7 @@ static const char outside[] = "This token is limited to other topics.";
 
 bool identity_has_topic(const struct request *request, struct slice topic)
 {
-    return request->caller.topics.length == 0 ||
-           text_list_has(request->caller.topics, topic);
+    return request->caller.topics.length == 0 || text_list_has(request->caller.topics, topic);
 }
 
 void identity_check_topic(const struct request *request, struct slice topic,
@@ -219,8 +205,7 @@ void identity_check_topic(const struct request *request, struct slice topic,
         problem_set(problem, 403, "forbidden", outside);
 }
 
-static void on_topic_known(struct request *request,
-                           const struct backend_result *result)
+static void on_topic_known(struct request *request, const struct backend_result *result)
 {
     struct problem problem = {0};
     if (identity_has_topic(request, result->topics.all[0].options.name)) {
@@ -231,12 +216,11 @@ static void on_topic_known(struct request *request,
     request_fail(request, &problem);
 }
 
-static void ask_topic(struct request *request, enum backend_resource resource,
-                      uint64_t id)
+static void ask_topic(struct request *request, enum backend_resource resource, uint64_t id)
 {
     const struct backend *backend = request_backend(request);
-    backend->topic_of(backend->context, request_wait(request, on_topic_known),
-                      request->consistency, resource, id);
+    backend->topic_of(backend->context, request_wait(request, on_topic_known), request->consistency,
+                      resource, id);
 }
 
 void identity_confine(struct request *request)
@@ -244,16 +228,14 @@ void identity_confine(struct request *request)
     void (*handle)(struct request *) = request->route->handle;
     uint64_t id;
     uint32_t small;
-    if (request->caller.topics.length == 0 ||
-        request->route->right == RIGHT_NONE) {
+    if (request->caller.topics.length == 0 || request->route->right == RIGHT_NONE) {
         handle(request);
         return;
     }
     switch (request->route->reach) {
     case SCOPE_CLUSTER:
         refuse(request, 403, "forbidden",
-               "This is about the whole cluster: it needs a token that is not "
-               "limited to topics.");
+               "This is about the whole cluster: it needs a token that is not limited to topics.");
         return;
     case SCOPE_TOPIC:
         if (identity_has_topic(request, request->parameter))
@@ -308,9 +290,8 @@ bool identity_decode(struct decoder *in, struct backend_caller *ret_caller)
     uint8_t role = decoder_u8(in);
     caller.name = decoder_string(in);
     caller.topics = decoder_string(in);
-    if (in->failed || kind > CALLER_OF_STORE || role < ROLE_PUBLISH ||
-        role > ROLE_ADMIN || caller.name.length == 0 ||
-        caller.name.length > BOUND_TOKEN_NAME)
+    if (in->failed || kind > CALLER_OF_STORE || role < ROLE_PUBLISH || role > ROLE_ADMIN ||
+        caller.name.length == 0 || caller.name.length > BOUND_TOKEN_NAME)
         return false;
     caller.kind = (enum backend_caller_kind)kind;
     caller.role = (enum role)role;

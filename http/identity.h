@@ -1,9 +1,9 @@
 /* identity.h - authenticates and authorizes callers.
  *
  * A request has a token in `Authorization: Bearer TOKEN` (RFC 6750), or as the password of Basic
- * (RFC 7617), so that an old client needs only a URL with credentials. The web admin sends a
- * cookie instead (session_cookie.h). The token's role has rights, and the route table says which
- * right each route needs:
+ * (RFC 7617), so that an old client needs only a URL with credentials. The web admin sends a cookie
+ * instead (session_cookie.h). The token's role has rights, and the route table says which right
+ * each route needs:
  *
  *              PUBLISH  READ  OPERATE  ADMIN
  *     publish     x
@@ -11,16 +11,16 @@
  *     operate     x       x      x
  *     admin       x       x      x       x
  *
- * A token may be limited to topics. Naming another topic then gets 403, whether it exists or
- * not. An id that belongs to another topic gets 404, and lists leave other topics out.
+ * A token may be limited to topics. Naming another topic then gets 403, whether it exists or not.
+ * An id that belongs to another topic gets 404, and lists leave other topics out.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_IDENTITY_H
 #define POSTOFFICE_HTTP_IDENTITY_H
 
 #include "http/request.h"
 
-/* Sets request->caller, unless another member has done so (forward.h). Returns false if the
- * request was refused with 401 or 403. */
+/* Sets request->caller, unless another member has done so (forward.h). Returns false if the request
+ * was refused with 401 or 403. */
 bool identity_admit(struct request *request);
 
 /* Finds the caller without refusing the request. The caller's texts are borrowed until the next
@@ -31,8 +31,8 @@ bool identity_of_token(const struct request *request, struct slice token,
 /* Answers 401 for an unknown token. */
 void identity_refuse_token(struct request *request);
 
-/* Returns whether the client's token still has the route's right. Long streams check this from
- * time to time. */
+/* Returns whether the client's token still has the route's right. Long streams check this from time
+ * to time. */
 bool identity_is_still_valid(struct request *request);
 
 /* Calls the route's handler, at once or later, if the path names something within the caller's

@@ -21,23 +21,19 @@ struct listener {
     LIST_ENTRY(listener) link;
 };
 
-/* Resolves the address once, at the start. A name may have several addresses: localhost usually
- * has one for IPv4 and one for IPv6. The caller frees *ret_found. */
-static int resolve(const char *address, struct addrinfo **ret_found,
-                   struct error *error)
+/* Resolves the address once, at the start. A name may have several addresses: localhost usually has
+ * one for IPv4 and one for IPv6. The caller frees *ret_found. */
+static int resolve(const char *address, struct addrinfo **ret_found, struct error *error)
 {
     struct endpoint endpoint;
     char port[ENDPOINT_PORT];
     int rc = endpoint_parse(address, &endpoint, error);
     if (rc != 0)
         return error_wrap(error, rc, "listen on %s", address);
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
-    int status = getaddrinfo(endpoint.host, endpoint_port(&endpoint, port),
-                             &hints, ret_found);
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV};
+    int status = getaddrinfo(endpoint.host, endpoint_port(&endpoint, port), &hints, ret_found);
     if (status != 0)
-        return error_set(error, ERR_INVALID, "listen on %s: %s", address,
-                         gai_strerror(status));
+        return error_set(error, ERR_INVALID, "listen on %s: %s", address, gai_strerror(status));
     return 0;
 }
 
@@ -48,10 +44,9 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     for (int i = 0; i < ACCEPTS_A_TURN; i++) {
-        int fd =
-            accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-        bool lacks = fd < 0 && (errno == EMFILE || errno == ENFILE ||
-                                errno == ENOBUFS || errno == ENOMEM);
+        int fd = accept4(listener->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        bool lacks =
+            fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM);
         if (lacks)
             uv_poll_stop(poll);
         if (fd >= 0 || lacks)
@@ -90,8 +85,7 @@ static void set_port(struct sockaddr *name, uint16_t port)
 static int open_socket(const struct sockaddr *address, socklen_t length)
 {
     int on = 1, off = 0;
-    int fd = socket(address->sa_family,
-                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -106,19 +100,17 @@ static int open_socket(const struct sockaddr *address, socklen_t length)
 }
 
 static int listener_open(struct listeners *listeners, const char *address,
-                         const struct addrinfo *name, uint16_t *ret_port,
-                         struct error *error)
+                         const struct addrinfo *name, uint16_t *ret_port, struct error *error)
 {
     struct sockaddr_storage other;
     int fd = open_socket(name->ai_addr, name->ai_addrlen);
-    if (fd < 0 && errno == EAFNOSUPPORT &&
-        endpoint_any_ipv4(name->ai_addr, &other))
+    if (fd < 0 && errno == EAFNOSUPPORT && endpoint_any_ipv4(name->ai_addr, &other))
         fd = open_socket((struct sockaddr *)&other, sizeof(struct sockaddr_in));
     if (fd < 0) {
         int cause = errno;
         bool absent = cause == EADDRNOTAVAIL || cause == EAFNOSUPPORT;
-        return error_set(error, absent ? ERR_UNAVAILABLE : ERR_IO,
-                         "listen on %s: %s", address, uv_strerror(-cause));
+        return error_set(error, absent ? ERR_UNAVAILABLE : ERR_IO, "listen on %s: %s", address,
+                         uv_strerror(-cause));
     }
     struct listener *listener = memory_new_zeroed(1, sizeof *listener);
     listener->fd = fd;
@@ -130,26 +122,23 @@ static int listener_open(struct listeners *listeners, const char *address,
     return 0;
 }
 
-static bool is_repeated(const struct addrinfo *first,
-                        const struct addrinfo *name)
+static bool is_repeated(const struct addrinfo *first, const struct addrinfo *name)
 {
-    while (first != name &&
-           (first->ai_addrlen != name->ai_addrlen ||
-            memcmp(first->ai_addr, name->ai_addr, name->ai_addrlen) != 0))
+    while (first != name && (first->ai_addrlen != name->ai_addrlen ||
+                             memcmp(first->ai_addr, name->ai_addr, name->ai_addrlen) != 0))
         first = first->ai_next;
     return first != name;
 }
 
-int listeners_add(struct listeners *listeners, const char *address,
-                  uint16_t *ret_port, struct error *error)
+int listeners_add(struct listeners *listeners, const char *address, uint16_t *ret_port,
+                  struct error *error)
 {
     struct addrinfo *found = NULL;
     uint32_t count = 0;
     *ret_port = 0;
     int rc = resolve(address, &found, error);
     for (struct addrinfo *name = found;
-         name != NULL && (rc == 0 || rc == ERR_UNAVAILABLE) &&
-         count < ADDRESSES_MAX;
+         name != NULL && (rc == 0 || rc == ERR_UNAVAILABLE) && count < ADDRESSES_MAX;
          name = name->ai_next) {
         if (is_repeated(found, name))
             continue;

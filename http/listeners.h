@@ -17,10 +17,10 @@ struct listeners {
     LIST_HEAD(, listener) all;
 };
 
-/* Listens on HOST:PORT, for a name on all its addresses with one port. It skips addresses that
- * this machine lacks, such as ::1 without IPv6, as long as one is left. Errors name the address. */
-int listeners_add(struct listeners *listeners, const char *address,
-                  uint16_t *ret_port, struct error *error);
+/* Listens on HOST:PORT, for a name on all its addresses with one port. It skips addresses that this
+ * machine lacks, such as ::1 without IPv6, as long as one is left. Errors name the address. */
+int listeners_add(struct listeners *listeners, const char *address, uint16_t *ret_port,
+                  struct error *error);
 void listeners_resume(struct listeners *listeners);
 /* Frees the ports at once, and the memory in the next turn of the loop. */
 void listeners_close(struct listeners *listeners);

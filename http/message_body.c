@@ -1,12 +1,11 @@
-/* Parses the request bodies that publish. The payload is only validated, and attributes are
- * encoded while they are scanned. Every message takes this path, so it allocates nothing
- * unless the JSON has escapes. */
+/* Parses the request bodies that publish. The payload is only validated, and attributes are encoded
+ * while they are scanned. Every message takes this path, so it allocates nothing unless the JSON
+ * has escapes. */
 #include "base/bounds.h"
 #include "http/request_body.h"
 #include "storage/model/command.h"
 
-static const char *const names[] = {"topic", "payload",     "attributes",
-                                    "key",   "schedule_at", NULL};
+static const char *const names[] = {"topic", "payload", "attributes", "key", "schedule_at", NULL};
 
 struct attribute_walk {
     struct slice names[BOUND_ATTRIBUTES];
@@ -16,8 +15,8 @@ struct attribute_walk {
 
 /* Adds one attribute. Returns an error text, or NULL. */
 static const char *add_attribute(struct attribute_walk *walk, struct slice name,
-                                 const struct json_value *value,
-                                 struct arena *arena, struct encoder *out)
+                                 const struct json_value *value, struct arena *arena,
+                                 struct encoder *out)
 {
     struct slice text;
     if (name.length == 0 || name.length > BOUND_ATTRIBUTE_NAME)
@@ -54,8 +53,7 @@ static size_t read_attributes(struct body_fields *fields, struct encoder *out)
     json_scan_enter(&scan, KIND_OBJECT);
     while (json_scan_member(&scan, &name, &value)) {
         if (walk.count == BOUND_ATTRIBUTES) {
-            problem_field(fields->problem, "attributes",
-                          "has more than 100 members");
+            problem_field(fields->problem, "attributes", "has more than 100 members");
             break;
         }
         struct slice decoded = {0};
@@ -81,59 +79,51 @@ static bool read_shared(struct body_fields *fields, enum body_schedule schedule,
     if (body_fields_value(fields, "payload") == NULL)
         problem_field(problem, "payload", PROBLEM_BLANK);
     *ret_bytes = read_attributes(fields, attributes);
-    if (body_fields_text(fields, "key", BODY_OPTIONAL, BOUND_KEY,
-                         &ret_message->key))
+    if (body_fields_text(fields, "key", BODY_OPTIONAL, BOUND_KEY, &ret_message->key))
         *ret_bytes += ret_message->key.length;
-    body_fields_time(fields, "schedule_at",
-                     schedule == BODY_LATER ? BODY_REQUIRED : BODY_OPTIONAL,
+    body_fields_time(fields, "schedule_at", schedule == BODY_LATER ? BODY_REQUIRED : BODY_OPTIONAL,
                      &ret_message->schedule_ms);
     ret_message->attributes = encoder_slice(attributes);
     return problem->status == 0;
 }
 
-static bool set_payload(struct message *message, struct slice payload,
-                        size_t other_bytes, const struct body_limits *limits,
-                        struct problem *problem)
+static bool set_payload(struct message *message, struct slice payload, size_t other_bytes,
+                        const struct body_limits *limits, struct problem *problem)
 {
     message->payload = payload;
     if (payload.length + other_bytes <= limits->message_bytes_max)
         return true;
-    problem_set(problem, 413, "too_large",
-                "The message is too large: its payload, "
-                "attributes and key count (--max-message-bytes).");
+    problem_set(
+        problem, 413, "too_large",
+        "The message is too large: its payload, attributes and key count (--max-message-bytes).");
     return false;
 }
 
-static void
-read_message(struct body_fields *fields, enum body_schedule schedule,
-             const struct body_limits *limits, struct encoder *attributes,
-             struct message *ret_message, struct backend_publish *ret_publish)
+static void read_message(struct body_fields *fields, enum body_schedule schedule,
+                         const struct body_limits *limits, struct encoder *attributes,
+                         struct message *ret_message, struct backend_publish *ret_publish)
 {
     struct slice topic;
     size_t bytes;
     if (!read_shared(fields, schedule, attributes, ret_message, &topic, &bytes))
         return;
-    set_payload(ret_message, body_fields_value(fields, "payload")->span, bytes,
-                limits, fields->problem);
-    *ret_publish = (struct backend_publish){
-        .topic = topic, .messages = ret_message, .count = 1};
+    set_payload(ret_message, body_fields_value(fields, "payload")->span, bytes, limits,
+                fields->problem);
+    *ret_publish = (struct backend_publish){.topic = topic, .messages = ret_message, .count = 1};
 }
 
 void request_body_message(struct slice body, enum body_schedule schedule,
                           const struct body_limits *limits, struct arena *arena,
                           struct encoder *attributes, struct problem *problem,
-                          struct message *ret_message,
-                          struct backend_publish *ret_publish)
+                          struct message *ret_message, struct backend_publish *ret_publish)
 {
     struct body_fields fields;
     if (body_fields_scan(&fields, body, names, arena, problem))
-        read_message(&fields, schedule, limits, attributes, ret_message,
-                     ret_publish);
+        read_message(&fields, schedule, limits, attributes, ret_message, ret_publish);
 }
 
-void request_body_test(struct slice body, const struct body_limits *limits,
-                       struct arena *arena, struct problem *problem,
-                       struct message *ret_message)
+void request_body_test(struct slice body, const struct body_limits *limits, struct arena *arena,
+                       struct problem *problem, struct message *ret_message)
 {
     static const char *const known[] = {"payload", "attributes", "key", NULL};
     struct body_fields fields;
@@ -144,25 +134,20 @@ void request_body_test(struct slice body, const struct body_limits *limits,
     size_t bytes = read_attributes(&fields, &attributes);
     ret_message->attributes = arena_copy(arena, encoder_slice(&attributes));
     encoder_close(&attributes);
-    body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY,
-                     &ret_message->key);
+    body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &ret_message->key);
     const struct json_value *payload = body_fields_value(&fields, "payload");
     if (problem->status == 0)
-        set_payload(ret_message,
-                    payload != NULL ? payload->span
-                                    : slice_text("{\"test\":true}"),
+        set_payload(ret_message, payload != NULL ? payload->span : slice_text("{\"test\":true}"),
                     bytes + ret_message->key.length, limits, problem);
 }
 
-void request_body_line(struct slice line, const struct body_limits *limits,
-                       struct arena *arena, struct encoder *attributes,
-                       struct problem *problem, struct message *ret_message,
-                       struct backend_publish *ret_publish)
+void request_body_line(struct slice line, const struct body_limits *limits, struct arena *arena,
+                       struct encoder *attributes, struct problem *problem,
+                       struct message *ret_message, struct backend_publish *ret_publish)
 {
     struct body_fields fields;
     if (body_fields_scan_strict(&fields, line, names, arena, problem))
-        read_message(&fields, BODY_NOW_OR_LATER, limits, attributes,
-                     ret_message, ret_publish);
+        read_message(&fields, BODY_NOW_OR_LATER, limits, attributes, ret_message, ret_publish);
 }
 
 bool request_body_next_line(struct slice *body, struct slice *ret_line)
@@ -174,22 +159,19 @@ bool request_body_next_line(struct slice *body, struct slice *ret_line)
         size_t taken = end == NULL ? length : length + 1;
         *body = slice_of(body->data + taken, body->length - taken);
         for (size_t i = 0; i < length; i++)
-            if (strchr(" \t\r", ret_line->data[i]) == NULL ||
-                ret_line->data[i] == '\0')
+            if (strchr(" \t\r", ret_line->data[i]) == NULL || ret_line->data[i] == '\0')
                 return true;
     }
     return false;
 }
 
-/* Splits the list into messages that take their other fields from `shared`. It scans the list
- * only once, because the body may be large and the loop waits. */
-static void split(struct slice list, const struct message *shared,
-                  size_t shared_bytes, const struct body_limits *limits,
-                  struct arena *arena, struct problem *problem,
+/* Splits the list into messages that take their other fields from `shared`. It scans the list only
+ * once, because the body may be large and the loop waits. */
+static void split(struct slice list, const struct message *shared, size_t shared_bytes,
+                  const struct body_limits *limits, struct arena *arena, struct problem *problem,
                   struct backend_publish *publish)
 {
-    struct message *messages =
-        arena_take(arena, limits->bulk_messages_max * sizeof *messages);
+    struct message *messages = arena_take(arena, limits->bulk_messages_max * sizeof *messages);
     uint32_t count = 0;
     struct json_scan scan = json_scan_of(list);
     struct json_value item;
@@ -197,23 +179,20 @@ static void split(struct slice list, const struct message *shared,
     while (json_scan_item(&scan, &item)) {
         if (count == limits->bulk_messages_max) {
             problem_set(problem, 406, "too_many",
-                        "The list holds more messages than one request may "
-                        "(--max-bulk-messages).");
+                        "The list holds more messages than one request may (--max-bulk-messages).");
             problem_field(problem, "payload", "has too many elements");
             return;
         }
         messages[count] = *shared;
-        if (!set_payload(&messages[count++], item.span, shared_bytes, limits,
-                         problem))
+        if (!set_payload(&messages[count++], item.span, shared_bytes, limits, problem))
             return;
     }
     publish->messages = messages;
     publish->count = count;
 }
 
-void request_body_bulk(struct slice body, const struct body_limits *limits,
-                       struct arena *arena, struct encoder *attributes,
-                       struct problem *problem,
+void request_body_bulk(struct slice body, const struct body_limits *limits, struct arena *arena,
+                       struct encoder *attributes, struct problem *problem,
                        struct backend_publish *ret_publish)
 {
     struct body_fields fields;
@@ -222,8 +201,7 @@ void request_body_bulk(struct slice body, const struct body_limits *limits,
     size_t bytes;
     if (!body_fields_scan(&fields, body, names, arena, problem))
         return;
-    bool sound = read_shared(&fields, BODY_NOW_OR_LATER, attributes, &shared,
-                             &topic, &bytes);
+    bool sound = read_shared(&fields, BODY_NOW_OR_LATER, attributes, &shared, &topic, &bytes);
     const struct json_value *list = body_fields_value(&fields, "payload");
     if (list != NULL && list->kind != KIND_ARRAY) {
         body_fields_expect(&fields, "payload", "a list of payloads");

@@ -3,8 +3,7 @@
 
 #include "base/public_id.h"
 
-static void on_message(struct request *request,
-                       const struct backend_result *result)
+static void on_message(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     message_write(&json, result, 0, MESSAGE_WHOLE, request->caller.role);
@@ -17,8 +16,7 @@ bool message_id_parameter(struct request *request, uint64_t *ret_id)
     uint64_t space;
     if (!public_id_parse(request->parameter, &space, ret_id))
         return request_id_parameter(request, ret_id);
-    if (space != 0 &&
-        space == id_space_of(backend->id_spaces(backend->context), *ret_id))
+    if (space != 0 && space == id_space_of(backend->id_spaces(backend->context), *ret_id))
         return true;
     struct problem problem = {0};
     problem_from_code(&problem, ERR_NOT_FOUND, NULL, NULL);
@@ -31,21 +29,18 @@ void message_get(struct request *request)
     const struct backend *backend = request_backend(request);
     uint64_t id;
     if (message_id_parameter(request, &id))
-        backend->message_get(backend->context,
-                             request_wait(request, on_message),
+        backend->message_get(backend->context, request_wait(request, on_message),
                              request->consistency, id);
 }
 
 /* ---- Decisions ---- */
 
-static bool read_decision(struct request *request, uint64_t *ret_id,
-                          uint32_t *ret_publisher)
+static bool read_decision(struct request *request, uint64_t *ret_id, uint32_t *ret_publisher)
 {
     struct problem problem = {0};
     if (!message_id_parameter(request, ret_id))
         return false;
-    request_body_decision(request->body, &request->arena, &problem,
-                          ret_publisher);
+    request_body_decision(request->body, &request->arena, &problem, ret_publisher);
     return !request_failed(request, &problem);
 }
 
@@ -55,8 +50,7 @@ void message_retry(struct request *request)
     uint64_t id;
     uint32_t publisher;
     if (read_decision(request, &id, &publisher))
-        backend->message_retry(
-            backend->context, request_wait(request, on_message), id, publisher);
+        backend->message_retry(backend->context, request_wait(request, on_message), id, publisher);
 }
 
 void message_discard(struct request *request)
@@ -65,6 +59,6 @@ void message_discard(struct request *request)
     uint64_t id;
     uint32_t publisher;
     if (read_decision(request, &id, &publisher))
-        backend->message_discard(
-            backend->context, request_wait(request, on_message), id, publisher);
+        backend->message_discard(backend->context, request_wait(request, on_message), id,
+                                 publisher);
 }

@@ -7,8 +7,8 @@
 
 enum { PREVIEW_BYTES = 256 };
 
-static void write_history(struct json_writer *json,
-                          const struct delivery *delivery, enum role reader)
+static void write_history(struct json_writer *json, const struct delivery *delivery,
+                          enum role reader)
 {
     json_write_name(json, "history");
     json_write_begin(json, '[');
@@ -18,9 +18,8 @@ static void write_history(struct json_writer *json,
 }
 
 /* Writes the history and the explanation of a delivery, which lists leave out. */
-static void write_details(struct json_writer *json,
-                          const struct backend_result *result, uint32_t index,
-                          enum role reader)
+static void write_details(struct json_writer *json, const struct backend_result *result,
+                          uint32_t index, enum role reader)
 {
     write_history(json, &result->messages.all[0].deliveries[index], reader);
     json_write_name(json, "explanation");
@@ -30,8 +29,8 @@ static void write_details(struct json_writer *json,
         json_write_null(json);
 }
 
-static void write_delivery(struct json_writer *json,
-                           const struct message_view *view, uint32_t index)
+static void write_delivery(struct json_writer *json, const struct message_view *view,
+                           uint32_t index)
 {
     const struct delivery *delivery = &view->deliveries[index];
     bool scheduled = delivery->state == DELIVERY_SCHEDULED;
@@ -42,8 +41,7 @@ static void write_delivery(struct json_writer *json,
     json_member_u64(json, "attempts", delivery->attempts);
     json_member_time(json, "processed_at", delivery->processed_ms);
     json_member_time(json, "next_attempt_at",
-                     scheduled ? view->message.schedule_ms
-                               : delivery->next_attempt_ms);
+                     scheduled ? view->message.schedule_ms : delivery->next_attempt_ms);
     json_member_boolean(json, "maybe_duplicate", delivery->maybe_duplicate);
     json_member_u64_or_null(json, "replay", delivery->replay_id);
     delivery_write_last_error(json, delivery);
@@ -75,16 +73,13 @@ static const char *state_of(const struct message_view *view)
 /* Writes the first bytes as text, and cuts no character in two. */
 static void write_preview(struct json_writer *json, struct slice payload)
 {
-    size_t length =
-        payload.length < PREVIEW_BYTES ? payload.length : PREVIEW_BYTES;
-    while (length > 0 && length < payload.length &&
-           (payload.data[length] & 0xc0) == 0x80)
+    size_t length = payload.length < PREVIEW_BYTES ? payload.length : PREVIEW_BYTES;
+    while (length > 0 && length < payload.length && (payload.data[length] & 0xc0) == 0x80)
         length--;
     json_member_text(json, "preview", slice_of(payload.data, length));
 }
 
-static void write_replicas(struct json_writer *json,
-                           const struct backend_result *result)
+static void write_replicas(struct json_writer *json, const struct backend_result *result)
 {
     json_write_name(json, "replicated_to");
     if (result->messages.replicas == NULL) {
@@ -97,15 +92,13 @@ static void write_replicas(struct json_writer *json,
     json_write_end(json, ']');
 }
 
-void message_write(struct json_writer *json,
-                   const struct backend_result *result, uint32_t index,
+void message_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                    enum message_depth depth, enum role reader)
 {
     const struct message_view *view = &result->messages.all[index];
     const struct message *message = &view->message;
     char public_id[PUBLIC_ID_SIZE];
-    public_id_format(public_id, id_space_of(result->id_spaces, message->id),
-                     message->id);
+    public_id_format(public_id, id_space_of(result->id_spaces, message->id), message->id);
     json_write_begin(json, '{');
     json_member_u64(json, "id", message->id);
     json_member_text(json, "public_id", slice_of(public_id, PUBLIC_ID_LENGTH));

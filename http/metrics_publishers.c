@@ -1,6 +1,6 @@
-/* Writes the series of single publishers, with the labels `publisher` and `topic`. Only the
- * first BOUND_METRICS_PUBLISHERS by id have any, which bounds their number. Every node reports
- * what the store knows, and the leader adds what delivery knows. */
+/* Writes the series of single publishers, with the labels `publisher` and `topic`. Only the first
+ * BOUND_METRICS_PUBLISHERS by id have any, which bounds their number. Every node reports what the
+ * store knows, and the leader adds what delivery knows. */
 #include "http/metrics_publishers.h"
 
 #include "base/client_certificate.h"
@@ -15,32 +15,25 @@ struct exposition {
     uint64_t now_ms;
 };
 
-static void write_family(const struct exposition *exposition, const char *name,
-                         const char *type, const char *help)
+static void write_family(const struct exposition *exposition, const char *name, const char *type,
+                         const char *help)
 {
-    encoder_print(exposition->out, "# HELP postoffice_publisher_%s %s\n", name,
-                  help);
-    encoder_print(exposition->out, "# TYPE postoffice_publisher_%s %s\n", name,
-                  type);
+    encoder_print(exposition->out, "# HELP postoffice_publisher_%s %s\n", name, help);
+    encoder_print(exposition->out, "# TYPE postoffice_publisher_%s %s\n", name, type);
 }
 
 /* Writes the name and the common labels. More labels may follow after a comma. */
-static void write_labels(const struct exposition *exposition, const char *name,
-                         uint32_t index)
+static void write_labels(const struct exposition *exposition, const char *name, uint32_t index)
 {
-    const struct publisher *publisher =
-        &exposition->result->publishers.all[index].publisher;
+    const struct publisher *publisher = &exposition->result->publishers.all[index].publisher;
     encoder_print(exposition->out,
-                  "postoffice_publisher_%s{publisher=\"%" PRIu32
-                  "\",topic=\"%.*s\"",
-                  name, publisher->id, (int)publisher->topic.length,
-                  (const char *)publisher->topic.data);
+                  "postoffice_publisher_%s{publisher=\"%" PRIu32 "\",topic=\"%.*s\"", name,
+                  publisher->id, (int)publisher->topic.length, (const char *)publisher->topic.data);
 }
 
 static void write_seconds(const struct exposition *exposition, uint64_t ms)
 {
-    encoder_print(exposition->out, "%" PRIu64 ".%03" PRIu64, ms / 1000,
-                  ms % 1000);
+    encoder_print(exposition->out, "%" PRIu64 ".%03" PRIu64, ms / 1000, ms % 1000);
 }
 
 /* ---- What the store knows ---- */
@@ -51,8 +44,7 @@ struct gauge {
     size_t offset; /* It is an offset in struct publisher_counts. */
 };
 static const struct gauge gauges[] = {
-    {"backlog_messages", "Waiting messages.",
-     offsetof(struct publisher_counts, backlog)},
+    {"backlog_messages", "Waiting messages.", offsetof(struct publisher_counts, backlog)},
     {"retrying_messages", "Messages that wait for their next attempt.",
      offsetof(struct publisher_counts, retrying)},
     {"parked_messages", "Messages that wait behind a blocked key.",
@@ -64,15 +56,12 @@ static const struct gauge gauges[] = {
      offsetof(struct publisher_counts, delivered)},
 };
 
-static void write_gauge(const struct exposition *exposition,
-                        const struct gauge *gauge)
+static void write_gauge(const struct exposition *exposition, const struct gauge *gauge)
 {
     write_family(exposition, gauge->name, "gauge", gauge->help);
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
         uint64_t value;
-        memcpy(&value,
-               (const char *)&exposition->result->publishers.all[i].counts +
-                   gauge->offset,
+        memcpy(&value, (const char *)&exposition->result->publishers.all[i].counts + gauge->offset,
                sizeof value);
         write_labels(exposition, gauge->name, i);
         encoder_print(exposition->out, "} %" PRIu64 "\n", value);
@@ -83,11 +72,9 @@ static void write_age(const struct exposition *exposition)
 {
     static const char name[] = "oldest_undelivered_age_seconds";
     write_family(exposition, name, "gauge",
-                 "Age of the oldest waiting message since it was accepted or "
-                 "due; 0: none.");
+                 "Age of the oldest waiting message since it was accepted or due; 0: none.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
-        uint64_t since_ms =
-            exposition->result->publishers.all[i].counts.oldest_undelivered_ms;
+        uint64_t since_ms = exposition->result->publishers.all[i].counts.oldest_undelivered_ms;
         write_labels(exposition, name, i);
         encoder_print(exposition->out, "} ");
         write_seconds(exposition, since_ms != 0 && since_ms < exposition->now_ms
@@ -99,14 +86,12 @@ static void write_age(const struct exposition *exposition)
 
 static void write_state(const struct exposition *exposition)
 {
-    static const char *const states[] = {"active", "paused", "throttled",
-                                         "circuit_open"};
-    write_family(exposition, "state", "gauge",
-                 "1 for the publisher's current state.");
+    static const char *const states[] = {"active", "paused", "throttled", "circuit_open"};
+    write_family(exposition, "state", "gauge", "1 for the publisher's current state.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
-        const char *state = publisher_state(
-            &exposition->result->publishers.all[i],
-            &exposition->result->publishers.activities[i], exposition->now_ms);
+        const char *state =
+            publisher_state(&exposition->result->publishers.all[i],
+                            &exposition->result->publishers.activities[i], exposition->now_ms);
         for (size_t j = 0; j < sizeof states / sizeof *states; j++) {
             write_labels(exposition, "state", i);
             encoder_print(exposition->out, ",state=\"%s\"} %d\n", states[j],
@@ -117,18 +102,16 @@ static void write_state(const struct exposition *exposition)
 
 static void write_halted(const struct exposition *exposition)
 {
-    const struct backend_metrics *metrics =
-        exposition->result->publishers.metrics;
-    write_family(
-        exposition, "halted", "gauge",
-        "1 for a publisher that Postoffice has paused, with the reason.");
+    const struct backend_metrics *metrics = exposition->result->publishers.metrics;
+    write_family(exposition, "halted", "gauge",
+                 "1 for a publisher that Postoffice has paused, with the reason.");
     for (uint32_t i = 0; i < metrics->halted_count; i++) {
         const struct backend_halted *each = &metrics->halted[i];
         encoder_print(exposition->out,
                       "postoffice_publisher_halted{publisher=\"%" PRIu32
                       "\",topic=\"%.*s\",reason=\"%s\"} 1\n",
-                      each->publisher_id, (int)each->topic.length,
-                      (const char *)each->topic.data, each->reason);
+                      each->publisher_id, (int)each->topic.length, (const char *)each->topic.data,
+                      each->reason);
     }
 }
 
@@ -136,18 +119,14 @@ static void write_halted(const struct exposition *exposition)
 static void write_certificates(const struct exposition *exposition)
 {
     static const char name[] = "certificate_expiry_timestamp_seconds";
-    write_family(exposition, name, "gauge",
-                 "When the client certificate expires.");
+    write_family(exposition, name, "gauge", "When the client certificate expires.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
-        const struct publisher *publisher =
-            &exposition->result->publishers.all[i].publisher;
+        const struct publisher *publisher = &exposition->result->publishers.all[i].publisher;
         struct client_certificate certificate;
-        if (!client_certificate_describe(publisher->options.client_certificate,
-                                         &certificate))
+        if (!client_certificate_describe(publisher->options.client_certificate, &certificate))
             continue;
         write_labels(exposition, name, i);
-        encoder_print(exposition->out, "} %" PRIu64 "\n",
-                      certificate.expires_ms / 1000);
+        encoder_print(exposition->out, "} %" PRIu64 "\n", certificate.expires_ms / 1000);
     }
 }
 
@@ -168,10 +147,8 @@ static void write_in_flight(const struct exposition *exposition)
 /* A class without attempts is left out. */
 static void write_classes(const struct exposition *exposition)
 {
-    write_family(
-        exposition, "attempts_total", "counter",
-        "Attempts by the class of their outcome, since this node began "
-        "to deliver.");
+    write_family(exposition, "attempts_total", "counter",
+                 "Attempts by the class of their outcome, since this node began to deliver.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
         const struct backend_outcomes *outcomes =
             &exposition->result->publishers.activities[i].outcomes;
@@ -192,36 +169,30 @@ struct counter {
     size_t offset; /* It is an offset in struct backend_outcomes. */
 };
 static const struct counter counters[] = {
-    {"dead_total", "Deliveries that became dead letters.",
-     offsetof(struct backend_outcomes, dead)},
+    {"dead_total", "Deliveries that became dead letters.", offsetof(struct backend_outcomes, dead)},
     {"ambiguous_total", "Deliveries that became ambiguous.",
      offsetof(struct backend_outcomes, ambiguous)},
-    {"maybe_duplicate_total",
-     "Deliveries sent with the mark of a possible duplicate.",
+    {"maybe_duplicate_total", "Deliveries sent with the mark of a possible duplicate.",
      offsetof(struct backend_outcomes, doubtful)},
     {"circuit_opened_total", "How often the circuit has opened.",
      offsetof(struct backend_outcomes, circuits)},
 };
 
-static void write_counter(const struct exposition *exposition,
-                          const struct counter *counter)
+static void write_counter(const struct exposition *exposition, const struct counter *counter)
 {
     write_family(exposition, counter->name, "counter", counter->help);
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++) {
-        const struct publisher_activity *activity =
-            &exposition->result->publishers.activities[i];
+        const struct publisher_activity *activity = &exposition->result->publishers.activities[i];
         uint64_t value;
         if (!activity->known)
             continue;
-        memcpy(&value, (const char *)&activity->outcomes + counter->offset,
-               sizeof value);
+        memcpy(&value, (const char *)&activity->outcomes + counter->offset, sizeof value);
         write_labels(exposition, counter->name, i);
         encoder_print(exposition->out, "} %" PRIu64 "\n", value);
     }
 }
 
-static void write_histogram(const struct exposition *exposition,
-                            const char *name, uint32_t index,
+static void write_histogram(const struct exposition *exposition, const char *name, uint32_t index,
                             const struct backend_histogram *histogram)
 {
     char bucket[64];
@@ -235,8 +206,7 @@ static void write_histogram(const struct exposition *exposition,
         encoder_print(exposition->out, "\"} %" PRIu64 "\n", below);
     }
     write_labels(exposition, bucket, index);
-    encoder_print(exposition->out, ",le=\"+Inf\"} %" PRIu64 "\n",
-                  histogram->count);
+    encoder_print(exposition->out, ",le=\"+Inf\"} %" PRIu64 "\n", histogram->count);
     snprintf(bucket, sizeof bucket, "%s_sum", name);
     write_labels(exposition, bucket, index);
     encoder_print(exposition->out, "} ");
@@ -252,28 +222,22 @@ static void write_histograms(const struct exposition *exposition)
 {
     static const char delivery[] = "delivery_seconds";
     static const char end_to_end[] = "end_to_end_seconds";
-    const struct publisher_activity *activities =
-        exposition->result->publishers.activities;
-    write_family(exposition, delivery, "histogram",
-                 "Time from request to answer.");
+    const struct publisher_activity *activities = exposition->result->publishers.activities;
+    write_family(exposition, delivery, "histogram", "Time from request to answer.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++)
         if (activities[i].delivery.count > 0)
             write_histogram(exposition, delivery, i, &activities[i].delivery);
-    write_family(
-        exposition, end_to_end, "histogram",
-        "Time from acceptance, or from the scheduled time, to delivery.");
+    write_family(exposition, end_to_end, "histogram",
+                 "Time from acceptance, or from the scheduled time, to delivery.");
     for (uint32_t i = 0; i < exposition->result->publishers.count; i++)
         if (activities[i].end_to_end.count > 0)
-            write_histogram(exposition, end_to_end, i,
-                            &activities[i].end_to_end);
+            write_histogram(exposition, end_to_end, i, &activities[i].end_to_end);
 }
 
-void metrics_write_publishers(struct encoder *out,
-                              const struct backend_result *result,
+void metrics_write_publishers(struct encoder *out, const struct backend_result *result,
                               uint64_t now_ms)
 {
-    struct exposition exposition = {
-        .out = out, .result = result, .now_ms = now_ms};
+    struct exposition exposition = {.out = out, .result = result, .now_ms = now_ms};
     for (size_t i = 0; i < sizeof gauges / sizeof *gauges; i++)
         write_gauge(&exposition, &gauges[i]);
     write_age(&exposition);

@@ -6,8 +6,7 @@
 #include "http/backend.h"
 
 /* Appends the families for result->publishers. */
-void metrics_write_publishers(struct encoder *out,
-                              const struct backend_result *result,
+void metrics_write_publishers(struct encoder *out, const struct backend_result *result,
                               uint64_t now_ms);
 
 #endif

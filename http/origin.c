@@ -6,12 +6,10 @@
 
 static bool changes(const struct request *request)
 {
-    return !slice_is(request->method, "GET") &&
-           !slice_is(request->method, "HEAD");
+    return !slice_is(request->method, "GET") && !slice_is(request->method, "HEAD");
 }
 
-/* A host without a port has that of the origin's scheme, as behind a proxy that
- * ends TLS. */
+/* A host without a port has that of the origin's scheme, as behind a proxy that ends TLS. */
 static bool is_own(struct slice url, struct slice host)
 {
     struct endpoint origin;
@@ -27,8 +25,8 @@ enum source {
     SOURCE_OTHER_PAGE,
 };
 
-/* Sec-Fetch-Site comes first: the browser compares with the address that it
- * knows, also when a proxy has changed Host. */
+/* Sec-Fetch-Site comes first: the browser compares with the address that it knows, also when a
+ * proxy has changed Host. */
 static enum source find_source(const struct request *request, struct slice host)
 {
     struct slice site, origin;
@@ -45,14 +43,12 @@ static const char *find_fault(const struct request *request, struct slice host)
 {
     enum source source = find_source(request, host);
     if (source == SOURCE_OTHER_PAGE && !cors_admits(request))
-        return "The header Origin or Sec-Fetch-Site names another site than "
-               "the header Host: a web page of that site has made this "
-               "request.";
+        return "The header Origin or Sec-Fetch-Site names another site than the header Host: a web "
+               "page of that site has made this request.";
     if (source == SOURCE_UNKNOWN && request->by_cookie)
-        return "A request that changes something by the cookie of the web "
-               "admin must come from its page: with the header Origin, or "
-               "Sec-Fetch-Site: same-origin. A program shows its token in "
-               "Authorization.";
+        return "A request that changes something by the cookie of the web admin must come from its "
+               "page: with the header Origin, or Sec-Fetch-Site: same-origin. A program shows its "
+               "token in Authorization.";
     return NULL;
 }
 
@@ -75,21 +71,18 @@ bool origin_admit(struct request *request)
     struct problem problem = {0};
     struct slice host;
     const char *fault = NULL;
-    if (request->forwarded ||
-        (request->route->right == RIGHT_NONE && !changes(request)))
+    if (request->forwarded || (request->route->right == RIGHT_NONE && !changes(request)))
         return true;
     bool named = request_find_header(request, "host", &host);
     if (changes(request))
         fault = find_fault(request, named ? host : slice_of(NULL, 0));
     if (!named && !request->old) /* RFC 9112, section 3.2. */
-        problem_set(&problem, 400, "bad_request",
-                    "The header Host is missing.");
+        problem_set(&problem, 400, "bad_request", "The header Host is missing.");
     else if (fault != NULL)
         problem_set(&problem, 403, "cross_origin", fault);
     else if (named && is_foreign(request, host))
         problem_set(&problem, 403, "foreign_host",
-                    "This node accepts requests without a token only on "
-                    "loopback: the header Host must be localhost, a loopback "
-                    "address or the host of --advertise-url.");
+                    "This node accepts requests without a token only on loopback: the header Host "
+                    "must be localhost, a loopback address or the host of --advertise-url.");
     return !request_failed(request, &problem);
 }

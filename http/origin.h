@@ -4,8 +4,8 @@
  * loopback, which may need no token. A page cannot choose these two headers:
  *
  * - A browser adds Origin (RFC 6454, section 7) to requests that change something, and newer
- * ones add Sec-Fetch-Site. Another site than Host is refused unless cors.h admits it. Programs
- * send neither header. A change with the web admin's cookie needs one of them.
+ * ones add Sec-Fetch-Site. Another site than Host is refused unless cors.h admits it. Programs send
+ * neither header. A change with the web admin's cookie needs one of them.
  * - Host shows DNS rebinding, where the page's own name leads to loopback. A node on loopback
  * without tokens refuses such names, also for reads, because the browser would let the page read
  * the answer.

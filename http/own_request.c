@@ -29,13 +29,11 @@ static void on_served(void *context, uint64_t id, struct slice answer)
     waiting.done(waiting.context, status, decoder_string(&in));
 }
 
-void own_request_send(struct http_server *server,
-                      const struct own_request *request, own_answer *done,
-                      void *context)
+void own_request_send(struct http_server *server, const struct own_request *request,
+                      own_answer *done, void *context)
 {
-    const struct backend_caller caller = {.kind = CALLER_OF_FILE,
-                                          .role = ROLE_ADMIN,
-                                          .name = slice_text(request->caller)};
+    const struct backend_caller caller = {
+        .kind = CALLER_OF_FILE, .role = ROLE_ADMIN, .name = slice_text(request->caller)};
     struct waiting *waiting = memory_new(sizeof *waiting);
     *waiting = (struct waiting){.done = done, .context = context};
     struct encoder out = {0};
@@ -43,8 +41,7 @@ void own_request_send(struct http_server *server,
     identity_encode(&out, &caller);
     encoder_string(&out, slice_text(request->method));
     encoder_string(&out, slice_text(request->target));
-    encoder_string(&out,
-                   slice_text(request->caller)); /* This is the request's id. */
+    encoder_string(&out, slice_text(request->caller)); /* This is the request's id. */
     encoder_u8(&out, 1);
     encoder_string(&out, slice_text("content-type"));
     encoder_string(&out, slice_text("application/json"));

@@ -16,8 +16,7 @@ struct own_request {
 /* Called exactly once, maybe before own_request_send() returns. The body is borrowed. */
 typedef void own_answer(void *context, int status, struct slice body);
 
-void own_request_send(struct http_server *server,
-                      const struct own_request *request, own_answer *done,
-                      void *context);
+void own_request_send(struct http_server *server, const struct own_request *request,
+                      own_answer *done, void *context);
 
 #endif

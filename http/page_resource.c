@@ -1,8 +1,8 @@
 /* Serves the web admin's pages and files, which the build takes from ui/dist.
  *
  * Every page is index.html, whose script chooses the content by the address. The server fills in
- * four places: the base path, the versions of script and style, and a line about the node's
- * health that is visible without the script. */
+ * four places: the base path, the versions of script and style, and a line about the node's health
+ * that is visible without the script. */
 #include "http/base_path.h"
 #include "http/resources.h"
 #include "http/server_internal.h"
@@ -25,8 +25,7 @@ static void write_escaped(struct encoder *out, struct slice text)
 {
     for (size_t i = 0; i < text.length; i++) {
         uint8_t byte = text.data[i];
-        if (byte == '<' || byte == '>' || byte == '&' || byte == '"' ||
-            byte == '\'')
+        if (byte == '<' || byte == '>' || byte == '&' || byte == '"' || byte == '\'')
             encoder_print(out, "&#%d;", byte);
         else
             encoder_u8(out, byte);
@@ -51,8 +50,7 @@ static void write_style_version(struct encoder *out, struct request *request)
     encoder_print(out, "?v=%s", static_file_tag(&style));
 }
 
-static const char *must_close(const struct backend_status *status,
-                              const char **ret_reason)
+static const char *must_close(const struct backend_status *status, const char **ret_reason)
 {
     *ret_reason = status->live_reason;
     if (!status->live)
@@ -132,12 +130,11 @@ static void write_page(struct request *request)
 
 /* ---- Answers ---- */
 
-/* This is the page's content security policy. With its last two rules the browser refuses to
- * turn any text into HTML, even for the page's own script. */
+/* This is the page's content security policy. With its last two rules the browser refuses to turn
+ * any text into HTML, even for the page's own script. */
 static const char policy[] =
-    "default-src 'none'; script-src 'self'; style-src 'self'; "
-    "font-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; "
-    "base-uri 'self'; frame-ancestors 'none'; "
+    "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self'; "
+    "connect-src 'self'; form-action 'self'; base-uri 'self'; frame-ancestors 'none'; "
     "require-trusted-types-for 'script'; trusted-types 'none'";
 
 void page_get(struct request *request)
@@ -150,17 +147,15 @@ void page_get(struct request *request)
     request_send(request, 200, "text/html; charset=utf-8");
 }
 
-/* A page names the version of script and style that its node has. During an upgrade a load
- * balancer may ask another node for them. That node sends its own version, which must not be
- * cached under the other name. */
+/* A page names the version of script and style that its node has. During an upgrade a load balancer
+ * may ask another node for them. That node sends its own version, which must not be cached under
+ * the other name. */
 static void send_version(struct request *request, struct static_file *file)
 {
     struct slice version = request->query_text;
     bool own = version.length > 2 && memcmp(version.data, "v=", 2) == 0 &&
-               slice_is(slice_of(version.data + 2, version.length - 2),
-                        static_file_tag(file));
-    static_file_send(request, file,
-                     own ? "public, max-age=31536000, immutable" : "no-cache");
+               slice_is(slice_of(version.data + 2, version.length - 2), static_file_tag(file));
+    static_file_send(request, file, own ? "public, max-age=31536000, immutable" : "no-cache");
 }
 
 void page_script(struct request *request)

@@ -20,8 +20,8 @@ static struct http_server *server_of(struct park *park)
     return container_of(park, struct http_server, park);
 }
 
-void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms,
-               park_handler first, park_handler again)
+void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms, park_handler first,
+               park_handler again)
 {
     *park = (struct park){.wait_ms = wait_ms, .first = first, .again = again};
     uv_timer_init(loop, &park->timer);
@@ -41,11 +41,9 @@ static void on_timer(uv_timer_t *timer);
 static void add(struct park *park, uint64_t ticket, uint64_t wait_ms)
 {
     uv_timer_t *timer = &park->timer;
-    park->tickets = memory_grow(park->tickets, &park->capacity, park->count,
-                                sizeof *park->tickets);
+    park->tickets = memory_grow(park->tickets, &park->capacity, park->count, sizeof *park->tickets);
     park->tickets[park->count++] = ticket;
-    if (!uv_is_active((uv_handle_t *)timer) ||
-        uv_timer_get_due_in(timer) > wait_ms)
+    if (!uv_is_active((uv_handle_t *)timer) || uv_timer_get_due_in(timer) > wait_ms)
         uv_timer_start(timer, on_timer, wait_ms, 0);
 }
 
@@ -63,8 +61,8 @@ static bool leader_is_known(const struct http_server *server)
     return status.leader_id != 0;
 }
 
-/* Handles at least one request, and more while there is time. The others return to the list, as
- * do those that must wait longer. */
+/* Handles at least one request, and more while there is time. The others return to the list, as do
+ * those that must wait longer. */
 static void on_timer(uv_timer_t *timer)
 {
     struct park *park = timer->data;
@@ -81,8 +79,7 @@ static void on_timer(uv_timer_t *timer)
         struct request *request = ticket_holder(&server->tickets, tickets[i]);
         if (request == NULL)
             continue;
-        if (request->source->is_gone != NULL &&
-            request->source->is_gone(request)) {
+        if (request->source->is_gone != NULL && request->source->is_gone(request)) {
             request_give_up(request);
             continue;
         }
@@ -102,8 +99,8 @@ bool park_request(struct request *request)
 {
     struct http_server *server = request->server;
     struct park *park = &server->park;
-    if (request->forwarded || !request_needs_leader(request) ||
-        !may_wait(park, request) || server->state == SERVER_FINISHING)
+    if (request->forwarded || !request_needs_leader(request) || !may_wait(park, request) ||
+        server->state == SERVER_FINISHING)
         return false;
     add(park, request_wait(request, NULL), TRY_AGAIN_MS);
     return true;
@@ -112,8 +109,7 @@ bool park_request(struct request *request)
 void park_begin(struct request *request)
 {
     struct http_server *server = request->server;
-    if (request->body.length < LARGE_BODY ||
-        !turn_is_over(uv_now(server->loop), TURN_SHARE_US)) {
+    if (request->body.length < LARGE_BODY || !turn_is_over(uv_now(server->loop), TURN_SHARE_US)) {
         server->park.first(request);
         return;
     }

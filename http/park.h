@@ -2,9 +2,9 @@
  *
  * When the loop has been busy for long, a large request waits for its next turn.
  *
- * While the leader changes, a request that needs it fails with ERR_UNAVAILABLE, and was
- * certainly not carried out. It waits here and is retried, locally or at the new leader, before
- * its client gets 503. It is not retried if its client has gone.
+ * While the leader changes, a request that needs it fails with ERR_UNAVAILABLE, and was certainly
+ * not carried out. It waits here and is retried, locally or at the new leader, before its client
+ * gets 503. It is not retried if its client has gone.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_PARK_H
 #define POSTOFFICE_HTTP_PARK_H
@@ -22,12 +22,11 @@ struct park {
     uint64_t *tickets;
     uint32_t count;
     size_t capacity;
-    uint32_t
-        wait_ms; /* A request waits at most so long; 0: it does not wait. */
+    uint32_t wait_ms; /* A request waits at most so long; 0: it does not wait. */
 };
 
-void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms,
-               park_handler first, park_handler again);
+void park_init(struct park *park, uv_loop_t *loop, uint32_t wait_ms, park_handler first,
+               park_handler again);
 /* Closes the timer's handle, together with the server's others. */
 void park_close(struct park *park);
 

@@ -42,8 +42,7 @@ const char *status_phrase(int status)
     return "Unknown";
 }
 
-void problem_set(struct problem *problem, int status, const char *code,
-                 const char *detail)
+void problem_set(struct problem *problem, int status, const char *code, const char *detail)
 {
     if (problem->status != 0)
         return;
@@ -65,39 +64,33 @@ void problem_field(struct problem *problem, const char *field, const char *text)
     problem_element(problem, field, slice_of(NULL, 0), text);
 }
 
-void problem_element(struct problem *problem, const char *field,
-                     struct slice element, const char *text)
+void problem_element(struct problem *problem, const char *field, struct slice element,
+                     const char *text)
 {
     problem_set(problem, 400, "invalid", NULL);
-    add(problem, (struct problem_error){
-                     .field = field, .element = element, .text = text});
+    add(problem, (struct problem_error){.field = field, .element = element, .text = text});
 }
 
-void problem_pointer(struct problem *problem, const char *field,
-                     struct slice pointer, const char *text)
+void problem_pointer(struct problem *problem, const char *field, struct slice pointer,
+                     const char *text)
 {
     problem_set(problem, 400, "invalid", NULL);
-    add(problem, (struct problem_error){
-                     .field = field, .pointer = pointer, .text = text});
+    add(problem, (struct problem_error){.field = field, .pointer = pointer, .text = text});
 }
 
-void problem_parameter(struct problem *problem, const char *name,
-                       const char *text)
+void problem_parameter(struct problem *problem, const char *name, const char *text)
 {
     problem_set(problem, 400, "invalid", NULL);
-    add(problem, (struct problem_error){
-                     .field = name, .text = text, .place = PROBLEM_IN_QUERY});
+    add(problem, (struct problem_error){.field = name, .text = text, .place = PROBLEM_IN_QUERY});
 }
 
 void problem_header(struct problem *problem, const char *name, const char *text)
 {
     problem_set(problem, 400, "invalid", NULL);
-    add(problem, (struct problem_error){
-                     .field = name, .text = text, .place = PROBLEM_IN_HEADER});
+    add(problem, (struct problem_error){.field = name, .text = text, .place = PROBLEM_IN_HEADER});
 }
 
-void problem_warn(struct problem *problem, struct slice field,
-                  const char *similar)
+void problem_warn(struct problem *problem, struct slice field, const char *similar)
 {
     struct problem_warnings *warnings = &problem->warnings;
     if (warnings->count == PROBLEM_WARNINGS_MAX)
@@ -129,8 +122,7 @@ static const struct mapping mappings[] = {
     {0, 500, "internal", 0, NULL},
 };
 
-void problem_from_code(struct problem *problem, int code, const char *field,
-                       const char *detail)
+void problem_from_code(struct problem *problem, int code, const char *field, const char *detail)
 {
     const struct mapping *mapping = mappings;
     while (mapping->code != 0 && mapping->code != code)
@@ -148,8 +140,8 @@ void problem_from_code(struct problem *problem, int code, const char *field,
     problem->retry_after = mapping->retry_after;
     if (field != NULL) {
         const char *text = mapping->field_text;
-        /* The original's texts stay as they are. Otherwise the backend's detail says more than
-         * the standard text. */
+        /* The original's texts stay as they are. Otherwise the backend's detail says more than the
+         * standard text. */
         if (text == NULL || (detail != NULL && code == ERR_INVALID))
             text = words;
         add(problem, (struct problem_error){.field = field, .text = text});
@@ -169,8 +161,7 @@ static void write_step(struct encoder *pointer, struct slice step)
     }
 }
 
-static void write_pointer(struct json_writer *json,
-                          const struct problem_error *error)
+static void write_pointer(struct json_writer *json, const struct problem_error *error)
 {
     if (error->place != PROBLEM_IN_BODY) {
         bool query = error->place == PROBLEM_IN_QUERY;
@@ -187,8 +178,7 @@ static void write_pointer(struct json_writer *json,
     encoder_close(&pointer);
 }
 
-static void write_errors(struct json_writer *json,
-                         const struct problem *problem)
+static void write_errors(struct json_writer *json, const struct problem *problem)
 {
     json_write_name(json, "errors");
     json_write_begin(json, '[');
@@ -219,8 +209,8 @@ static struct slice original_text(const char *text)
 }
 
 /* Writes the original's format, which groups the errors by field. */
-static void write_original(struct json_writer *json,
-                           const struct problem *problem, const char *detail)
+static void write_original(struct json_writer *json, const struct problem *problem,
+                           const char *detail)
 {
     json_write_name(json, "data");
     json_write_begin(json, '{');
@@ -247,8 +237,7 @@ static void write_original(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-void problem_write_warnings(const struct problem_warnings *warnings,
-                            struct json_writer *json)
+void problem_write_warnings(const struct problem_warnings *warnings, struct json_writer *json)
 {
     if (warnings->count == 0)
         return;
@@ -257,10 +246,8 @@ void problem_write_warnings(const struct problem_warnings *warnings,
     for (unsigned i = 0; i < warnings->count; i++) {
         const char *similar = warnings->similar[i];
         char words[128];
-        snprintf(words, sizeof words,
-                 "is not a field of this request and was ignored%s%s%s",
-                 similar == NULL ? "" : ": maybe \"",
-                 similar == NULL ? "" : similar,
+        snprintf(words, sizeof words, "is not a field of this request and was ignored%s%s%s",
+                 similar == NULL ? "" : ": maybe \"", similar == NULL ? "" : similar,
                  similar == NULL ? "" : "\" was meant");
         struct encoder pointer = {0};
         write_step(&pointer, warnings->fields[i]);
@@ -273,14 +260,13 @@ void problem_write_warnings(const struct problem_warnings *warnings,
     json_write_end(json, ']');
 }
 
-void problem_write(const struct problem *problem, struct slice instance,
-                   struct slice request_id, struct encoder *out)
+void problem_write(const struct problem *problem, struct slice instance, struct slice request_id,
+                   struct encoder *out)
 {
     char first[192];
     const char *detail = problem->detail;
     if (detail == NULL && problem->error_count > 0) {
-        snprintf(first, sizeof first, "%s: %s", problem->errors[0].field,
-                 problem->errors[0].text);
+        snprintf(first, sizeof first, "%s: %s", problem->errors[0].field, problem->errors[0].text);
         detail = first;
     }
     if (detail == NULL)

@@ -1,5 +1,4 @@
-/* problem.h - describes errors in the format of RFC 9457, and in that of the original
- * Postoffice.
+/* problem.h - describes errors in the format of RFC 9457, and in that of the original Postoffice.
  *
  * A problem gathers every error of a request before it is answered:
  *
@@ -35,11 +34,9 @@ enum {
 enum problem_place { PROBLEM_IN_BODY, PROBLEM_IN_QUERY, PROBLEM_IN_HEADER };
 
 struct problem_error {
-    const char *field; /* It names a field, a parameter or a header. */
-    struct slice
-        element; /* It names a member of the field; empty: the whole field is meant. */
-    struct slice
-        pointer; /* This JSON pointer leads further into it, and may be empty. */
+    const char *field;    /* It names a field, a parameter or a header. */
+    struct slice element; /* It names a member of the field; empty: the whole field is meant. */
+    struct slice pointer; /* This JSON pointer leads further into it, and may be empty. */
     const char *text;
     enum problem_place place;
 };
@@ -52,10 +49,9 @@ struct problem_warnings {
 };
 
 struct problem {
-    int status;       /* 0: no problem so far. */
-    const char *code; /* Programs read the code. */
-    const char
-        *detail; /* People read the detail; NULL: the first error is used. */
+    int status;           /* 0: no problem so far. */
+    const char *code;     /* Programs read the code. */
+    const char *detail;   /* People read the detail; NULL: the first error is used. */
     unsigned retry_after; /* It is in seconds; 0: the header is left out. */
     bool close;           /* The connection cannot go on. */
     struct problem_error errors[PROBLEM_ERRORS_MAX];
@@ -64,36 +60,28 @@ struct problem {
 };
 
 /* Sets status and code, and the detail. The first call wins. */
-void problem_set(struct problem *problem, int status, const char *code,
-                 const char *detail);
-/* Adds an error of a field and makes the problem a 400 unless it is one
- * already. */
-void problem_field(struct problem *problem, const char *field,
-                   const char *text);
-void problem_element(struct problem *problem, const char *field,
-                     struct slice element, const char *text);
+void problem_set(struct problem *problem, int status, const char *code, const char *detail);
+/* Adds an error of a field and makes the problem a 400 unless it is one already. */
+void problem_field(struct problem *problem, const char *field, const char *text);
+void problem_element(struct problem *problem, const char *field, struct slice element,
+                     const char *text);
 /* Does the same with a JSON pointer into the field. */
-void problem_pointer(struct problem *problem, const char *field,
-                     struct slice pointer, const char *text);
-void problem_parameter(struct problem *problem, const char *name,
-                       const char *text);
-void problem_header(struct problem *problem, const char *name,
-                    const char *text);
+void problem_pointer(struct problem *problem, const char *field, struct slice pointer,
+                     const char *text);
+void problem_parameter(struct problem *problem, const char *name, const char *text);
+void problem_header(struct problem *problem, const char *name, const char *text);
 /* Adds a member of the body that is ignored. */
-void problem_warn(struct problem *problem, struct slice field,
-                  const char *similar);
+void problem_warn(struct problem *problem, struct slice field, const char *similar);
 
 /* Maps an ERR_* code to its HTTP status and text. `field` and `detail` may be NULL. */
-void problem_from_code(struct problem *problem, int code, const char *field,
-                       const char *detail);
+void problem_from_code(struct problem *problem, int code, const char *field, const char *detail);
 
 /* Appends the body. */
-void problem_write(const struct problem *problem, struct slice instance,
-                   struct slice request_id, struct encoder *out);
+void problem_write(const struct problem *problem, struct slice instance, struct slice request_id,
+                   struct encoder *out);
 
 /* Appends the member `warnings` to an object if there are any. */
-void problem_write_warnings(const struct problem_warnings *warnings,
-                            struct json_writer *json);
+void problem_write_warnings(const struct problem_warnings *warnings, struct json_writer *json);
 
 /* Returns the reason phrase of a status, or "Unknown" for one that is never sent. */
 const char *status_phrase(int status);

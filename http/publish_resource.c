@@ -9,15 +9,13 @@
 
 /* ---- Publishing ---- */
 
-static void mark_replayed(struct request *request,
-                          const struct backend_result *result)
+static void mark_replayed(struct request *request, const struct backend_result *result)
 {
     if (result->published.replayed)
         request_header(request, "idempotent-replayed", slice_text("true"));
 }
 
-void publish_write_ids(struct json_writer *json,
-                       const struct id_spaces *id_spaces, uint64_t id)
+void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces, uint64_t id)
 {
     char public_id[PUBLIC_ID_SIZE];
     public_id_format(public_id, id_space_of(id_spaces, id), id);
@@ -25,8 +23,7 @@ void publish_write_ids(struct json_writer *json,
     json_member_text(json, "public_id", slice_of(public_id, PUBLIC_ID_LENGTH));
 }
 
-static void on_published(struct request *request,
-                         const struct backend_result *result)
+static void on_published(struct request *request, const struct backend_result *result)
 {
     mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
@@ -35,8 +32,7 @@ static void on_published(struct request *request,
     request_data_send(request, &json, 201);
 }
 
-static void on_published_bulk(struct request *request,
-                              const struct backend_result *result)
+static void on_published_bulk(struct request *request, const struct backend_result *result)
 {
     mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
@@ -50,8 +46,7 @@ static void on_published_bulk(struct request *request,
 }
 
 /* The original's answer has nothing but the id. */
-static void on_scheduled(struct request *request,
-                         const struct backend_result *result)
+static void on_scheduled(struct request *request, const struct backend_result *result)
 {
     mark_replayed(request, result);
     struct json_writer json = json_writer_of(&request->answer);
@@ -65,8 +60,7 @@ struct slice publish_trace(struct request *request)
 {
     struct slice value;
     char text[TRACE_PARENT_LENGTH + 1];
-    if (!request_find_header(request, "traceparent", &value) ||
-        !trace_parent_read(value, text))
+    if (!request_find_header(request, "traceparent", &value) || !trace_parent_read(value, text))
         return slice_of(NULL, 0);
     return arena_copy(&request->arena, slice_of(text, TRACE_PARENT_LENGTH));
 }
@@ -78,15 +72,13 @@ static void publish_one(struct request *request, enum body_schedule schedule,
     struct problem problem = {0};
     struct message message;
     struct backend_publish publish;
-    request_body_message(request->body, schedule, request_limits(request),
-                         &request->arena, request_scratch(request), &problem,
-                         &message, &publish);
+    request_body_message(request->body, schedule, request_limits(request), &request->arena,
+                         request_scratch(request), &problem, &message, &publish);
     identity_check_topic(request, publish.topic, &problem);
     publish.idempotency = idempotency_key_read(request, route, &problem);
     publish.traceparent = publish_trace(request);
     if (!request_failed(request, &problem))
-        backend->publish(backend->context, request_wait(request, finish),
-                         &publish);
+        backend->publish(backend->context, request_wait(request, finish), &publish);
 }
 
 void message_publish(struct request *request)
@@ -100,8 +92,7 @@ void message_schedule(struct request *request)
 }
 
 /* A bulk request whose topic is unknown has the original's status. */
-static void on_bulk_failed(struct request *request,
-                           const struct backend_result *result)
+static void on_bulk_failed(struct request *request, const struct backend_result *result)
 {
     struct problem problem = {0};
     request_problem(request, result, &problem);
@@ -118,8 +109,7 @@ void message_publish_bulk(struct request *request)
     request_body_bulk(request->body, request_limits(request), &request->arena,
                       request_scratch(request), &problem, &publish);
     identity_check_topic(request, publish.topic, &problem);
-    publish.idempotency =
-        idempotency_key_read(request, IDEMPOTENT_BULK, &problem);
+    publish.idempotency = idempotency_key_read(request, IDEMPOTENT_BULK, &problem);
     publish.traceparent = publish_trace(request);
     if (request_failed(request, &problem))
         return;

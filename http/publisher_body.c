@@ -16,8 +16,7 @@ static void read_type(struct body_fields *fields, enum publisher_type *ret_type)
         body_fields_expect(fields, "type", "http or pubsub");
 }
 
-static void add_conflict(const struct publisher_options *options,
-                         struct problem *problem)
+static void add_conflict(const struct publisher_options *options, struct problem *problem)
 {
     const char *text;
     const char *field = publisher_options_conflict(options, &text);
@@ -25,17 +24,13 @@ static void add_conflict(const struct publisher_options *options,
         problem_field(problem, field, text);
 }
 
-static const char *const names[] = {"topic", "type", "active", "from_now",
-                                    PUBLISHER_OPTION_NAMES};
-static_assert(sizeof names / sizeof *names - 1 <= BODY_FIELDS_MAX,
-              "a body can hold all options");
-static_assert(sizeof(const char *[]){PUBLISHER_OPTION_NAMES} / sizeof *names -
-                      1 <=
+static const char *const names[] = {"topic", "type", "active", "from_now", PUBLISHER_OPTION_NAMES};
+static_assert(sizeof names / sizeof *names - 1 <= BODY_FIELDS_MAX, "a body can hold all options");
+static_assert(sizeof(const char *[]){PUBLISHER_OPTION_NAMES} / sizeof *names - 1 <=
                   8 * sizeof((struct backend_publisher_change *)NULL)->given,
               "each option has a bit");
 
-void request_body_publisher(struct slice body, struct arena *arena,
-                            struct problem *problem,
+void request_body_publisher(struct slice body, struct arena *arena, struct problem *problem,
                             struct backend_publisher_create *ret_create)
 {
     struct body_fields fields;
@@ -49,14 +44,12 @@ void request_body_publisher(struct slice body, struct arena *arena,
         problem_field(problem, "target", PROBLEM_BLANK);
     read_type(&fields, &ret_create->options.type);
     body_fields_boolean(&fields, "active", BODY_OPTIONAL, &ret_create->active);
-    body_fields_boolean(&fields, "from_now", BODY_OPTIONAL,
-                        &ret_create->from_now);
+    body_fields_boolean(&fields, "from_now", BODY_OPTIONAL, &ret_create->from_now);
     publisher_options_read(&fields, false, &ret_create->options);
     add_conflict(&ret_create->options, problem);
 }
 
-void request_body_publisher_change(struct slice body, struct arena *arena,
-                                   struct problem *problem,
+void request_body_publisher_change(struct slice body, struct arena *arena, struct problem *problem,
                                    struct backend_publisher_change *ret_change)
 {
     struct body_fields fields;
@@ -67,30 +60,25 @@ void request_body_publisher_change(struct slice body, struct arena *arena,
     fields.digits = true; /* As when it is created. */
     body_fields_forbid(&fields, "topic", "cannot be changed");
     body_fields_forbid(&fields, "type", "cannot be changed");
-    body_fields_forbid(&fields, "from_now",
-                       "cannot be changed after the publisher was created");
+    body_fields_forbid(&fields, "from_now", "cannot be changed after the publisher was created");
     ret_change->gives_active =
         body_fields_value(&fields, "active") != NULL &&
-        body_fields_boolean(&fields, "active", BODY_REQUIRED,
-                            &ret_change->active);
-    ret_change->given =
-        publisher_options_read(&fields, true, &ret_change->options);
+        body_fields_boolean(&fields, "active", BODY_REQUIRED, &ret_change->active);
+    ret_change->given = publisher_options_read(&fields, true, &ret_change->options);
     add_conflict(&ret_change->options, problem);
 }
 
-void request_body_pause(struct slice body, struct arena *arena,
-                        struct problem *problem, struct slice *ret_reason)
+void request_body_pause(struct slice body, struct arena *arena, struct problem *problem,
+                        struct slice *ret_reason)
 {
     static const char *const known[] = {"reason", NULL};
     struct body_fields fields;
     *ret_reason = slice_of(NULL, 0);
     if (body_fields_scan_strict(&fields, body, known, arena, problem))
-        body_fields_text(&fields, "reason", BODY_OPTIONAL, BOUND_DESCRIPTION,
-                         ret_reason);
+        body_fields_text(&fields, "reason", BODY_OPTIONAL, BOUND_DESCRIPTION, ret_reason);
 }
 
-void request_body_none(struct slice body, struct arena *arena,
-                       struct problem *problem)
+void request_body_none(struct slice body, struct arena *arena, struct problem *problem)
 {
     static const char *const known[] = {NULL};
     struct body_fields fields;

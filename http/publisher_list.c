@@ -1,7 +1,7 @@
 /* Serves GET /api/publishers, with filters, order and totals.
  *
- * A cursor names the place where a page ended, so it stays valid while publishers are created
- * and deleted. It holds an id and, for any other order, the sort key. */
+ * A cursor names the place where a page ended, so it stays valid while publishers are created and
+ * deleted. It holds an id and, for any other order, the sort key. */
 #include "http/identity.h"
 #include "http/resources.h"
 
@@ -21,13 +21,11 @@ static void read_conditions(const struct query_string *query, uint32_t *ret_set,
     for (unsigned at = 0; query_string_next(query, "state", &at, &text);) {
         uint32_t i = 0;
         while (i <= PUBLISHER_THROTTLED &&
-               !slice_is(text,
-                         publisher_condition_text((enum publisher_condition)i)))
+               !slice_is(text, publisher_condition_text((enum publisher_condition)i)))
             i++;
         if (i > PUBLISHER_THROTTLED)
             problem_parameter(problem, "state",
-                              "is invalid: active, paused, throttled or "
-                              "circuit_open is expected");
+                              "is invalid: active, paused, throttled or circuit_open is expected");
         else
             *ret_set |= 1u << i;
     }
@@ -40,8 +38,8 @@ static const char *const orders[] = {
     [PUBLISHER_BY_DEAD] = "dead",
 };
 
-static void read_order(const struct query_string *query,
-                       enum publisher_order *ret_order, struct problem *problem)
+static void read_order(const struct query_string *query, enum publisher_order *ret_order,
+                       struct problem *problem)
 {
     struct slice text;
     uint32_t i = 0;
@@ -51,14 +49,12 @@ static void read_order(const struct query_string *query,
         i++;
     if (i > PUBLISHER_BY_DEAD)
         problem_parameter(problem, "sort",
-                          "is invalid: id, oldest_undelivered_at, backlog or "
-                          "dead is expected");
+                          "is invalid: id, oldest_undelivered_at, backlog or dead is expected");
     else
         *ret_order = (enum publisher_order)i;
 }
 
-static void read_rank_cursor(const struct query_string *query,
-                             struct publisher_cursor *place,
+static void read_rank_cursor(const struct query_string *query, struct publisher_cursor *place,
                              struct problem *problem)
 {
     struct slice text;
@@ -74,8 +70,8 @@ static void read_rank_cursor(const struct query_string *query,
     place->id = (uint32_t)id;
 }
 
-static void read_cursor(const struct query_string *query,
-                        struct publisher_query *list, struct problem *problem)
+static void read_cursor(const struct query_string *query, struct publisher_query *list,
+                        struct problem *problem)
 {
     uint64_t id;
     query_string_limit(query, &list->limit, problem);
@@ -99,8 +95,7 @@ static void read_list(struct request *request, struct publisher_query *list,
     }
     if (query_string_get(query, "q", &list->text) &&
         (list->text.length < 1 || list->text.length > BOUND_SEARCH_TEXT))
-        problem_parameter(problem, "q",
-                          "is invalid: 1 to 1024 bytes are expected");
+        problem_parameter(problem, "q", "is invalid: 1 to 1024 bytes are expected");
     read_conditions(query, &list->conditions, problem);
     read_order(query, &list->order, problem);
     read_cursor(query, list, problem);
@@ -112,15 +107,13 @@ static void write_cursor(struct json_writer *json, struct publisher_cursor next)
 {
     char text[RANK_CURSOR_SIZE];
     if (next.rank != 0)
-        snprintf(text, sizeof text, "a%016" PRIx64 "%016" PRIx64, next.rank,
-                 (uint64_t)next.id);
+        snprintf(text, sizeof text, "a%016" PRIx64 "%016" PRIx64, next.rank, (uint64_t)next.id);
     else
         cursor_format(text, 'p', next.id);
     json_member_string(json, "next_cursor", next.id != 0 ? text : NULL);
 }
 
-static void write_totals(struct json_writer *json,
-                         const struct publisher_totals *totals)
+static void write_totals(struct json_writer *json, const struct publisher_totals *totals)
 {
     json_write_name(json, "totals");
     json_write_begin(json, '{');
@@ -131,8 +124,7 @@ static void write_totals(struct json_writer *json,
     json_write_end(json, '}');
 }
 
-static void on_list(struct request *request,
-                    const struct backend_result *result)
+static void on_list(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
@@ -155,7 +147,6 @@ void publisher_list(struct request *request)
     struct publisher_query list;
     read_list(request, &list, &problem);
     if (!request_failed(request, &problem))
-        backend->publisher_list(backend->context,
-                                request_wait(request, on_list),
+        backend->publisher_list(backend->context, request_wait(request, on_list),
                                 request->consistency, &list);
 }

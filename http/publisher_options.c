@@ -11,30 +11,27 @@
 
 /* ---- Numbers and words ---- */
 
-static void read_boolean(struct body_fields *fields,
-                         const struct option_info *option, void *member)
+static void read_boolean(struct body_fields *fields, const struct option_info *option, void *member)
 {
     *(bool *)member = false;
     body_fields_boolean(fields, option->name, BODY_OPTIONAL, member);
 }
 
-static void write_boolean(struct json_writer *json,
-                          const struct option_info *option, const void *member)
+static void write_boolean(struct json_writer *json, const struct option_info *option,
+                          const void *member)
 {
     json_member_boolean(json, option->name, *(const bool *)member);
 }
 
-static void read_number(struct body_fields *fields,
-                        const struct option_info *option, void *member)
+static void read_number(struct body_fields *fields, const struct option_info *option, void *member)
 {
     uint32_t *number = member;
     *number = option->standard;
-    body_fields_integer(fields, option->name, option->lowest, option->highest,
-                        number);
+    body_fields_integer(fields, option->name, option->lowest, option->highest, number);
 }
 
-static void write_number(struct json_writer *json,
-                         const struct option_info *option, const void *member)
+static void write_number(struct json_writer *json, const struct option_info *option,
+                         const void *member)
 {
     uint32_t number = *(const uint32_t *)member;
     if (option->standard == 0)
@@ -43,16 +40,15 @@ static void write_number(struct json_writer *json,
         json_member_u64(json, option->name, number);
 }
 
-static void read_word(struct body_fields *fields,
-                      const struct option_info *option, void *member)
+static void read_word(struct body_fields *fields, const struct option_info *option, void *member)
 {
     uint32_t index = option->standard;
     body_fields_choice(fields, option->name, option->words, &index);
     memcpy(member, &index, sizeof index);
 }
 
-static void write_word(struct json_writer *json,
-                       const struct option_info *option, const void *member)
+static void write_word(struct json_writer *json, const struct option_info *option,
+                       const void *member)
 {
     uint32_t index;
     memcpy(&index, member, sizeof index);
@@ -61,27 +57,23 @@ static void write_word(struct json_writer *json,
 
 /* ---- Texts ---- */
 
-static void read_text(struct body_fields *fields,
-                      const struct option_info *option, void *member)
+static void read_text(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct slice *text = member;
     *text = slice_of(NULL, 0);
-    body_fields_text(fields, option->name, BODY_OPTIONAL, option->highest,
-                     text);
+    body_fields_text(fields, option->name, BODY_OPTIONAL, option->highest, text);
 }
 
-static void write_text(struct json_writer *json,
-                       const struct option_info *option, const void *member)
+static void write_text(struct json_writer *json, const struct option_info *option,
+                       const void *member)
 {
     const struct slice *text = member;
     bool masked = (option->traits & OPTION_SECRET) != 0 && text->length > 0;
-    json_member_text_or_null(json, option->name,
-                             masked ? slice_text(SECRET_MASK) : *text);
+    json_member_text_or_null(json, option->name, masked ? slice_text(SECRET_MASK) : *text);
 }
 
 /* Reports the field as "is invalid: " and the fault. */
-static void tell_invalid(struct body_fields *fields, const char *name,
-                         const char *fault)
+static void tell_invalid(struct body_fields *fields, const char *name, const char *fault)
 {
     char words[320];
     snprintf(words, sizeof words, PROBLEM_INVALID ": %s", fault);
@@ -93,20 +85,17 @@ static void tell_invalid(struct body_fields *fields, const char *name,
 static bool is_pubsub_name(struct slice text)
 {
     static const char prefix[] = "projects/";
-    return text.length >= sizeof prefix &&
-           memcmp(text.data, prefix, sizeof prefix - 1) == 0;
+    return text.length >= sizeof prefix && memcmp(text.data, prefix, sizeof prefix - 1) == 0;
 }
 
 /* Credentials in the URL become basic_auth. */
-static void read_target(struct body_fields *fields,
-                        const struct option_info *option, void *member)
+static void read_target(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct publisher_options *options =
         (struct publisher_options *)((char *)member - option->offset);
     struct slice text;
     struct target target;
-    if (!body_fields_text(fields, option->name, BODY_REQUIRED, option->highest,
-                          &text))
+    if (!body_fields_text(fields, option->name, BODY_REQUIRED, option->highest, &text))
         return;
     if (is_pubsub_name(text))
         options->type = PUBLISHER_PUBSUB;
@@ -124,8 +113,8 @@ static void read_target(struct body_fields *fields,
 }
 
 /* The target is read first. A blank value keeps the credentials of its URL. */
-static void read_basic_auth(struct body_fields *fields,
-                            const struct option_info *option, void *member)
+static void read_basic_auth(struct body_fields *fields, const struct option_info *option,
+                            void *member)
 {
     if (body_fields_filled(fields, option->name) != NULL)
         read_text(fields, option, member);
@@ -133,27 +122,24 @@ static void read_basic_auth(struct body_fields *fields,
 
 /* ---- Client certificates and OAuth ---- */
 
-static void read_certificate(struct body_fields *fields,
-                             const struct option_info *option, void *member)
+static void read_certificate(struct body_fields *fields, const struct option_info *option,
+                             void *member)
 {
     struct slice text = {0};
     read_text(fields, option, &text);
     const char *fault = text.length == 0
                             ? NULL
-                            : client_certificate_read(text, clock_wall_ms(),
-                                                      fields->arena, member);
+                            : client_certificate_read(text, clock_wall_ms(), fields->arena, member);
     if (fault != NULL)
         tell_invalid(fields, option->name, fault);
 }
 
-static void write_certificate(struct json_writer *json,
-                              const struct option_info *option,
+static void write_certificate(struct json_writer *json, const struct option_info *option,
                               const void *member)
 {
     struct client_certificate certificate;
     json_write_name(json, option->name);
-    if (!client_certificate_describe(*(const struct slice *)member,
-                                     &certificate)) {
+    if (!client_certificate_describe(*(const struct slice *)member, &certificate)) {
         json_write_null(json);
     } else {
         json_write_begin(json, '{');
@@ -164,19 +150,17 @@ static void write_certificate(struct json_writer *json,
     }
 }
 
-static void read_client_key(struct body_fields *fields,
-                            const struct option_info *option, void *member)
+static void read_client_key(struct body_fields *fields, const struct option_info *option,
+                            void *member)
 {
     struct slice text = {0};
     read_text(fields, option, &text);
-    const char *fault =
-        text.length == 0 ? NULL : client_key_read(text, fields->arena, member);
+    const char *fault = text.length == 0 ? NULL : client_key_read(text, fields->arena, member);
     if (fault != NULL)
         tell_invalid(fields, option->name, fault);
 }
 
-static void read_url(struct body_fields *fields,
-                     const struct option_info *option, void *member)
+static void read_url(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct slice text = {0};
     struct target url;
@@ -185,8 +169,7 @@ static void read_url(struct body_fields *fields,
         return;
     const char *fault = target_read(text, fields->arena, &url);
     if (fault == NULL && url.credentials.length > 0)
-        fault = "it holds credentials, which belong in oauth_client_id and "
-                "oauth_client_secret";
+        fault = "it holds credentials, which belong in oauth_client_id and oauth_client_secret";
     if (fault == NULL)
         *(struct slice *)member = url.url;
     else
@@ -195,16 +178,15 @@ static void read_url(struct body_fields *fields,
 
 /* ---- Filter and headers ---- */
 
-static void read_filter(struct body_fields *fields,
-                        const struct option_info *option, void *member)
+static void read_filter(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct slice *filter = member;
     *filter = slice_of(NULL, 0);
     body_fields_filter(fields, option->name, filter);
 }
 
-static void write_filter(struct json_writer *json,
-                         const struct option_info *option, const void *member)
+static void write_filter(struct json_writer *json, const struct option_info *option,
+                         const void *member)
 {
     const struct slice *filter = member;
     json_write_name(json, option->name);
@@ -216,8 +198,7 @@ static void write_filter(struct json_writer *json,
 
 /* Returns NULL, or what is wrong with the header. The backend checks its characters. */
 static const char *add_header(struct encoder *list, struct slice name,
-                              const struct json_value *value,
-                              struct arena *arena)
+                              const struct json_value *value, struct arena *arena)
 {
     struct slice text;
     if (value->kind != KIND_STRING || json_value_text(value, arena, &text) != 0)
@@ -233,8 +214,7 @@ static const char *add_header(struct encoder *list, struct slice name,
     return NULL;
 }
 
-static void read_headers(struct body_fields *fields,
-                         const struct option_info *option, void *member)
+static void read_headers(struct body_fields *fields, const struct option_info *option, void *member)
 {
     struct slice *headers = member;
     struct encoder list = {0};
@@ -254,8 +234,7 @@ static void read_headers(struct body_fields *fields,
         struct slice decoded = {0};
         const char *fault = PROBLEM_INVALID;
         if (count++ == BOUND_HEADERS) {
-            problem_field(fields->problem, option->name,
-                          "has more than 32 members");
+            problem_field(fields->problem, option->name, "has more than 32 members");
             break;
         }
         if (json_value_text(&name, fields->arena, &decoded) == 0)
@@ -267,15 +246,14 @@ static void read_headers(struct body_fields *fields,
     encoder_close(&list);
 }
 
-static void write_headers(struct json_writer *json,
-                          const struct option_info *option, const void *member)
+static void write_headers(struct json_writer *json, const struct option_info *option,
+                          const void *member)
 {
     struct slice list = *(const struct slice *)member;
     struct slice name, value;
     json_write_name(json, option->name);
     json_write_begin(json, '{');
-    while (text_list_next(&list, &name) == 0 &&
-           text_list_next(&list, &value) == 0) {
+    while (text_list_next(&list, &name) == 0 && text_list_next(&list, &value) == 0) {
         json_write_name_slice(json, name);
         json_write_text(json, slice_text(SECRET_MASK));
     }
@@ -286,10 +264,8 @@ static void write_headers(struct json_writer *json,
 
 static const struct {
     /* Reads a value that is in the body, blank or not. */
-    void (*read)(struct body_fields *fields, const struct option_info *option,
-                 void *member);
-    void (*write)(struct json_writer *json, const struct option_info *option,
-                  const void *member);
+    void (*read)(struct body_fields *fields, const struct option_info *option, void *member);
+    void (*write)(struct json_writer *json, const struct option_info *option, const void *member);
 } types[] = {
     [OPTION_BOOLEAN] = {read_boolean, write_boolean},
     [OPTION_CHOICE] = {read_word, write_word},
@@ -308,8 +284,7 @@ static const struct {
 static uint32_t bit_of(const struct option_info *option)
 {
     uint32_t bit = option->name != NULL;
-    for (const struct option_info *each = publisher_option_table.begin;
-         each < option; each++)
+    for (const struct option_info *each = publisher_option_table.begin; each < option; each++)
         bit <<= each->name != NULL;
     return bit;
 }
@@ -320,23 +295,21 @@ bool publisher_options_gives(uint32_t given, const struct option_info *option)
 }
 
 /* Returns whether a change sends back the mask that an answer had for this secret. */
-static bool is_mask(const struct option_info *option,
-                    const struct json_value *value)
+static bool is_mask(const struct option_info *option, const struct json_value *value)
 {
-    return (option->traits & OPTION_SECRET) != 0 &&
-           value->kind == KIND_STRING && json_value_is(value, SECRET_MASK);
+    return (option->traits & OPTION_SECRET) != 0 && value->kind == KIND_STRING &&
+           json_value_is(value, SECRET_MASK);
 }
 
-/* Returns whether the body gives the option without naming it: as credentials in the target, or
- * by removing the option that it is a part of. */
+/* Returns whether the body gives the option without naming it: as credentials in the target, or by
+ * removing the option that it is a part of. */
 static bool is_implied(const struct option_info *option, uint32_t given,
                        const struct publisher_options *options)
 {
     const struct option_info *owner = option_owner(option);
     if (option->type == OPTION_BASIC_AUTH)
         return option_is_set(option, options);
-    return owner != NULL && publisher_options_gives(given, owner) &&
-           !option_is_set(owner, options);
+    return owner != NULL && publisher_options_gives(given, owner) && !option_is_set(owner, options);
 }
 
 uint32_t publisher_options_read(struct body_fields *fields, bool change,
@@ -345,12 +318,10 @@ uint32_t publisher_options_read(struct body_fields *fields, bool change,
     uint32_t given = 0;
     OPTIONS_FOREACH (option, publisher_option_table) {
         const struct json_value *value =
-            option->name == NULL ? NULL
-                                 : body_fields_value(fields, option->name);
+            option->name == NULL ? NULL : body_fields_value(fields, option->name);
         bool named = value != NULL && !(change && is_mask(option, value));
         if (named)
-            types[option->type].read(fields, option,
-                                     option_member(option, options));
+            types[option->type].read(fields, option, option_member(option, options));
         if (named || is_implied(option, given, options))
             given |= bit_of(option);
     }
@@ -358,28 +329,24 @@ uint32_t publisher_options_read(struct body_fields *fields, bool change,
 }
 
 void publisher_options_merge(struct publisher_options *options,
-                             const struct publisher_options *from,
-                             uint32_t given)
+                             const struct publisher_options *from, uint32_t given)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
         if (publisher_options_gives(given, option))
-            memcpy(option_member(option, options), option_member(option, from),
-                   option->size);
+            memcpy(option_member(option, options), option_member(option, from), option->size);
 }
 
 /* Returns the first option that is only for publishers of type http. */
 static const char *http_option(const struct publisher_options *options)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
-        if ((option->traits & OPTION_HTTP_ONLY) != 0 &&
-            option_is_set(option, options))
+        if ((option->traits & OPTION_HTTP_ONLY) != 0 && option_is_set(option, options))
             return option->name;
     return NULL;
 }
 
-static const char *
-authorization_conflict(const struct publisher_options *options,
-                       const char **ret_text)
+static const char *authorization_conflict(const struct publisher_options *options,
+                                          const char **ret_text)
 {
     bool basic = options->basic_auth.length > 0;
     bool bearer = options->bearer_token.length > 0;
@@ -389,16 +356,13 @@ authorization_conflict(const struct publisher_options *options,
         return "bearer_token";
     }
     if (oauth && (basic || bearer)) {
-        *ret_text = basic ? "cannot stand beside basic_auth"
-                          : "cannot stand beside bearer_token";
+        *ret_text = basic ? "cannot stand beside basic_auth" : "cannot stand beside bearer_token";
         return "oauth_token_url";
     }
     if ((basic || bearer || oauth) &&
-        publisher_header_find(options->headers, slice_text("authorization"),
-                              NULL)) {
+        publisher_header_find(options->headers, slice_text("authorization"), NULL)) {
         *ret_text = oauth ? "holds an authorization beside oauth_token_url"
-                          : "holds an authorization beside basic_auth or "
-                            "bearer_token";
+                          : "holds an authorization beside basic_auth or bearer_token";
         return "headers";
     }
     return NULL;
@@ -407,8 +371,7 @@ authorization_conflict(const struct publisher_options *options,
 static bool is_plain(struct slice url)
 {
     static const char scheme[] = "http:";
-    return url.length >= sizeof scheme &&
-           memcmp(url.data, scheme, sizeof scheme - 1) == 0;
+    return url.length >= sizeof scheme && memcmp(url.data, scheme, sizeof scheme - 1) == 0;
 }
 
 const char *publisher_options_conflict(const struct publisher_options *options,
@@ -416,15 +379,14 @@ const char *publisher_options_conflict(const struct publisher_options *options,
 {
     bool certificate = options->client_certificate.length > 0;
     if (options->type == PUBLISHER_PUBSUB) {
-        *ret_text =
-            "is for publishers of type http: Pub/Sub has credentials of "
-            "the node (--pubsub-credentials)";
+        *ret_text = "is for publishers of type http: Pub/Sub has credentials of the node "
+                    "(--pubsub-credentials)";
         return http_option(options);
     }
     if (certificate && options->client_key.length > 0 &&
         !client_key_fits(options->client_key, options->client_certificate)) {
-        *ret_text = "does not belong to client_certificate, in which the own "
-                    "certificate stands before its chain";
+        *ret_text = "does not belong to client_certificate, in which the own certificate stands "
+                    "before its chain";
         return "client_key";
     }
     if (certificate && is_plain(options->target)) {
@@ -434,44 +396,38 @@ const char *publisher_options_conflict(const struct publisher_options *options,
     return authorization_conflict(options, ret_text);
 }
 
-const char *publisher_options_gap(const struct publisher_options *options,
-                                  const char **ret_text)
+const char *publisher_options_gap(const struct publisher_options *options, const char **ret_text)
 {
     bool certificate = options->client_certificate.length > 0;
     if (certificate != (options->client_key.length > 0)) {
-        *ret_text = certificate ? "must be given with client_certificate"
-                                : "must be given with client_key";
+        *ret_text =
+            certificate ? "must be given with client_certificate" : "must be given with client_key";
         return certificate ? "client_key" : "client_certificate";
     }
     if (options->oauth_token_url.length > 0) {
         *ret_text = "must be given with oauth_token_url";
-        return options->oauth_client_id.length == 0 ? "oauth_client_id"
-               : options->oauth_client_secret.length == 0
-                   ? "oauth_client_secret"
-                   : NULL;
+        return options->oauth_client_id.length == 0       ? "oauth_client_id"
+               : options->oauth_client_secret.length == 0 ? "oauth_client_secret"
+                                                          : NULL;
     }
     *ret_text = "is missing beside other options of OAuth";
     OPTIONS_FOREACH (option, publisher_option_table) {
         const struct option_info *owner = option_owner(option);
-        if (owner != NULL && owner->type == OPTION_URL &&
-            option_is_set(option, options))
+        if (owner != NULL && owner->type == OPTION_URL && option_is_set(option, options))
             return owner->name;
     }
     return NULL;
 }
 
-void publisher_options_tell_gap(const struct publisher_options *options,
-                                struct problem *problem)
+void publisher_options_tell_gap(const struct publisher_options *options, struct problem *problem)
 {
     const char *text;
-    const char *field =
-        problem->status == 0 ? publisher_options_gap(options, &text) : NULL;
+    const char *field = problem->status == 0 ? publisher_options_gap(options, &text) : NULL;
     if (field != NULL)
         problem_field(problem, field, text);
 }
 
-void publisher_options_write(struct json_writer *json,
-                             const struct publisher_options *options,
+void publisher_options_write(struct json_writer *json, const struct publisher_options *options,
                              bool clear)
 {
     json_member_string(json, "type", publisher_type_text(options->type));

@@ -6,8 +6,7 @@
 #include "storage/model/feature_level.h"
 
 /* A secret is shown once, in the answer to the request that has set it. */
-static void send_one(struct request *request,
-                     const struct backend_result *result, int status,
+static void send_one(struct request *request, const struct backend_result *result, int status,
                      bool clear)
 {
     char tag[ENTITY_TAG_SIZE];
@@ -20,8 +19,7 @@ static void send_one(struct request *request,
     request_data_send(request, &json, status);
 }
 
-static void on_created(struct request *request,
-                       const struct backend_result *result)
+static void on_created(struct request *request, const struct backend_result *result)
 {
     send_one(request, result, 201, true);
 }
@@ -31,15 +29,13 @@ static void on_one(struct request *request, const struct backend_result *result)
     send_one(request, result, 200, false);
 }
 
-static void on_rotated(struct request *request,
-                       const struct backend_result *result)
+static void on_rotated(struct request *request, const struct backend_result *result)
 {
     send_one(request, result, 200, true);
 }
 
 /* Returns the fault's text, as a sentence that follows the field's name. */
-static const char *fault_text(struct request *request,
-                              const struct backend_fault *fault)
+static const char *fault_text(struct request *request, const struct backend_fault *fault)
 {
     if (!fault->forbidden)
         return fault->text;
@@ -52,16 +48,14 @@ static const char *fault_text(struct request *request,
 }
 
 /* Adds the faults that delivery finds to the errors of the body. */
-static void add_faults(struct request *request,
-                       const struct publisher_options *options,
+static void add_faults(struct request *request, const struct publisher_options *options,
                        struct problem *problem)
 {
     const struct backend *backend = request_backend(request);
     struct backend_fault faults[BACKEND_FAULTS_MAX];
     if (problem->status != 0 && problem->status != 400)
         return;
-    uint32_t count =
-        backend->publisher_faults(backend->context, options, faults);
+    uint32_t count = backend->publisher_faults(backend->context, options, faults);
     for (uint32_t i = 0; i < count; i++)
         problem_element(problem, faults[i].field, faults[i].element,
                         fault_text(request, &faults[i]));
@@ -78,8 +72,7 @@ void publisher_create(struct request *request)
     identity_check_topic(request, create.topic, &problem);
     add_faults(request, &create.options, &problem);
     if (!request_failed(request, &problem))
-        backend->publisher_create(backend->context,
-                                  request_wait(request, on_created), &create);
+        backend->publisher_create(backend->context, request_wait(request, on_created), &create);
 }
 
 void publisher_get(struct request *request)
@@ -100,21 +93,18 @@ void publisher_change(struct request *request)
     uint32_t id;
     if (!request_small_id(request, &id))
         return;
-    request_body_publisher_change(request->body, &request->arena, &problem,
-                                  &change);
+    request_body_publisher_change(request->body, &request->arena, &problem, &change);
     change.if_match = entity_tag_condition(request, &problem);
     add_faults(request, &change.options, &problem);
     if (request_failed(request, &problem))
         return;
     change.id = id;
     bool sets_secret = change.options.secret.length > 0;
-    backend->publisher_change(
-        backend->context,
-        request_wait(request, sets_secret ? on_rotated : on_one), &change);
+    backend->publisher_change(backend->context,
+                              request_wait(request, sets_secret ? on_rotated : on_one), &change);
 }
 
-static void on_deleted(struct request *request,
-                       const struct backend_result *result)
+static void on_deleted(struct request *request, const struct backend_result *result)
 {
     (void)result;
     request_send(request, 204, NULL);
@@ -132,14 +122,11 @@ void publisher_delete(struct request *request)
     bool given = query_string_get(&request->query, "if_settled", &text);
     bool if_settled = given && slice_is(text, "true");
     if (if_settled)
-        cluster_check_level(request, "if_settled", FEATURE_LEVEL_SETTLED,
-                            &problem);
+        cluster_check_level(request, "if_settled", FEATURE_LEVEL_SETTLED, &problem);
     else if (given && !slice_is(text, "false"))
-        problem_parameter(&problem, "if_settled",
-                          "is invalid: true or false is expected");
+        problem_parameter(&problem, "if_settled", "is invalid: true or false is expected");
     if (!request_failed(request, &problem))
-        backend->publisher_delete(backend->context,
-                                  request_wait(request, on_deleted), id,
+        backend->publisher_delete(backend->context, request_wait(request, on_deleted), id,
                                   if_settled, if_match);
 }
 
@@ -154,14 +141,12 @@ void publisher_pause(struct request *request)
     request_body_pause(request->body, &request->arena, &problem, &reason);
     struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
-        backend->publisher_pause(backend->context,
-                                 request_wait(request, on_one), id, true,
-                                 reason, if_match);
+        backend->publisher_pause(backend->context, request_wait(request, on_one), id, true, reason,
+                                 if_match);
 }
 
 /* Reads the id and If-Match of a request whose body has no fields. */
-static bool read_bare(struct request *request, uint32_t *ret_id,
-                      struct slice *ret_if_match)
+static bool read_bare(struct request *request, uint32_t *ret_id, struct slice *ret_if_match)
 {
     struct problem problem = {0};
     if (!request_small_id(request, ret_id))
@@ -177,8 +162,7 @@ void publisher_resume(struct request *request)
     struct slice if_match;
     uint32_t id;
     if (read_bare(request, &id, &if_match))
-        backend->publisher_pause(backend->context,
-                                 request_wait(request, on_one), id, false,
+        backend->publisher_pause(backend->context, request_wait(request, on_one), id, false,
                                  slice_of(NULL, 0), if_match);
 }
 
@@ -188,12 +172,11 @@ void publisher_rotate(struct request *request)
     struct slice if_match;
     uint32_t id;
     if (read_bare(request, &id, &if_match))
-        backend->publisher_rotate(
-            backend->context, request_wait(request, on_rotated), id, if_match);
+        backend->publisher_rotate(backend->context, request_wait(request, on_rotated), id,
+                                  if_match);
 }
 
-static void on_tested(struct request *request,
-                      const struct backend_result *result)
+static void on_tested(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
@@ -212,9 +195,7 @@ void publisher_test(struct request *request)
     uint32_t id;
     if (!request_small_id(request, &id))
         return;
-    request_body_test(request->body, request_limits(request), &request->arena,
-                      &problem, &message);
+    request_body_test(request->body, request_limits(request), &request->arena, &problem, &message);
     if (!request_failed(request, &problem))
-        backend->publisher_test(backend->context,
-                                request_wait(request, on_tested), id, &message);
+        backend->publisher_test(backend->context, request_wait(request, on_tested), id, &message);
 }

@@ -7,15 +7,12 @@
 
 /* ---- Headers ---- */
 
-bool publisher_header_find(struct slice headers, struct slice name,
-                           struct slice *ret_value)
+bool publisher_header_find(struct slice headers, struct slice name, struct slice *ret_value)
 {
     struct slice each, value;
-    while (text_list_next(&headers, &each) == 0 &&
-           text_list_next(&headers, &value) == 0) {
+    while (text_list_next(&headers, &each) == 0 && text_list_next(&headers, &value) == 0) {
         if (each.length != name.length ||
-            strncasecmp((const char *)each.data, (const char *)name.data,
-                        name.length) != 0)
+            strncasecmp((const char *)each.data, (const char *)name.data, name.length) != 0)
             continue;
         if (ret_value != NULL)
             *ret_value = value;
@@ -26,9 +23,8 @@ bool publisher_header_find(struct slice headers, struct slice name,
 
 static struct slice list_keep(struct encoder *list, struct arena *arena)
 {
-    struct slice kept = list->length == 0
-                            ? slice_of(NULL, 0)
-                            : arena_copy(arena, encoder_slice(list));
+    struct slice kept =
+        list->length == 0 ? slice_of(NULL, 0) : arena_copy(arena, encoder_slice(list));
     encoder_close(list);
     return kept;
 }
@@ -36,23 +32,20 @@ static struct slice list_keep(struct encoder *list, struct arena *arena)
 static bool has_mask(struct slice headers)
 {
     struct slice name, value;
-    while (text_list_next(&headers, &name) == 0 &&
-           text_list_next(&headers, &value) == 0)
+    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0)
         if (slice_is(value, SECRET_MASK))
             return true;
     return false;
 }
 
 /* Returns false if a mask stands for a header that is not stored. */
-static bool unmask(struct slice *headers, struct slice stored,
-                   struct arena *arena)
+static bool unmask(struct slice *headers, struct slice stored, struct arena *arena)
 {
     struct encoder list = {0};
     struct slice rest = *headers;
     struct slice name, value;
     bool known = true;
-    while (text_list_next(&rest, &name) == 0 &&
-           text_list_next(&rest, &value) == 0) {
+    while (text_list_next(&rest, &name) == 0 && text_list_next(&rest, &value) == 0) {
         if (slice_is(value, SECRET_MASK))
             known &= publisher_header_find(stored, name, &value);
         text_list_add(&list, name);
@@ -65,19 +58,16 @@ static bool unmask(struct slice *headers, struct slice stored,
 /* ---- New publishers ---- */
 
 static const char only_mask[] =
-    "has " SECRET_MASK ", which answers show in place of a secret, "
-    "but no such value is stored: give the value itself";
+    "has " SECRET_MASK
+    ", which answers show in place of a secret, but no such value is stored: give the value itself";
 
-void publisher_secrets_tell_mask(const struct publisher_options *options,
-                                 struct problem *problem)
+void publisher_secrets_tell_mask(const struct publisher_options *options, struct problem *problem)
 {
     if (has_mask(options->headers))
         problem_field(problem, "headers", only_mask);
     OPTIONS_FOREACH (option, publisher_option_table)
-        if ((option->traits & OPTION_SENT) != 0 &&
-            option->type == OPTION_TEXT &&
-            slice_is(*(const struct slice *)option_member(option, options),
-                     SECRET_MASK))
+        if ((option->traits & OPTION_SENT) != 0 && option->type == OPTION_TEXT &&
+            slice_is(*(const struct slice *)option_member(option, options), SECRET_MASK))
             problem_field(problem, option->name, only_mask);
 }
 
@@ -87,51 +77,43 @@ void publisher_secrets_tell_mask(const struct publisher_options *options,
 static bool same_origin(struct slice a, struct slice b)
 {
     struct endpoint one, other;
-    return slice_equal(a, b) ||
-           (endpoint_of_url(a, &one) && endpoint_of_url(b, &other) &&
-            endpoint_same_host(&one, &other) && one.port == other.port &&
-            endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
+    return slice_equal(a, b) || (endpoint_of_url(a, &one) && endpoint_of_url(b, &other) &&
+                                 endpoint_same_host(&one, &other) && one.port == other.port &&
+                                 endpoint_take_scheme(&a) == endpoint_take_scheme(&b));
 }
 
 static bool is_kept(const struct publisher_options *options, uint32_t given,
                     const struct option_info *option)
 {
-    return option_is_set(option, options) &&
-           !publisher_options_gives(given, option);
+    return option_is_set(option, options) && !publisher_options_gives(given, option);
 }
 
-/* Returns a stored credential that the target would get. With OAuth the target gets a
- * token that the client secret has bought. The signing secret and the client's key never
- * leave the node. */
-static const char *kept_credential(const struct publisher_options *options,
-                                   uint32_t given)
+/* Returns a stored credential that the target would get. With OAuth the target gets a token that
+ * the client secret has bought. The signing secret and the client's key never leave the node. */
+static const char *kept_credential(const struct publisher_options *options, uint32_t given)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
-        if ((option->traits & OPTION_SENT) != 0 &&
-            is_kept(options, given, option))
+        if ((option->traits & OPTION_SENT) != 0 && is_kept(options, given, option))
             return option->name;
-    if (is_kept(options, given, publisher_option_find("headers")) ||
-        has_mask(options->headers))
+    if (is_kept(options, given, publisher_option_find("headers")) || has_mask(options->headers))
         return "headers";
     return NULL;
 }
 
 const char *publisher_secrets_keep(struct publisher_options *options,
-                                   const struct publisher_options *stored,
-                                   uint32_t given, struct arena *arena,
-                                   const char **ret_text)
+                                   const struct publisher_options *stored, uint32_t given,
+                                   struct arena *arena, const char **ret_text)
 {
     const char *kept = kept_credential(options, given);
     if (kept != NULL && !same_origin(options->target, stored->target)) {
-        *ret_text = "must be given again, or removed with null, because the "
-                    "target gets "
-                    "another scheme, host or port";
+        *ret_text = "must be given again, or removed with null, because the target gets another "
+                    "scheme, host or port";
         return kept;
     }
     if (is_kept(options, given, publisher_option_find("oauth_client_secret")) &&
         !same_origin(options->oauth_token_url, stored->oauth_token_url)) {
-        *ret_text = "must be given again, because oauth_token_url gets another "
-                    "scheme, host or port";
+        *ret_text =
+            "must be given again, because oauth_token_url gets another scheme, host or port";
         return "oauth_client_secret";
     }
     *ret_text = only_mask;

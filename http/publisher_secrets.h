@@ -1,9 +1,8 @@
 /* publisher_secrets.h - rules that keep a publisher's credentials write-only.
  *
- * Answers show SECRET_MASK in place of a credential or a header's value. A change that
- * sends the mask back keeps what is stored. A change that sends credentials to another
- * server must give them again; otherwise anybody who may change the target could read
- * them there. Thread: any. */
+ * Answers show SECRET_MASK in place of a credential or a header's value. A change that sends the
+ * mask back keeps what is stored. A change that sends credentials to another server must give them
+ * again; otherwise anybody who may change the target could read them there. Thread: any. */
 #ifndef POSTOFFICE_HTTP_PUBLISHER_SECRETS_H
 #define POSTOFFICE_HTTP_PUBLISHER_SECRETS_H
 
@@ -12,20 +11,16 @@
 #include "storage/model/model.h"
 
 /* Finds a header by its name, in any case. `ret_value` may be NULL. */
-bool publisher_header_find(struct slice headers, struct slice name,
-                           struct slice *ret_value);
+bool publisher_header_find(struct slice headers, struct slice name, struct slice *ret_value);
 
 /* Reports a new publisher's credential that is only the mask, copied from an answer. */
-void publisher_secrets_tell_mask(const struct publisher_options *options,
-                                 struct problem *problem);
+void publisher_secrets_tell_mask(const struct publisher_options *options, struct problem *problem);
 
-/* Replaces the masks among the headers of `options` by the stored values, and checks
- * that no stored credential goes to another server. `options` is the result of a change,
- * `given` what its request has given. Returns NULL, or the wrong field and a static
- * text. */
+/* Replaces the masks among the headers of `options` by the stored values, and checks that no stored
+ * credential goes to another server. `options` is the result of a change, `given` what its request
+ * has given. Returns NULL, or the wrong field and a static text. */
 const char *publisher_secrets_keep(struct publisher_options *options,
-                                   const struct publisher_options *stored,
-                                   uint32_t given, struct arena *arena,
-                                   const char **ret_text);
+                                   const struct publisher_options *stored, uint32_t given,
+                                   struct arena *arena, const char **ret_text);
 
 #endif

@@ -12,8 +12,7 @@ struct state_reason {
     struct slice reason;
     uint64_t since_ms;
     uint64_t next_ms;
-    const struct attempt
-        *cause; /* It is written after the reason, and may be NULL. */
+    const struct attempt *cause; /* It is written after the reason, and may be NULL. */
 };
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -28,31 +27,28 @@ static uint64_t active_since(const struct publisher_view *view)
 }
 
 static struct state_reason throttled(const struct publisher_view *view,
-                                     const struct publisher_activity *activity,
-                                     uint64_t now_ms)
+                                     const struct publisher_activity *activity, uint64_t now_ms)
 {
     if (view->throttled_until_ms > now_ms)
-        return (struct state_reason){
-            .reason = slice_text("the target said Retry-After: "),
-            .since_ms = view->counts.last_error_ms,
-            .next_ms = view->throttled_until_ms,
-            .cause = &view->counts.last_error};
+        return (struct state_reason){.reason = slice_text("the target said Retry-After: "),
+                                     .since_ms = view->counts.last_error_ms,
+                                     .next_ms = view->throttled_until_ms,
+                                     .cause = &view->counts.last_error};
     return (struct state_reason){.reason = slice_text("rate_limit_per_second"),
                                  .since_ms = active_since(view),
                                  .next_ms = activity->limited_until_ms};
 }
 
-static enum publisher_condition
-condition_of(const struct publisher_view *view,
-             const struct publisher_activity *activity, uint64_t now_ms)
+static enum publisher_condition condition_of(const struct publisher_view *view,
+                                             const struct publisher_activity *activity,
+                                             uint64_t now_ms)
 {
-    return publisher_condition(view, activity->limited_until_ms > now_ms,
-                               now_ms);
+    return publisher_condition(view, activity->limited_until_ms > now_ms, now_ms);
 }
 
-static struct state_reason
-state_reason_of(const struct publisher_view *view,
-                const struct publisher_activity *activity, uint64_t now_ms)
+static struct state_reason state_reason_of(const struct publisher_view *view,
+                                           const struct publisher_activity *activity,
+                                           uint64_t now_ms)
 {
     switch (condition_of(view, activity, now_ms)) {
     case PUBLISHER_PAUSED:
@@ -67,28 +63,24 @@ state_reason_of(const struct publisher_view *view,
     case PUBLISHER_ACTIVE:
         break;
     }
-    return (struct state_reason){.since_ms = active_since(view),
-                                 .next_ms = view->first_due_ms};
+    return (struct state_reason){.since_ms = active_since(view), .next_ms = view->first_due_ms};
 }
 
 const char *publisher_state(const struct publisher_view *view,
-                            const struct publisher_activity *activity,
-                            uint64_t now_ms)
+                            const struct publisher_activity *activity, uint64_t now_ms)
 {
     return publisher_condition_text(condition_of(view, activity, now_ms));
 }
 
-static const struct publisher_activity *
-activity_of(const struct backend_result *result, uint32_t index)
+static const struct publisher_activity *activity_of(const struct backend_result *result,
+                                                    uint32_t index)
 {
     static const struct publisher_activity unknown = {.known = false};
-    return result->publishers.activities == NULL
-               ? &unknown
-               : &result->publishers.activities[index];
+    return result->publishers.activities == NULL ? &unknown : &result->publishers.activities[index];
 }
 
-void publisher_write_state(struct json_writer *json,
-                           const struct backend_result *result, uint32_t index)
+void publisher_write_state(struct json_writer *json, const struct backend_result *result,
+                           uint32_t index)
 {
     const struct publisher_view *view = &result->publishers.all[index];
     const struct publisher_activity *activity = activity_of(result, index);
@@ -107,8 +99,7 @@ void publisher_write_state(struct json_writer *json,
     encoder_close(&reason);
 }
 
-static void write_counts(struct json_writer *json,
-                         const struct publisher_counts *counts)
+static void write_counts(struct json_writer *json, const struct publisher_counts *counts)
 {
     json_member_u64(json, "backlog", counts->backlog);
     json_member_u64(json, "retrying", counts->retrying);
@@ -119,8 +110,7 @@ static void write_counts(struct json_writer *json,
     json_member_u64(json, "discarded", counts->discarded);
     json_member_u64(json, "delivered", counts->delivered);
     json_member_u64(json, "filtered", counts->filtered);
-    json_member_time(json, "oldest_undelivered_at",
-                     counts->oldest_undelivered_ms);
+    json_member_time(json, "oldest_undelivered_at", counts->oldest_undelivered_ms);
     json_member_time(json, "last_delivered_at", counts->last_delivered_ms);
     json_write_name(json, "last_error");
     if (counts->last_error_ms == 0)
@@ -132,15 +122,13 @@ static void write_counts(struct json_writer *json,
 void rate_write(struct json_writer *json, const char *name, double rate)
 {
     char text[48];
-    int length =
-        snprintf(text, sizeof text, "%.2f", isfinite(rate) ? rate : 0.0);
+    int length = snprintf(text, sizeof text, "%.2f", isfinite(rate) ? rate : 0.0);
     json_write_name(json, name);
     json_write_raw(json, slice_of(text, (size_t)length));
 }
 
 /* Only the leader's delivery knows these. */
-static void write_activity(struct json_writer *json,
-                           const struct publisher_activity *activity)
+static void write_activity(struct json_writer *json, const struct publisher_activity *activity)
 {
     if (!activity->known) {
         json_member_null(json, "in_flight");
@@ -158,8 +146,7 @@ static void write_activity(struct json_writer *json,
         rate_write(json, "latency_ms", activity->latency_ms);
 }
 
-void publisher_write(struct json_writer *json,
-                     const struct backend_result *result, uint32_t index,
+void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                      bool clear)
 {
     const struct publisher_view *view = &result->publishers.all[index];

@@ -15,8 +15,7 @@ static int hex_value(uint8_t byte)
 }
 
 /* A plus sign is decoded as `plus`. */
-static bool decode(struct slice text, uint8_t plus, struct arena *arena,
-                   struct slice *ret)
+static bool decode(struct slice text, uint8_t plus, struct arena *arena, struct slice *ret)
 {
     uint8_t *start = arena_take(arena, text.length + 1);
     uint8_t *to = start;
@@ -44,8 +43,7 @@ bool percent_decode(struct slice text, struct arena *arena, struct slice *ret)
     return decode(text, '+', arena, ret);
 }
 
-static bool name_is_known(struct slice name, const char *known,
-                          bool *ret_repeats)
+static bool name_is_known(struct slice name, const char *known, bool *ret_repeats)
 {
     while (known != NULL && *known != '\0') {
         size_t length = strcspn(known, ",");
@@ -53,25 +51,22 @@ static bool name_is_known(struct slice name, const char *known,
         size_t fixed = length - (last == '*' || last == '+');
         *ret_repeats = last == '+';
         if ((last != '*' && slice_equal(name, slice_of(known, fixed))) ||
-            (last == '*' && name.length > fixed &&
-             memcmp(name.data, known, fixed) == 0))
+            (last == '*' && name.length > fixed && memcmp(name.data, known, fixed) == 0))
             return true;
         known += length + (known[length] == ',');
     }
     return false;
 }
 
-/* Returns the name without the [] or [0] that axios, jQuery and PHP append for the values of
- * a list, if it is that of a repeatable parameter. */
-static struct slice without_brackets(struct slice name, const char *known,
-                                     struct arena *arena)
+/* Returns the name without the [] or [0] that axios, jQuery and PHP append for the values of a
+ * list, if it is that of a repeatable parameter. */
+static struct slice without_brackets(struct slice name, const char *known, struct arena *arena)
 {
     const char *text = (const char *)name.data;
     struct slice bare = slice_of(text, strcspn(text, "["));
     bool repeats = false;
     if (bare.length + 2 > name.length || text[name.length - 1] != ']' ||
-        strspn(text + bare.length + 1, "0123456789") !=
-            name.length - bare.length - 2 ||
+        strspn(text + bare.length + 1, "0123456789") != name.length - bare.length - 2 ||
         !name_is_known(bare, known, &repeats) || !repeats)
         return name;
     return arena_copy(arena, bare);
@@ -88,17 +83,15 @@ static struct slice next_pair(struct slice *text)
     return pair;
 }
 
-static void parse_pair(struct slice pair, const char *known,
-                       struct arena *arena, struct query_string *query,
-                       struct problem *problem)
+static void parse_pair(struct slice pair, const char *known, struct arena *arena,
+                       struct query_string *query, struct problem *problem)
 {
     const uint8_t *equals = memchr(pair.data, '=', pair.length);
     size_t length = equals == NULL ? pair.length : (size_t)(equals - pair.data);
     size_t skipped = length + (equals != NULL);
     struct slice name, value;
     if (!decode(slice_of(pair.data, length), ' ', arena, &name)) {
-        problem_set(problem, 400, "invalid",
-                    "The query holds a broken percent-encoding.");
+        problem_set(problem, 400, "invalid", "The query holds a broken percent-encoding.");
         return;
     }
     name = without_brackets(name, known, arena);
@@ -108,8 +101,7 @@ static void parse_pair(struct slice pair, const char *known,
     /* A name with a NUL would be taken for the part before the NUL. */
     if (strlen(text) != name.length || !name_is_known(name, known, &repeats))
         problem_parameter(problem, text, "is an unknown query parameter");
-    else if (!decode(slice_of(pair.data + skipped, pair.length - skipped), ' ',
-                     arena, &value))
+    else if (!decode(slice_of(pair.data + skipped, pair.length - skipped), ' ', arena, &value))
         problem_parameter(problem, text, PROBLEM_INVALID);
     else if (!repeats && query_string_get(query, text, &given))
         problem_parameter(problem, text, "is given twice");
@@ -121,9 +113,8 @@ static void parse_pair(struct slice pair, const char *known,
     }
 }
 
-void query_string_parse(struct slice text, const char *known,
-                        struct arena *arena, struct query_string *ret_query,
-                        struct problem *problem)
+void query_string_parse(struct slice text, const char *known, struct arena *arena,
+                        struct query_string *ret_query, struct problem *problem)
 {
     ret_query->count = 0;
     while (text.length > 0 && problem->error_count < PROBLEM_ERRORS_MAX) {
@@ -133,15 +124,14 @@ void query_string_parse(struct slice text, const char *known,
     }
 }
 
-bool query_string_get(const struct query_string *query, const char *name,
-                      struct slice *ret_value)
+bool query_string_get(const struct query_string *query, const char *name, struct slice *ret_value)
 {
     unsigned at = 0;
     return query_string_next(query, name, &at, ret_value);
 }
 
-bool query_string_next(const struct query_string *query, const char *name,
-                       unsigned *at, struct slice *ret_value)
+bool query_string_next(const struct query_string *query, const char *name, unsigned *at,
+                       struct slice *ret_value)
 {
     while (*at < query->count) {
         unsigned i = (*at)++;
@@ -174,14 +164,12 @@ bool cursor_number(struct slice *text, uint64_t *ret_number)
     return true;
 }
 
-static bool cursor_parse(struct slice text, char kind, uint64_t highest,
-                         uint64_t *ret_number)
+static bool cursor_parse(struct slice text, char kind, uint64_t highest, uint64_t *ret_number)
 {
     if (text.length < 1 || text.data[0] != (uint8_t)kind)
         return false;
     struct slice rest = slice_of(text.data + 1, text.length - 1);
-    return cursor_number(&rest, ret_number) && rest.length == 0 &&
-           *ret_number <= highest;
+    return cursor_number(&rest, ret_number) && rest.length == 0 && *ret_number <= highest;
 }
 
 static bool limit_parse(struct slice text, uint32_t *ret_limit)
@@ -200,13 +188,12 @@ static bool limit_parse(struct slice text, uint32_t *ret_limit)
     return true;
 }
 
-void query_string_count(const struct query_string *query, const char *name,
-                        uint32_t *count, struct problem *problem)
+void query_string_count(const struct query_string *query, const char *name, uint32_t *count,
+                        struct problem *problem)
 {
     struct slice value;
     if (query_string_get(query, name, &value) && !limit_parse(value, count))
-        problem_parameter(problem, name,
-                          "is invalid: an integer from 1 to 1000 is expected");
+        problem_parameter(problem, name, "is invalid: an integer from 1 to 1000 is expected");
 }
 
 void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
@@ -216,9 +203,8 @@ void query_string_limit(const struct query_string *query, uint32_t *ret_limit,
     query_string_count(query, "limit", ret_limit, problem);
 }
 
-void query_string_page(const struct query_string *query, char kind,
-                       uint64_t highest, uint64_t *ret_number,
-                       uint32_t *ret_limit, struct problem *problem)
+void query_string_page(const struct query_string *query, char kind, uint64_t highest,
+                       uint64_t *ret_number, uint32_t *ret_limit, struct problem *problem)
 {
     struct slice value;
     *ret_number = 0;
@@ -228,16 +214,15 @@ void query_string_page(const struct query_string *query, char kind,
         problem_parameter(problem, "cursor", PROBLEM_INVALID);
 }
 
-void query_string_time(const struct query_string *query, const char *name,
-                       uint64_t *ret_ms, struct problem *problem)
+void query_string_time(const struct query_string *query, const char *name, uint64_t *ret_ms,
+                       struct problem *problem)
 {
     struct slice text;
     if (!query_string_get(query, name, &text))
         return;
     if (!timestamp_parse(text, ret_ms))
         problem_parameter(problem, name,
-                          "is invalid: a time is expected, such as "
-                          "2026-01-31T09:00:00Z");
+                          "is invalid: a time is expected, such as 2026-01-31T09:00:00Z");
     else if (*ret_ms == 0)
         *ret_ms = 1;
 }

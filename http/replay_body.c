@@ -4,8 +4,8 @@
 
 #include <assert.h>
 
-void request_body_decision(struct slice body, struct arena *arena,
-                           struct problem *problem, uint32_t *ret_publisher)
+void request_body_decision(struct slice body, struct arena *arena, struct problem *problem,
+                           uint32_t *ret_publisher)
 {
     static const char *const names[] = {"publisher", NULL};
     struct body_fields fields;
@@ -21,39 +21,31 @@ void request_body_decision(struct slice body, struct arena *arena,
 }
 
 /* Reads a message's id or a time. */
-static void read_edge(struct body_fields *fields, const char *name,
-                      struct replay_edge *edge)
+static void read_edge(struct body_fields *fields, const char *name, struct replay_edge *edge)
 {
     const struct json_value *value = body_fields_filled(fields, name);
     if (value != NULL && value->kind == KIND_NUMBER)
-        body_fields_integer_u64(fields, name, 1, (UINT64_C(1) << 53) - 1,
-                                &edge->id);
+        body_fields_integer_u64(fields, name, 1, (UINT64_C(1) << 53) - 1, &edge->id);
     else
         edge->timed = body_fields_time(fields, name, BODY_OPTIONAL, &edge->ms);
 }
 
 /* Waiting messages are sent anyway, and settled ones cannot be discarded. */
-static void read_states(struct body_fields *fields,
-                        struct replay_request *request)
+static void read_states(struct body_fields *fields, struct replay_request *request)
 {
     static const char *const sent[] = {"ambiguous", "dead",     "discarded",
                                        "delivered", "filtered", NULL};
-    static const char *const discarded[] = {"pending", "retrying", "ambiguous",
-                                            "dead", NULL};
+    static const char *const discarded[] = {"pending", "retrying", "ambiguous", "dead", NULL};
     uint32_t set;
-    if (request->action == REPLAY_SEND &&
-        body_fields_choices(fields, "state", sent, &set))
+    if (request->action == REPLAY_SEND && body_fields_choices(fields, "state", sent, &set))
         request->states = set << DELIVERY_AMBIGUOUS;
-    if (request->action == REPLAY_DISCARD &&
-        body_fields_choices(fields, "state", discarded, &set))
+    if (request->action == REPLAY_DISCARD && body_fields_choices(fields, "state", discarded, &set))
         request->states = set << DELIVERY_PENDING;
 }
-static_assert(DELIVERY_DEAD == DELIVERY_PENDING + 3 &&
-                  DELIVERY_FILTERED == DELIVERY_AMBIGUOUS + 4,
+static_assert(DELIVERY_DEAD == DELIVERY_PENDING + 3 && DELIVERY_FILTERED == DELIVERY_AMBIGUOUS + 4,
               "the states follow each other");
 
-static void read_failure(struct body_fields *fields,
-                         struct failure_filter *failure)
+static void read_failure(struct body_fields *fields, struct failure_filter *failure)
 {
     struct slice text;
     uint32_t status = 0;
@@ -64,13 +56,11 @@ static void read_failure(struct body_fields *fields,
         failure->status = (uint16_t)status;
 }
 
-void request_body_replay(struct slice body, struct arena *arena,
-                         struct problem *problem,
+void request_body_replay(struct slice body, struct arena *arena, struct problem *problem,
                          struct backend_replay *ret_replay)
 {
-    static const char *const names[] = {"action", "from",    "to",  "state",
-                                        "class",  "status",  "key", "q",
-                                        "filter", "dry_run", NULL};
+    static const char *const names[] = {"action", "from", "to",     "state",   "class", "status",
+                                        "key",    "q",    "filter", "dry_run", NULL};
     static const char *const actions[] = {"send", "discard", NULL};
     struct replay_request *request = &ret_replay->request;
     struct body_fields fields;
@@ -85,9 +75,7 @@ void request_body_replay(struct slice body, struct arena *arena,
     read_states(&fields, request);
     read_failure(&fields, &request->failure);
     body_fields_text(&fields, "key", BODY_OPTIONAL, BOUND_KEY, &request->key);
-    body_fields_text(&fields, "q", BODY_OPTIONAL, BOUND_SEARCH_TEXT,
-                     &request->text);
+    body_fields_text(&fields, "q", BODY_OPTIONAL, BOUND_SEARCH_TEXT, &request->text);
     body_fields_filter(&fields, "filter", &ret_replay->filter);
-    body_fields_boolean(&fields, "dry_run", BODY_OPTIONAL,
-                        &ret_replay->dry_run);
+    body_fields_boolean(&fields, "dry_run", BODY_OPTIONAL, &ret_replay->dry_run);
 }

@@ -12,11 +12,9 @@
 
 /* ---- A request's life ---- */
 
-void request_begin(struct request *request, struct slice method,
-                   struct slice target)
+void request_begin(struct request *request, struct slice method, struct slice target)
 {
-    const uint8_t *mark =
-        target.length == 0 ? NULL : memchr(target.data, '?', target.length);
+    const uint8_t *mark = target.length == 0 ? NULL : memchr(target.data, '?', target.length);
     request->started_us = clock_us();
     request->method = method;
     request->head = slice_is(method, "HEAD");
@@ -25,8 +23,7 @@ void request_begin(struct request *request, struct slice method,
     if (mark == NULL)
         return;
     request->path.length = (size_t)(mark - target.data);
-    request->query_text =
-        slice_of(mark + 1, target.length - request->path.length - 1);
+    request->query_text = slice_of(mark + 1, target.length - request->path.length - 1);
 }
 
 void request_end_wait(struct request *request)
@@ -53,8 +50,7 @@ const struct body_limits *request_limits(const struct request *request)
     return &request->server->limits;
 }
 
-bool request_find_header(const struct request *request, const char *name,
-                         struct slice *ret_value)
+bool request_find_header(const struct request *request, const char *name, struct slice *ret_value)
 {
     int at = head_find(request->fields, request->field_count, name);
     if (at >= 0)
@@ -66,16 +62,14 @@ struct slice request_bare_type(const struct request *request)
 {
     struct slice type = request->content_type;
     size_t length = 0;
-    while (length < type.length && type.data[length] != ';' &&
-           type.data[length] != ' ')
+    while (length < type.length && type.data[length] != ';' && type.data[length] != ' ')
         length++;
     return slice_of(type.data, length);
 }
 
 bool request_type_is(const struct request *request, const char *type)
 {
-    return slice_equal_ignoring_case(request_bare_type(request),
-                                     slice_text(type));
+    return slice_equal_ignoring_case(request_bare_type(request), slice_text(type));
 }
 
 void request_write_server_metrics(struct request *request)
@@ -88,21 +82,18 @@ void request_write_server_metrics(struct request *request)
         "# HELP postoffice_http_connections Open client connections.\n"
         "# TYPE postoffice_http_connections gauge\n"
         "postoffice_http_connections %" PRIu32 "\n"
-        "# HELP postoffice_http_connections_limit Maximum number of client "
-        "connections.\n"
+        "# HELP postoffice_http_connections_limit Maximum number of client connections.\n"
         "# TYPE postoffice_http_connections_limit gauge\n"
         "postoffice_http_connections_limit %" PRIu32 "\n"
-        "# HELP postoffice_http_refused_total Clients refused because "
-        "all connections were taken.\n"
+        "# HELP postoffice_http_refused_total Clients refused because all connections were taken.\n"
         "# TYPE postoffice_http_refused_total counter\n"
         "postoffice_http_refused_total %" PRIu64 "\n"
-        "# HELP postoffice_http_certificate_expiry_timestamp_seconds When the "
-        "certificate for clients expires; 0: there is none.\n"
+        "# HELP postoffice_http_certificate_expiry_timestamp_seconds When the certificate for "
+        "clients expires; 0: there is none.\n"
         "# TYPE postoffice_http_certificate_expiry_timestamp_seconds gauge\n"
         "postoffice_http_certificate_expiry_timestamp_seconds %" PRIu64 "\n",
         server->threads == NULL ? 0 : threads_connection_count(server->threads),
-        server->options.connections_max, server->refused_count,
-        certificate_expires_s(server->tls));
+        server->options.connections_max, server->refused_count, certificate_expires_s(server->tls));
 }
 
 struct encoder *request_scratch(struct request *request)
@@ -124,8 +115,7 @@ static void keep_refusal(struct request *request, const struct problem *problem)
         encoder_bytes(&fields, slice_text(problem->errors[i].field));
     }
     request->refusal = problem->code;
-    request->refused_fields =
-        arena_copy(&request->arena, encoder_slice(&fields));
+    request->refused_fields = arena_copy(&request->arena, encoder_slice(&fields));
     encoder_close(&fields);
 }
 
@@ -144,8 +134,7 @@ static struct slice resource_of(const struct route *route)
 
 /* Returns the detail of a 404, which repeats the path's name or id. So a caller cannot tell a
  * missing object from one that its token may not see. A detail about something else stays. */
-static const char *not_found_detail(struct request *request,
-                                    const struct problem *problem)
+static const char *not_found_detail(struct request *request, const struct problem *problem)
 {
     struct slice name = request->parameter;
     const char *detail = problem->detail;
@@ -154,17 +143,14 @@ static const char *not_found_detail(struct request *request,
     struct slice resource = resource_of(request->route);
     if (resource.length == 0)
         return detail;
-    bool plain =
-        detail == NULL || strcmp(detail, error_text(ERR_NOT_FOUND)) == 0;
-    if (!plain &&
-        strncmp(detail, (const char *)resource.data, resource.length) != 0)
+    bool plain = detail == NULL || strcmp(detail, error_text(ERR_NOT_FOUND)) == 0;
+    if (!plain && strncmp(detail, (const char *)resource.data, resource.length) != 0)
         return detail;
     if (name.length > PROBLEM_NAME_MAX)
         name.length = PROBLEM_NAME_MAX;
     struct encoder words = {0};
-    encoder_print(&words, "%.*s %.*s: %s", (int)resource.length,
-                  (const char *)resource.data, (int)name.length,
-                  (const char *)name.data, error_text(ERR_NOT_FOUND));
+    encoder_print(&words, "%.*s %.*s: %s", (int)resource.length, (const char *)resource.data,
+                  (int)name.length, (const char *)name.data, error_text(ERR_NOT_FOUND));
     struct slice kept = arena_copy(&request->arena, encoder_slice(&words));
     encoder_close(&words);
     return (const char *)kept.data;
@@ -189,27 +175,24 @@ static bool only_reads(const struct request *request)
 }
 
 /* Logs each name once a minute: a client repeats its mistake with each message. */
-static void log_ignored(struct request *request,
-                        const struct problem_warnings *warnings)
+static void log_ignored(struct request *request, const struct problem_warnings *warnings)
 {
     static const struct log_rate rate = {.lines = 1, .window_ms = 60000};
     for (unsigned i = 0; i < warnings->count; i++) {
         const char *field = (const char *)warnings->fields[i].data;
         const char *similar = warnings->similar[i];
         uint64_t silenced;
-        if (log_throttle_allows(&request->server->ignored_fields, &rate,
-                                log_throttle_key(field), clock_ms(), &silenced))
+        if (log_throttle_allows(&request->server->ignored_fields, &rate, log_throttle_key(field),
+                                clock_ms(), &silenced))
             LOG_WARN("http", "a request has a field that is not known: ignored",
-                     FIELD_SLICE("request_id", request->id),
-                     FIELD_SLICE("path", request->path),
+                     FIELD_SLICE("request_id", request->id), FIELD_SLICE("path", request->path),
                      FIELD_TEXT("field", field),
                      FIELD_TEXT("similar", similar == NULL ? "" : similar),
                      FIELD_U64("not_logged_before", silenced));
     }
 }
 
-static void keep_warnings(struct request *request,
-                          const struct problem_warnings *warnings)
+static void keep_warnings(struct request *request, const struct problem_warnings *warnings)
 {
     struct problem_warnings *kept = arena_take(&request->arena, sizeof *kept);
     *kept = *warnings;
@@ -226,23 +209,19 @@ bool request_failed(struct request *request, const struct problem *problem)
     return problem->status != 0;
 }
 
-void request_problem(const struct request *request,
-                     const struct backend_result *result,
+void request_problem(const struct request *request, const struct backend_result *result,
                      struct problem *problem)
 {
-    if (request->keyed && result->code == ERR_CONFLICT &&
-        result->detail == NULL)
+    if (request->keyed && result->code == ERR_CONFLICT && result->detail == NULL)
         problem_set(problem, 422, "idempotency_key_reused",
-                    "This Idempotency-Key came with another body less than 24 "
-                    "hours ago.");
+                    "This Idempotency-Key came with another body less than 24 hours ago.");
     problem_from_code(problem, result->code, result->field, result->detail);
     /* A GET has no body, so the error is in its query. */
     if (only_reads(request) && problem->error_count > 0)
         problem->errors[0].place = PROBLEM_IN_QUERY;
 }
 
-void request_fail_result(struct request *request,
-                         const struct backend_result *result)
+void request_fail_result(struct request *request, const struct backend_result *result)
 {
     struct problem problem = {0};
     request_problem(request, result, &problem);
@@ -260,8 +239,7 @@ bool request_needs_leader(const struct request *request)
 uint64_t request_wait(struct request *request, request_finish finish)
 {
     const struct backend *backend = request_backend(request);
-    const struct author author = {.who = request->caller.name,
-                                  .request_id = request->id};
+    const struct author author = {.who = request->caller.name, .request_id = request->id};
     if (backend->asked_by != NULL)
         backend->asked_by(backend->context, &author);
     request->finish = finish;
@@ -273,22 +251,18 @@ uint64_t request_wait(struct request *request, request_finish finish)
 }
 
 /* Local answers, also 404, carry the applied index. */
-static void add_applied_index(struct request *request,
-                              const struct backend_result *result)
+static void add_applied_index(struct request *request, const struct backend_result *result)
 {
     if (request->consistency == BACKEND_LOCAL &&
         (result->code == 0 || result->code == ERR_NOT_FOUND))
-        request_header_number(request, "postoffice-applied-index",
-                              result->applied_index);
+        request_header_number(request, "postoffice-applied-index", result->applied_index);
 }
 
 /* A read has no unknown outcome, because it can be repeated. */
-static int code_of(const struct request *request,
-                   const struct backend_result *result)
+static int code_of(const struct request *request, const struct backend_result *result)
 {
-    return result->code == ERR_UNKNOWN_OUTCOME && only_reads(request)
-               ? ERR_UNAVAILABLE
-               : result->code;
+    return result->code == ERR_UNKNOWN_OUTCOME && only_reads(request) ? ERR_UNAVAILABLE
+                                                                      : result->code;
 }
 
 bool request_finish_with(struct request *request, struct backend_result *result)
@@ -308,7 +282,7 @@ void request_give_up(struct request *request)
     /* A request that waits for a leader was certainly not carried out. */
     bool undone = only_reads(request) || request->finish == NULL;
     request_end_wait(request);
-    problem_from_code(&problem, undone ? ERR_UNAVAILABLE : ERR_UNKNOWN_OUTCOME,
-                      NULL, "This node stopped before it could answer.");
+    problem_from_code(&problem, undone ? ERR_UNAVAILABLE : ERR_UNKNOWN_OUTCOME, NULL,
+                      "This node stopped before it could answer.");
     request_fail(request, &problem);
 }

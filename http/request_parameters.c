@@ -41,8 +41,8 @@ bool request_small_id(struct request *request, uint32_t *ret_id)
     return false;
 }
 
-bool request_query_id(const struct request *request, const char *name,
-                      uint32_t *ret_id, struct problem *problem)
+bool request_query_id(const struct request *request, const char *name, uint32_t *ret_id,
+                      struct problem *problem)
 {
     struct slice text;
     uint64_t id;
@@ -55,14 +55,12 @@ bool request_query_id(const struct request *request, const char *name,
     return true;
 }
 
-bool request_page(struct request *request, char kind,
-                  struct backend_page *ret_page)
+bool request_page(struct request *request, char kind, struct backend_page *ret_page)
 {
     struct problem problem = {0};
     uint64_t after = 0;
     uint32_t limit = 0;
-    query_string_page(&request->query, kind, UINT32_MAX, &after, &limit,
-                      &problem);
+    query_string_page(&request->query, kind, UINT32_MAX, &after, &limit, &problem);
     ret_page->after_id = (uint32_t)after;
     ret_page->limit = limit + 1;
     ret_page->reach = request->caller.topics;
@@ -77,8 +75,7 @@ uint32_t request_page_count(const struct request *request, uint32_t found)
     return found > limit ? limit : found;
 }
 
-void request_page_end(struct request *request, struct json_writer *json,
-                      char kind, uint64_t next)
+void request_page_end(struct request *request, struct json_writer *json, char kind, uint64_t next)
 {
     char cursor[CURSOR_SIZE];
     cursor_format(cursor, kind, next);

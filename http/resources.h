@@ -59,8 +59,8 @@ void audit_list(struct request *request);
 void cluster_get(struct request *request);
 void cluster_definitions(struct request *request);
 /* Refuses a parameter of feature level 4 as older nodes do, until the cluster has it. */
-void cluster_check_level(struct request *request, const char *parameter,
-                         uint32_t level, struct problem *problem);
+void cluster_check_level(struct request *request, const char *parameter, uint32_t level,
+                         struct problem *problem);
 void cluster_hand_over(struct request *request);
 void cluster_member_add(struct request *request);
 void cluster_member_remove(struct request *request);
@@ -105,35 +105,31 @@ void token_topics_write(struct json_writer *json, struct slice topics);
 /* Writes a member with two decimals (publisher_write.c). */
 void rate_write(struct json_writer *json, const char *name, double rate);
 /* Writes the members of a publisher; with `clear`, also its secret. */
-void publisher_write(struct json_writer *json,
-                     const struct backend_result *result, uint32_t index,
+void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                      bool clear);
 /* Writes only those members that say whether it delivers, and otherwise why not and for how
  * long. */
-void publisher_write_state(struct json_writer *json,
-                           const struct backend_result *result, uint32_t index);
+void publisher_write_state(struct json_writer *json, const struct backend_result *result,
+                           uint32_t index);
 const char *publisher_state(const struct publisher_view *view,
-                            const struct publisher_activity *activity,
-                            uint64_t now_ms);
+                            const struct publisher_activity *activity, uint64_t now_ms);
 /* Writes the members `id` and `public_id` (publish_resource.c). */
-void publish_write_ids(struct json_writer *json,
-                       const struct id_spaces *id_spaces, uint64_t id);
+void publish_write_ids(struct json_writer *json, const struct id_spaces *id_spaces, uint64_t id);
 /* Returns the request's valid traceparent, or an empty text. */
 struct slice publish_trace(struct request *request);
 /* Writes one of the result's explanations as an object (explanation_write.c). */
-void explanation_write(struct json_writer *json,
-                       const struct backend_result *result, uint32_t index);
+void explanation_write(struct json_writer *json, const struct backend_result *result,
+                       uint32_t index);
 /* message_write() writes one of the result's messages as an object, in one of these forms. */
 enum message_depth {
-    MESSAGE_WHOLE, /* It has the payload, and the history and explanation of each delivery. */
+    MESSAGE_WHOLE,  /* It has the payload, and the history and explanation of each delivery. */
     MESSAGE_LISTED, /* It has a preview, and deliveries without history and explanation. */
 };
-void message_write(struct json_writer *json,
-                   const struct backend_result *result, uint32_t index,
+void message_write(struct json_writer *json, const struct backend_result *result, uint32_t index,
                    enum message_depth depth, enum role reader);
 
-/* Reads the path's parameter as a message's id, or as a public id of this cluster. Returns false
- * if the request has been answered. */
+/* Reads the path's parameter as a message's id, or as a public id of this cluster. Returns false if
+ * the request has been answered. */
 bool message_id_parameter(struct request *request, uint64_t *ret_id);
 
 #endif

@@ -4,8 +4,7 @@
 
 bool route_is_page(const struct route *route)
 {
-    return route->parameters != NULL &&
-           strcmp(route->parameters, ROUTE_OF_PAGE) == 0;
+    return route->parameters != NULL && strcmp(route->parameters, ROUTE_OF_PAGE) == 0;
 }
 
 /* Removes the next segment from the path, and returns an empty text at the end. It skips empty
@@ -24,8 +23,7 @@ static struct slice next_segment(struct slice *path)
 }
 
 /* Returns whether the pattern matches the path, and finds the parameter's segment. */
-static bool pattern_fits(const char *pattern, struct slice path,
-                         struct slice *ret_parameter)
+static bool pattern_fits(const char *pattern, struct slice path, struct slice *ret_parameter)
 {
     struct slice rest = slice_text(pattern);
     *ret_parameter = slice_of(NULL, 0);
@@ -56,10 +54,8 @@ static void allow_add(struct router_match *match, const char *method)
 }
 
 /* Finds the route with this method among those of one pattern. */
-static enum router_verdict choose_method(const struct route *routes,
-                                         const char *pattern,
-                                         struct slice method,
-                                         struct router_match *match)
+static enum router_verdict choose_method(const struct route *routes, const char *pattern,
+                                         struct slice method, struct router_match *match)
 {
     match->head = slice_is(method, "HEAD");
     struct slice wanted = match->head ? slice_text("GET") : method;
@@ -78,12 +74,11 @@ static enum router_verdict choose_method(const struct route *routes,
     return ROUTER_METHOD;
 }
 
-enum router_verdict router_find(const struct route *routes, struct slice method,
-                                struct slice path,
+enum router_verdict router_find(const struct route *routes, struct slice method, struct slice path,
                                 struct router_match *ret_match)
 {
-    /* The authority of an absolute URL (RFC 9112, section 3.2.2) is ignored, because there is
-     * only one host. */
+    /* The authority of an absolute URL (RFC 9112, section 3.2.2) is ignored, because there is only
+     * one host. */
     if (endpoint_take_scheme(&path) != 0) {
         size_t authority = endpoint_authority_length(path);
         path = slice_of(path.data + authority, path.length - authority);

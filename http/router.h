@@ -1,8 +1,8 @@
 /* router.h - finds the route of a method and a path.
  *
- * In a pattern, a segment `{...}` matches any one segment. The first matching pattern of the
- * table wins, so literal paths come before patterns with parameters. GET also serves HEAD, and
- * extra slashes are ignored. No I/O. Thread: any. */
+ * In a pattern, a segment `{...}` matches any one segment. The first matching pattern of the table
+ * wins, so literal paths come before patterns with parameters. GET also serves HEAD, and extra
+ * slashes are ignored. No I/O. Thread: any. */
 #ifndef POSTOFFICE_HTTP_ROUTER_H
 #define POSTOFFICE_HTTP_ROUTER_H
 
@@ -23,7 +23,7 @@ enum route_right {
 
 /* This says how a route is checked for a caller that is limited to topics. */
 enum route_scope {
-    SCOPE_CLUSTER, /* The route is about all topics, so such a caller is refused. */
+    SCOPE_CLUSTER,   /* The route is about all topics, so such a caller is refused. */
     SCOPE_TOPIC,     /* The path names the topic. */
     SCOPE_PUBLISHER, /* The path names something that belongs to one topic. */
     SCOPE_MESSAGE,
@@ -39,8 +39,8 @@ struct route {
     const char *method;
     const char *pattern;
     void (*handle)(struct request *request);
-    /* The route knows these query parameters, separated by commas. With ROUTE_OF_PAGE it is a
-     * page of the web admin, whose script reads the query. */
+    /* The route knows these query parameters, separated by commas. With ROUTE_OF_PAGE it is a page
+     * of the web admin, whose script reads the query. */
     const char *parameters;
     bool json;   /* It reads a JSON body. */
     bool leader; /* Only the leader can answer it. */
@@ -55,14 +55,12 @@ enum router_verdict { ROUTER_FOUND, ROUTER_METHOD, ROUTER_NONE };
 struct router_match {
     const struct route *route; /* It is set if a route was found. */
     struct slice parameter;    /* It is the path's parameter, or empty. */
-    bool head; /* The method is HEAD, which the GET route serves. */
-    char allow
-        [64]; /* It lists the allowed methods if the method does not match. */
+    bool head;                 /* The method is HEAD, which the GET route serves. */
+    char allow[64];            /* It lists the allowed methods if the method does not match. */
 };
 
 /* `routes` ends with a NULL method. */
-enum router_verdict router_find(const struct route *routes, struct slice method,
-                                struct slice path,
+enum router_verdict router_find(const struct route *routes, struct slice method, struct slice path,
                                 struct router_match *ret_match);
 
 #endif

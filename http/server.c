@@ -25,12 +25,11 @@ enum {
     REFUSED_LOG_MS = 10000, /* Refused clients are logged at most this often. */
     /* Answers that clients have not read yet may take so much memory. */
     ANSWERS_BYTES_MAX = 512 * 1024 * 1024,
-    DEFAULT_THREADS_MAX =
-        4, /* So many threads bring more requests than the loop can handle. */
+    DEFAULT_THREADS_MAX = 4, /* So many threads bring more requests than the loop can handle. */
 };
 
-/* A node that was removed waits for no leader. It ends the connection, so that the client
- * tries another node. */
+/* A node that was removed waits for no leader. It ends the connection, so that the client tries
+ * another node. */
 static bool refuse_if_removed(struct request *request)
 {
     const struct backend *backend = request_backend(request);
@@ -39,9 +38,8 @@ static bool refuse_if_removed(struct request *request)
     backend->status(backend->context, &status);
     if (!status.removed)
         return false;
-    problem_from_code(
-        &problem, ERR_UNAVAILABLE, NULL,
-        "This node was removed from the cluster: ask another one.");
+    problem_from_code(&problem, ERR_UNAVAILABLE, NULL,
+                      "This node was removed from the cluster: ask another one.");
     problem.close = true;
     request_fail(request, &problem);
     return true;
@@ -54,11 +52,9 @@ void http_server_done(void *context, const struct backend_result *given)
     struct backend_result result = *given;
     if (request == NULL || request_finish_with(request, &result))
         return;
-    if (result.code == ERR_UNAVAILABLE &&
-        (refuse_if_removed(request) || park_request(request)))
+    if (result.code == ERR_UNAVAILABLE && (refuse_if_removed(request) || park_request(request)))
         return;
-    (request->fail != NULL ? request->fail : request_fail_result)(request,
-                                                                  &result);
+    (request->fail != NULL ? request->fail : request_fail_result)(request, &result);
 }
 
 /* ---- Clients ---- */
@@ -66,13 +62,11 @@ void http_server_done(void *context, const struct backend_result *given)
 static void log_refused(struct http_server *server, uint64_t now_ms)
 {
     if (server->refused_count == server->refused_logged ||
-        (server->refused_logged > 0 &&
-         now_ms - server->refused_logged_ms < REFUSED_LOG_MS))
+        (server->refused_logged > 0 && now_ms - server->refused_logged_ms < REFUSED_LOG_MS))
         return;
-    LOG_WARN(
-        "http", "clients were refused: all connections are taken",
-        FIELD_U64("refused", server->refused_count - server->refused_logged),
-        FIELD_U64("connections_max", server->options.connections_max));
+    LOG_WARN("http", "clients were refused: all connections are taken",
+             FIELD_U64("refused", server->refused_count - server->refused_logged),
+             FIELD_U64("connections_max", server->options.connections_max));
     server->refused_logged = server->refused_count;
     server->refused_logged_ms = now_ms;
 }
@@ -121,13 +115,11 @@ static void take_tls(struct http_server *server, struct ssl_ctx_st *tls)
     server->tls = tls;
 }
 
-static void on_reloaded(void *context, struct ssl_ctx_st *loaded,
-                        const struct error *error)
+static void on_reloaded(void *context, struct ssl_ctx_st *loaded, const struct error *error)
 {
     struct http_server *server = context;
     if (loaded == NULL) {
-        LOG_ERROR("http", "the old certificate stays in use",
-                  FIELD_TEXT("error", error->text));
+        LOG_ERROR("http", "the old certificate stays in use", FIELD_TEXT("error", error->text));
     } else {
         LOG_INFO("http", "certificate reloaded");
         take_tls(server, loaded);
@@ -140,8 +132,8 @@ void http_server_reload(struct http_server *server)
     if (server->tls == NULL || server->state != SERVER_OPEN)
         return;
     server->jobs++;
-    tls_load_later(server->loop, server->options.tls_certificate_file,
-                   server->options.tls_key_file, on_reloaded, server);
+    tls_load_later(server->loop, server->options.tls_certificate_file, server->options.tls_key_file,
+                   on_reloaded, server);
 }
 
 static int begin_tls(struct http_server *server, struct error *error)
@@ -149,8 +141,8 @@ static int begin_tls(struct http_server *server, struct error *error)
     struct ssl_ctx_st *tls = NULL;
     if (server->options.tls_certificate_file == NULL)
         return 0;
-    int rc = tls_load(server->options.tls_certificate_file,
-                      server->options.tls_key_file, &tls, error);
+    int rc =
+        tls_load(server->options.tls_certificate_file, server->options.tls_key_file, &tls, error);
     if (rc == 0)
         take_tls(server, tls);
     return rc;
@@ -168,9 +160,7 @@ static void on_threads_closed(void *context)
 static uint32_t default_threads(void)
 {
     uint32_t half = uv_available_parallelism() / 2;
-    return half < 1                     ? 1
-           : half > DEFAULT_THREADS_MAX ? DEFAULT_THREADS_MAX
-                                        : half;
+    return half < 1 ? 1 : half > DEFAULT_THREADS_MAX ? DEFAULT_THREADS_MAX : half;
 }
 
 static void start_threads(struct http_server *server)
@@ -180,9 +170,8 @@ static void start_threads(struct http_server *server)
         .count = given->threads == 0 ? default_threads() : given->threads,
         .connections_max = given->connections_max,
         .body_bytes_max = given->body_bytes_max,
-        .answers_bytes_max = given->answers_bytes_max == 0
-                                 ? ANSWERS_BYTES_MAX
-                                 : given->answers_bytes_max,
+        .answers_bytes_max =
+            given->answers_bytes_max == 0 ? ANSWERS_BYTES_MAX : given->answers_bytes_max,
         .timeouts = TIMEOUTS_DEFAULT};
     const struct threads_events events = {.arrived = client_arrived,
                                           .leaving = client_leaving,
@@ -195,30 +184,24 @@ static void start_threads(struct http_server *server)
     server->threads = threads_open(server->loop, &options, &events);
 }
 
-static struct http_server *server_new(uv_loop_t *loop,
-                                      const struct http_options *options,
+static struct http_server *server_new(uv_loop_t *loop, const struct http_options *options,
                                       const struct backend *backend)
 {
     struct http_server *server = memory_new_zeroed(1, sizeof *server);
     server->loop = loop;
     server->options = *options;
     server->options.listen = NULL;
-    server->limits =
-        (struct body_limits){.message_bytes_max = options->message_bytes_max,
-                             .bulk_messages_max = options->bulk_messages_max};
+    server->limits = (struct body_limits){.message_bytes_max = options->message_bytes_max,
+                                          .bulk_messages_max = options->bulk_messages_max};
     server->backend = *backend;
     server->routes = http_routes;
-    server->listeners = (struct listeners){
-        .loop = loop, .accepted = on_accepted, .context = server};
+    server->listeners =
+        (struct listeners){.loop = loop, .accepted = on_accepted, .context = server};
     server->requests_max = options->connections_max + BOUND_HTTP2_REQUESTS;
-    events_init(&server->events, options->heartbeat_ms == 0
-                                     ? HEARTBEAT_MS
-                                     : options->heartbeat_ms);
-    park_init(&server->park, loop, options->leader_wait_ms, dispatch,
-              dispatch_again);
+    events_init(&server->events, options->heartbeat_ms == 0 ? HEARTBEAT_MS : options->heartbeat_ms);
+    park_init(&server->park, loop, options->leader_wait_ms, dispatch, dispatch_again);
     traffic_init(&server->traffic, http_routes);
-    ticket_table_init(&server->tickets,
-                      server->requests_max + SPARE_REQUESTS + FORWARDED_MAX);
+    ticket_table_init(&server->tickets, server->requests_max + SPARE_REQUESTS + FORWARDED_MAX);
     if (getrandom(&server->id_seed, sizeof server->id_seed, 0) < 0)
         server->id_seed = uv_hrtime();
     uv_timer_init(loop, &server->tick);
@@ -228,18 +211,16 @@ static struct http_server *server_new(uv_loop_t *loop,
 }
 
 int http_server_open(uv_loop_t *loop, const struct http_options *options,
-                     const struct backend *backend,
-                     struct http_server **ret_server, struct error *error)
+                     const struct backend *backend, struct http_server **ret_server,
+                     struct error *error)
 {
     /* A write to a client that has gone must fail instead of ending the process. */
     signal(SIGPIPE, SIG_IGN);
     struct http_server *server = server_new(loop, options, backend);
-    server->ports =
-        memory_new_zeroed(options->listen_count, sizeof *server->ports);
+    server->ports = memory_new_zeroed(options->listen_count, sizeof *server->ports);
     int rc = begin_tls(server, error);
     for (uint32_t i = 0; i < options->listen_count && rc == 0; i++)
-        rc = listeners_add(&server->listeners, options->listen[i],
-                           &server->ports[i], error);
+        rc = listeners_add(&server->listeners, options->listen[i], &server->ports[i], error);
     if (rc != 0) {
         http_server_close(server, 0, NULL, NULL);
         return rc;
@@ -291,8 +272,8 @@ void http_server_begin_shutdown(struct http_server *server)
         threads_begin_shutdown(server->threads);
 }
 
-void http_server_close(struct http_server *server, uint32_t grace_ms,
-                       void (*done)(void *context), void *context)
+void http_server_close(struct http_server *server, uint32_t grace_ms, void (*done)(void *context),
+                       void *context)
 {
     server->state = SERVER_CLOSING;
     server->done = done;

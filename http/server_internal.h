@@ -45,16 +45,14 @@ struct http_server {
 
     struct ssl_ctx_st *tls; /* NULL: none. */
     struct listeners listeners;
-    uint16_t *ports; /* There is one for each address of the options. */
+    uint16_t *ports;              /* There is one for each address of the options. */
     struct http_threads *threads; /* NULL once they have ended. */
-    uint64_t
-        refused_count; /* So many clients were refused because the node was full. */
-    uint64_t refused_logged; /* So many of them were logged. */
+    uint64_t refused_count;       /* So many clients were refused because the node was full. */
+    uint64_t refused_logged;      /* So many of them were logged. */
     uint64_t refused_logged_ms;
     uint32_t jobs; /* So many jobs run on libuv's threads. */
 
-    struct request_list
-        requests; /* These requests of clients are in progress. */
+    struct request_list requests; /* These requests of clients are in progress. */
     struct request_list answered; /* They are freed at the end of the turn. */
     uint32_t request_count;       /* It counts both lists. */
     uint32_t requests_max;
@@ -66,10 +64,8 @@ struct http_server {
     struct traffic traffic;
     struct log_throttle ignored_fields;
     struct encoder scratch;
-    struct gzip *
-        gzip; /* It compresses small answers, and is NULL until the first one. */
-    size_t
-        compressing_bytes; /* Large answers are being compressed. */
+    struct gzip *gzip;        /* It compresses small answers, and is NULL until the first one. */
+    size_t compressing_bytes; /* Large answers are being compressed. */
     uint64_t id_seed;
     uint64_t id_count;
 
@@ -86,16 +82,14 @@ void dispatch(struct request *request);
 void dispatch_again(struct request *request);
 
 /* request.c, for the sources of requests */
-/* Sets the members that follow from the method, the target and the fields. The caller has set
- * the fields. */
-void request_begin(struct request *request, struct slice method,
-                   struct slice target);
+/* Sets the members that follow from the method, the target and the fields. The caller has set the
+ * fields. */
+void request_begin(struct request *request, struct slice method, struct slice target);
 /* Voids its ticket, if it has one. */
 void request_end_wait(struct request *request);
 /* Ends the request's wait, and calls finish() if the result is a success. Otherwise it returns
  * false, and the result has the code to answer with. */
-bool request_finish_with(struct request *request,
-                         struct backend_result *result);
+bool request_finish_with(struct request *request, struct backend_result *result);
 /* Answers a waiting request whose result will not come. */
 void request_give_up(struct request *request);
 void request_close(struct request *request);

@@ -25,19 +25,16 @@ bool session_cookie_can_be_set(const struct request *request)
     return write_name(request, name);
 }
 
-bool session_cookie_find(const struct request *request,
-                         struct slice *ret_session)
+bool session_cookie_find(const struct request *request, struct slice *ret_session)
 {
     char name[NAME_SIZE];
     struct slice cookies;
-    if (!request_find_header(request, "cookie", &cookies) ||
-        !write_name(request, name))
+    if (!request_find_header(request, "cookie", &cookies) || !write_name(request, name))
         return false;
     size_t length = strlen(name);
     while (cookies.length > 0) {
         const uint8_t *end = memchr(cookies.data, ';', cookies.length);
-        size_t taken =
-            end == NULL ? cookies.length : (size_t)(end - cookies.data);
+        size_t taken = end == NULL ? cookies.length : (size_t)(end - cookies.data);
         struct slice pair = slice_of(cookies.data, taken);
         taken += end != NULL;
         cookies = slice_of(cookies.data + taken, cookies.length - taken);
@@ -45,8 +42,7 @@ bool session_cookie_find(const struct request *request,
             pair = slice_of(pair.data + 1, pair.length - 1);
         if (pair.length > length && pair.data[length] == '=' &&
             memcmp(pair.data, name, length) == 0) {
-            *ret_session =
-                slice_of(pair.data + length + 1, pair.length - length - 1);
+            *ret_session = slice_of(pair.data + length + 1, pair.length - length - 1);
             return true;
         }
     }
@@ -57,9 +53,8 @@ bool session_cookie_find(const struct request *request,
 static bool is_secure(const struct request *request)
 {
     struct slice origin;
-    return request->server->tls != NULL ||
-           (request_find_header(request, "origin", &origin) &&
-            slice_take_prefix(&origin, "https://"));
+    return request->server->tls != NULL || (request_find_header(request, "origin", &origin) &&
+                                            slice_take_prefix(&origin, "https://"));
 }
 
 void session_cookie_set(struct request *request, const char *session)
@@ -72,9 +67,7 @@ void session_cookie_set(struct request *request, const char *session)
     encoder_print(out, "%s=%s; Path=", name, session == NULL ? "" : session);
     bool fits = path.length > 0 && memchr(path.data, ';', path.length) == NULL;
     encoder_bytes(out, fits ? path : slice_text("/"));
-    encoder_print(out, "; HttpOnly; SameSite=Strict%s%s",
-                  is_secure(request) ? "; Secure" : "",
+    encoder_print(out, "; HttpOnly; SameSite=Strict%s%s", is_secure(request) ? "; Secure" : "",
                   session == NULL ? "; Max-Age=0" : "");
-    request_header(request, "set-cookie",
-                   arena_copy(&request->arena, encoder_slice(out)));
+    request_header(request, "set-cookie", arena_copy(&request->arena, encoder_slice(out)));
 }

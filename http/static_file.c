@@ -25,12 +25,10 @@ const char *static_file_tag(struct static_file *file)
 static bool client_has(const struct request *request, const char *tag)
 {
     struct slice list;
-    return request_find_header(request, "if-none-match", &list) &&
-           entity_tag_match(list, tag);
+    return request_find_header(request, "if-none-match", &list) && entity_tag_match(list, tag);
 }
 
-void static_file_send(struct request *request, struct static_file *file,
-                      const char *caching)
+void static_file_send(struct request *request, struct static_file *file, const char *caching)
 {
     char tag[2 + 2 + STATIC_TAG_SIZE];
     struct slice accepted;
@@ -39,9 +37,7 @@ void static_file_send(struct request *request, struct static_file *file,
                 header_accepts_gzip(accepted);
     /* Only a weak tag may stand for both the plain and the compressed bytes. */
     snprintf(tag, sizeof tag, "W/\"%s\"", static_file_tag(file));
-    request_header(
-        request, "etag",
-        arena_copy(&request->arena, slice_text(gzip ? tag : tag + 2)));
+    request_header(request, "etag", arena_copy(&request->arena, slice_text(gzip ? tag : tag + 2)));
     request_header(request, "x-content-type-options", slice_text("nosniff"));
     request_header(request, "cache-control", slice_text(caching));
     if (file->gzip_start != NULL)
@@ -53,8 +49,7 @@ void static_file_send(struct request *request, struct static_file *file,
     if (gzip) {
         request_header(request, "content-encoding", slice_text("gzip"));
         encoder_bytes(&request->answer,
-                      slice_of(file->gzip_start,
-                               (size_t)(file->gzip_end - file->gzip_start)));
+                      slice_of(file->gzip_start, (size_t)(file->gzip_end - file->gzip_start)));
     } else {
         encoder_bytes(&request->answer, static_file_bytes(file));
     }

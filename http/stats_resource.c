@@ -3,13 +3,11 @@
 #include "http/identity.h"
 #include "http/resources.h"
 
-static void read_step(const struct request *request, uint32_t *ret_seconds,
-                      struct problem *problem)
+static void read_step(const struct request *request, uint32_t *ret_seconds, struct problem *problem)
 {
     struct slice text;
     *ret_seconds = 1;
-    if (!query_string_get(&request->query, "step", &text) ||
-        slice_is(text, "1"))
+    if (!query_string_get(&request->query, "step", &text) || slice_is(text, "1"))
         return;
     *ret_seconds = 60;
     if (!slice_is(text, "60"))
@@ -18,8 +16,7 @@ static void read_step(const struct request *request, uint32_t *ret_seconds,
 
 /* A caller that is limited to topics sees only their points. A publisher of another topic is not
  * found. */
-static void check_scope(const struct request *request,
-                        const struct backend_stats_query *query,
+static void check_scope(const struct request *request, const struct backend_stats_query *query,
                         struct problem *problem)
 {
     const struct backend *backend = request_backend(request);
@@ -29,24 +26,20 @@ static void check_scope(const struct request *request,
         identity_check_topic(request, query->topic, problem);
     else if (query->publisher_id == 0)
         problem_set(problem, 403, "forbidden",
-                    "This is about all topics: give a topic or publisher, or a "
-                    "token that is not limited to topics.");
+                    "This is about all topics: give a topic or publisher, or a token that is not "
+                    "limited to topics.");
     else if (!identity_has_topic(request,
-                                 backend->publisher_topic(backend->context,
-                                                          query->publisher_id)))
+                                 backend->publisher_topic(backend->context, query->publisher_id)))
         problem_from_code(problem, ERR_NOT_FOUND, "publisher", NULL);
 }
 
-static void read_query(const struct request *request,
-                       struct backend_stats_query *query,
+static void read_query(const struct request *request, struct backend_stats_query *query,
                        struct problem *problem)
 {
     read_step(request, &query->step_seconds, problem);
-    bool publisher =
-        request_query_id(request, "publisher", &query->publisher_id, problem);
+    bool publisher = request_query_id(request, "publisher", &query->publisher_id, problem);
     if (query_string_get(&request->query, "topic", &query->topic) && publisher)
-        problem_parameter(problem, "topic",
-                          "is one too many: give a topic or a publisher");
+        problem_parameter(problem, "topic", "is one too many: give a topic or a publisher");
     check_scope(request, query, problem);
 }
 
@@ -57,10 +50,8 @@ void stats_get(struct request *request)
     struct backend_stats stats = {0};
     struct problem problem = {0};
     read_query(request, &query, &problem);
-    if (problem.status == 0 &&
-        backend->stats(backend->context, &query, &stats) != 0)
-        problem_from_code(&problem, ERR_NOT_FOUND,
-                          query.publisher_id != 0 ? "publisher" : "topic",
+    if (problem.status == 0 && backend->stats(backend->context, &query, &stats) != 0)
+        problem_from_code(&problem, ERR_NOT_FOUND, query.publisher_id != 0 ? "publisher" : "topic",
                           NULL);
     if (request_failed(request, &problem))
         return;

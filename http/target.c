@@ -10,22 +10,20 @@
 
 static_assert(BOUND_TARGET == 2048, "it is told in words below");
 
-static const char *const no_scheme = "it begins with neither http:// nor "
-                                     "https://";
+static const char *const no_scheme = "it begins with neither http:// nor https://";
 
 /* ---- Trimming ---- */
 
-/* White space, and the invisible characters that chats and documents put around a link:
- * no-break and zero-width spaces, and a byte order mark. */
-static const char *const blanks[] = {
-    " ", "\t", "\r", "\n", "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf"};
+/* White space, and the invisible characters that chats and documents put around a link: no-break
+ * and zero-width spaces, and a byte order mark. */
+static const char *const blanks[] = {" ",        "\t",           "\r",          "\n",
+                                     "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf"};
 enum { BLANKS = sizeof blanks / sizeof *blanks };
 
 static bool take_suffix(struct slice *text, const char *suffix)
 {
     size_t length = strlen(suffix);
-    if (text->length < length ||
-        memcmp(text->data + text->length - length, suffix, length) != 0)
+    if (text->length < length || memcmp(text->data + text->length - length, suffix, length) != 0)
         return false;
     text->length -= length;
     return true;
@@ -34,8 +32,7 @@ static bool take_suffix(struct slice *text, const char *suffix)
 static struct slice trim(struct slice text)
 {
     for (unsigned i = 0; i < BLANKS; i++)
-        if (slice_take_prefix(&text, blanks[i]) ||
-            take_suffix(&text, blanks[i]))
+        if (slice_take_prefix(&text, blanks[i]) || take_suffix(&text, blanks[i]))
             i = UINT32_MAX; /* Starts again with the first one. */
     return text;
 }
@@ -70,8 +67,7 @@ static bool escape(struct encoder *out, struct slice text)
 
 /* Removes and decodes the credentials. They end at the last @, as in browsers and the original
  * Postoffice. */
-static struct slice take_credentials(struct slice *authority,
-                                     struct arena *arena)
+static struct slice take_credentials(struct slice *authority, struct arena *arena)
 {
     struct encoder out = {0};
     bool escaped, colon = false;
@@ -99,24 +95,20 @@ static bool holds(struct slice text, char byte)
     return text.length > 0 && memchr(text.data, byte, text.length) != NULL;
 }
 
-/* Returns whether the text is like "host:80/path", which the original Postoffice took for
- * http. Another scheme or a single word does not count. */
+/* Returns whether the text is like "host:80/path", which the original Postoffice took for http.
+ * Another scheme or a single word does not count. */
 static bool lacks_scheme_only(struct slice text)
 {
-    struct slice authority =
-        slice_of(text.data, endpoint_authority_length(text));
+    struct slice authority = slice_of(text.data, endpoint_authority_length(text));
     struct slice host = authority;
     struct slice port = endpoint_split(&host);
-    bool has_port =
-        port.length > 0 && port.data[0] >= '0' && port.data[0] <= '9';
+    bool has_port = port.length > 0 && port.data[0] >= '0' && port.data[0] <= '9';
     return host.length > 0 && !holds(authority, '@') &&
            (has_port || host.length == authority.length) &&
-           (has_port || holds(host, '.') || holds(host, '[') ||
-            authority.length < text.length);
+           (has_port || holds(host, '.') || holds(host, '[') || authority.length < text.length);
 }
 
-const char *target_read(struct slice text, struct arena *arena,
-                        struct target *ret)
+const char *target_read(struct slice text, struct arena *arena, struct target *ret)
 {
     struct target target = {.credentials = slice_of(NULL, 0)};
     struct slice rest = trim(text);
@@ -124,13 +116,10 @@ const char *target_read(struct slice text, struct arena *arena,
     struct encoder out = {0};
     if (endpoint_take_scheme(&rest) == 0 && !lacks_scheme_only(rest))
         return no_scheme;
-    encoder_bytes(&out, all.length == rest.length
-                            ? slice_text("http://")
-                            : slice_of(all.data, all.length - rest.length));
-    struct slice authority =
-        slice_of(rest.data, endpoint_authority_length(rest));
-    rest =
-        slice_of(rest.data + authority.length, rest.length - authority.length);
+    encoder_bytes(&out, all.length == rest.length ? slice_text("http://")
+                                                  : slice_of(all.data, all.length - rest.length));
+    struct slice authority = slice_of(rest.data, endpoint_authority_length(rest));
+    rest = slice_of(rest.data + authority.length, rest.length - authority.length);
     /* Some parsers take a backslash for the start of the path. */
     bool odd = holds(authority, '\\');
     target.credentials = take_credentials(&authority, arena);

@@ -1,6 +1,6 @@
-/* target.h - parses the target of an HTTP publisher. The result is an absolute http or https
- * URL (RFC 3986) of at most BOUND_TARGET bytes of visible ASCII, without credentials. Which
- * addresses may be reached is decided elsewhere.
+/* target.h - parses the target of an HTTP publisher. The result is an absolute http or https URL
+ * (RFC 3986) of at most BOUND_TARGET bytes of visible ASCII, without credentials. Which addresses
+ * may be reached is decided elsewhere.
  *
  * The original Postoffice accepted URLs as people paste them, so those are normalized:
  *
@@ -21,10 +21,9 @@ struct target {
     struct slice credentials; /* USER:PASSWORD, or empty. */
 };
 
-/* Returns NULL, or the reason that follows "is invalid: ". The reason never quotes the text,
- * which may hold a password. */
-const char *target_read(struct slice text, struct arena *arena,
-                        struct target *ret);
+/* Returns NULL, or the reason that follows "is invalid: ". The reason never quotes the text, which
+ * may hold a password. */
+const char *target_read(struct slice text, struct arena *arena, struct target *ret);
 
 /* Returns the URL as it may be shown: with "***" for its password. */
 struct slice target_masked(struct slice url, struct arena *arena);

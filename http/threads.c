@@ -12,8 +12,7 @@ struct http_threads {
     struct threads_events events;
     /* It is active while an outbox is filled, so that the loop does not sleep first. */
     uv_idle_t idle;
-    uv_check_t
-        check; /* It runs sooner if the outbox was filled during the poll. */
+    uv_check_t check; /* It runs sooner if the outbox was filled during the poll. */
     struct worker workers[];
 };
 
@@ -82,18 +81,16 @@ static void on_arrived(uv_async_t *async)
     struct queue_items items = STAILQ_HEAD_INITIALIZER(items);
     queue_take(&threads->common.arrivals, &items);
     for (struct queue_item *item; (item = queue_items_pop(&items)) != NULL;)
-        threads->events.arrived(threads->events.context,
-                                container_of(item, struct exchange, item));
+        threads->events.arrived(threads->events.context, container_of(item, struct exchange, item));
     if (threads->common.running == 0)
         finish(threads);
 }
 
-struct http_threads *threads_open(uv_loop_t *loop,
-                                  const struct threads_options *options,
+struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options *options,
                                   const struct threads_events *events)
 {
-    struct http_threads *threads = memory_new_zeroed(
-        1, sizeof *threads + options->count * sizeof *threads->workers);
+    struct http_threads *threads =
+        memory_new_zeroed(1, sizeof *threads + options->count * sizeof *threads->workers);
     struct worker_common *common = &threads->common;
     threads->events = *events;
     common->options = *options;
@@ -106,22 +103,19 @@ struct http_threads *threads_open(uv_loop_t *loop,
     for (uint32_t i = 0; i < options->count; i++) {
         struct worker *worker = &threads->workers[i];
         worker->common = common;
-        worker->outbox =
-            (struct outbox){.filled = on_filled, .context = threads};
+        worker->outbox = (struct outbox){.filled = on_filled, .context = threads};
         STAILQ_INIT(&worker->outbox.items);
         STAILQ_INIT(&worker->arrivals);
         queue_init(&worker->accepted);
         queue_init(&worker->answers);
         worker->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-        if (worker->wake_fd < 0 ||
-            pthread_create(&worker->thread, NULL, worker_run, worker) != 0)
+        if (worker->wake_fd < 0 || pthread_create(&worker->thread, NULL, worker_run, worker) != 0)
             abort();
     }
     return threads;
 }
 
-void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls,
-                   bool spare)
+void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls, bool spare)
 {
     struct worker *worker = &threads->workers[0];
     for (uint32_t i = 1; i < threads->common.options.count; i++)

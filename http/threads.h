@@ -1,9 +1,9 @@
 /* threads.h - the HTTP threads, as the loop sees them.
  *
- * The loop accepts a client and gives the socket to the thread that has the fewest. That
- * thread does TLS, HTTP/1.1 and HTTP/2 with h2o, and watches time-outs and memory. Whole
- * requests come back as exchanges (exchange.h). Each side hands over what it has once a
- * turn, and wakes the other one only if that has nothing waiting.
+ * The loop accepts a client and gives the socket to the thread that has the fewest. That thread
+ * does TLS, HTTP/1.1 and HTTP/2 with h2o, and watches time-outs and memory. Whole requests come
+ * back as exchanges (exchange.h). Each side hands over what it has once a turn, and wakes the other
+ * one only if that has nothing waiting.
  * Thread: the loop. */
 #ifndef POSTOFFICE_HTTP_THREADS_H
 #define POSTOFFICE_HTTP_THREADS_H
@@ -34,8 +34,7 @@ struct threads_events {
     void *context;
 };
 
-struct http_threads *threads_open(uv_loop_t *loop,
-                                  const struct threads_options *options,
+struct http_threads *threads_open(uv_loop_t *loop, const struct threads_options *options,
                                   const struct threads_events *events);
 
 /* Prepares a context for the threads. Call it once, before the context is used. With `http2` it
@@ -44,16 +43,15 @@ void threads_prepare_tls(struct ssl_ctx_st *tls, bool http2);
 
 /* Takes over the descriptor and a reference to the context, which is NULL without TLS. A `spare`
  * connection ends after its first answer. */
-void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls,
-                   bool spare);
+void threads_serve(struct http_threads *threads, int fd, struct ssl_ctx_st *tls, bool spare);
 
 /* A connection counts until the loop has given back all of its exchanges. */
 uint32_t threads_connection_count(const struct http_threads *threads);
 
 /* From now on each connection ends after its next answer. */
 void threads_begin_shutdown(struct http_threads *threads);
-/* Ends idle connections at once, and all others a moment after `deadline_ms` (clock_ms()).
- * By then the loop should have answered what it has. */
+/* Ends idle connections at once, and all others a moment after `deadline_ms` (clock_ms()). By then
+ * the loop should have answered what it has. */
 void threads_close(struct http_threads *threads, uint64_t deadline_ms);
 
 #endif

@@ -21,8 +21,7 @@ void ticket_table_init(struct ticket_table *table, uint32_t capacity)
     table->first_free = 0;
     /* Generations begin at 1, so that no ticket is 0. */
     for (uint32_t i = 0; i < capacity; i++)
-        table->slots[i] =
-            (struct ticket_slot){.generation = 1, .next_free = i + 1};
+        table->slots[i] = (struct ticket_slot){.generation = 1, .next_free = i + 1};
 }
 
 void ticket_table_close(struct ticket_table *table)
@@ -45,8 +44,7 @@ uint64_t ticket_issue(struct ticket_table *table, void *holder)
 void *ticket_holder(const struct ticket_table *table, uint64_t ticket)
 {
     uint32_t index = index_of(ticket);
-    if (index >= table->capacity ||
-        table->slots[index].generation != ticket >> INDEX_BITS)
+    if (index >= table->capacity || table->slots[index].generation != ticket >> INDEX_BITS)
         return NULL;
     return table->slots[index].holder;
 }

@@ -1,8 +1,8 @@
 /* ticket.h - numbers that stand for waiting requests.
  *
- * A request may end before its result comes, so the backend holds a ticket instead of a pointer.
- * A ticket is a slot's index and its generation, which rises each time the slot is emptied. No
- * ticket repeats: 44 bits last for 18 years at 30,000 requests a second.
+ * A request may end before its result comes, so the backend holds a ticket instead of a pointer. A
+ * ticket is a slot's index and its generation, which rises each time the slot is emptied. No ticket
+ * repeats: 44 bits last for 18 years at 30,000 requests a second.
  * Thread: one. */
 #ifndef POSTOFFICE_HTTP_TICKET_H
 #define POSTOFFICE_HTTP_TICKET_H

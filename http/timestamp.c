@@ -1,6 +1,6 @@
-/* strptime() and timegm() are lenient: they accept missing digits and February 30. So a time
- * counts only if it is written back as the same text. A leap second (23:59:60 in UTC)
- * means the second after it. */
+/* strptime() and timegm() are lenient: they accept missing digits and February 30. So a time counts
+ * only if it is written back as the same text. A leap second (23:59:60 in UTC) means the second
+ * after it. */
 #include "http/timestamp.h"
 
 #include <ctype.h>
@@ -12,8 +12,7 @@ static const int64_t last_ms = INT64_C(253402300799999);
 enum { SECONDS_END = sizeof "2026-01-02T03:04:05" - 1 };
 
 /* Reads the date and time up to the whole seconds. */
-static bool read_seconds(struct slice text, int64_t *ret_seconds,
-                         bool *ret_leap)
+static bool read_seconds(struct slice text, int64_t *ret_seconds, bool *ret_leap)
 {
     static const char format[] = "%Y-%m-%dT%H:%M:%S";
     char given[SECONDS_END + 1] = "", written[SECONDS_END + 1];
@@ -63,8 +62,7 @@ static bool read_offset(struct slice text, int64_t *ret_seconds)
     memcpy(given, text.data, text.length);
     if (given[0] == ' ') /* An unescaped plus in a URL arrives as a space. */
         given[0] = '+';
-    bool digits_at_ends =
-        isdigit((uint8_t)given[1]) && isdigit((uint8_t)given[text.length - 1]);
+    bool digits_at_ends = isdigit((uint8_t)given[1]) && isdigit((uint8_t)given[text.length - 1]);
     if (!digits_at_ends || strptime(given, "%z", &parts) != given + text.length)
         return false;
     *ret_seconds = parts.tm_gmtoff;
@@ -77,8 +75,7 @@ bool timestamp_parse(struct slice text, uint64_t *ret_ms)
     bool leap;
     if (!read_seconds(text, &seconds, &leap))
         return false;
-    struct slice rest =
-        slice_of(text.data + SECONDS_END, text.length - SECONDS_END);
+    struct slice rest = slice_of(text.data + SECONDS_END, text.length - SECONDS_END);
     int64_t ms = take_fraction(&rest);
     if (!read_offset(rest, &offset))
         return false;

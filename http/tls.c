@@ -9,25 +9,23 @@
 #include <string.h>
 
 /* A client that offers no known protocol gets HTTP/1.1, like one that offers none. */
-static int choose_protocol(SSL *ssl, const unsigned char **out,
-                           unsigned char *out_length, const unsigned char *in,
-                           unsigned in_length, void *offered)
+static int choose_protocol(SSL *ssl, const unsigned char **out, unsigned char *out_length,
+                           const unsigned char *in, unsigned in_length, void *offered)
 {
     (void)ssl;
-    bool found = SSL_select_next_proto((unsigned char **)out, out_length,
-                                       offered, (unsigned)strlen(offered), in,
-                                       in_length) == OPENSSL_NPN_NEGOTIATED;
+    bool found =
+        SSL_select_next_proto((unsigned char **)out, out_length, offered, (unsigned)strlen(offered),
+                              in, in_length) == OPENSSL_NPN_NEGOTIATED;
     return found ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
 void tls_offer_protocols(struct ssl_ctx_st *context, bool http2)
 {
-    SSL_CTX_set_alpn_select_cb(context, choose_protocol,
-                               http2 ? "\2h2\10http/1.1" : "\10http/1.1");
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol, http2 ? "\2h2\10http/1.1" : "\10http/1.1");
 }
 
-int tls_load(const char *certificate_file, const char *key_file,
-             struct ssl_ctx_st **ret_context, struct error *error)
+int tls_load(const char *certificate_file, const char *key_file, struct ssl_ctx_st **ret_context,
+             struct error *error)
 {
     ERR_clear_error();
     SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
@@ -74,8 +72,7 @@ struct loading {
 static void load(uv_work_t *work)
 {
     struct loading *loading = (struct loading *)work;
-    tls_load(loading->certificate_file, loading->key_file, &loading->loaded,
-             &loading->error);
+    tls_load(loading->certificate_file, loading->key_file, &loading->loaded, &loading->error);
 }
 
 static void on_loaded(uv_work_t *work, int status)
@@ -86,8 +83,8 @@ static void on_loaded(uv_work_t *work, int status)
     free(loading);
 }
 
-void tls_load_later(uv_loop_t *loop, const char *certificate_file,
-                    const char *key_file, tls_loaded done, void *context)
+void tls_load_later(uv_loop_t *loop, const char *certificate_file, const char *key_file,
+                    tls_loaded done, void *context)
 {
     struct loading *loading = memory_new_zeroed(1, sizeof *loading);
     loading->certificate_file = certificate_file;

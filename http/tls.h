@@ -12,21 +12,20 @@
 
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 
-/* Reads a chain of certificates, the server's own first, and its private key, both PEM. It
- * blocks on the disk. Errors: ERR_INVALID, with the file and the reason. */
-int tls_load(const char *certificate_file, const char *key_file,
-             struct ssl_ctx_st **ret_context, struct error *error);
+/* Reads a chain of certificates, the server's own first, and its private key, both PEM. It blocks
+ * on the disk. Errors: ERR_INVALID, with the file and the reason. */
+int tls_load(const char *certificate_file, const char *key_file, struct ssl_ctx_st **ret_context,
+             struct error *error);
 /* Offers HTTP/1.1 by ALPN (RFC 7301), and HTTP/2 before it if that is wanted. */
 void tls_offer_protocols(struct ssl_ctx_st *context, bool http2);
 /* Adds a reference to a context, which tls_free() releases. Both accept NULL. */
 struct ssl_ctx_st *tls_share(struct ssl_ctx_st *context);
 void tls_free(struct ssl_ctx_st *context);
 
-/* Loads the files on a thread of libuv's pool, and then calls done() on the loop. done() owns
- * the new context, or gets NULL and the error. The file names must live until then. */
-typedef void (*tls_loaded)(void *context, struct ssl_ctx_st *loaded,
-                           const struct error *error);
-void tls_load_later(uv_loop_t *loop, const char *certificate_file,
-                    const char *key_file, tls_loaded done, void *context);
+/* Loads the files on a thread of libuv's pool, and then calls done() on the loop. done() owns the
+ * new context, or gets NULL and the error. The file names must live until then. */
+typedef void (*tls_loaded)(void *context, struct ssl_ctx_st *loaded, const struct error *error);
+void tls_load_later(uv_loop_t *loop, const char *certificate_file, const char *key_file,
+                    tls_loaded done, void *context);
 
 #endif

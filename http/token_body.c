@@ -5,11 +5,9 @@
 static void read_role(struct body_fields *fields, enum role *ret_role)
 {
     struct slice text;
-    if (body_fields_text(fields, "role", BODY_REQUIRED, BOUND_TOKEN_NAME,
-                         &text) &&
+    if (body_fields_text(fields, "role", BODY_REQUIRED, BOUND_TOKEN_NAME, &text) &&
         !role_find(text, ret_role))
-        problem_field(fields->problem, "role",
-                      "is not publish, read, operate or admin");
+        problem_field(fields->problem, "role", "is not publish, read, operate or admin");
 }
 
 static const char *topic_fault(struct slice name)
@@ -17,13 +15,12 @@ static const char *topic_fault(struct slice name)
     return topic_name_is_valid(name) ? NULL : "is not a list of topic names";
 }
 
-void request_body_token(struct slice body, struct arena *arena,
-                        struct problem *problem, struct token *ret_token)
+void request_body_token(struct slice body, struct arena *arena, struct problem *problem,
+                        struct token *ret_token)
 {
     static const char *const names[] = {"name", "role", "topics", NULL};
     static const struct body_list topics = {.most = BOUND_TOKEN_TOPICS,
-                                            .too_many =
-                                                "has more than 100 elements",
+                                            .too_many = "has more than 100 elements",
                                             .twice = "names a topic twice",
                                             .check = topic_fault};
     struct body_fields fields;
@@ -31,16 +28,15 @@ void request_body_token(struct slice body, struct arena *arena,
     *ret_token = (struct token){0};
     if (!body_fields_scan_strict(&fields, body, names, arena, problem))
         return;
-    bool named = body_fields_text(&fields, "name", BODY_REQUIRED,
-                                  BOUND_TOKEN_NAME, &ret_token->name);
+    bool named =
+        body_fields_text(&fields, "name", BODY_REQUIRED, BOUND_TOKEN_NAME, &ret_token->name);
     body_fields_forbid_dots(&fields, "name", ret_token->name);
     read_role(&fields, &ret_token->role);
     /* An empty list is refused, because a program that has found no topics does not mean all of
      * them. */
     if (body_fields_list(&fields, "topics", &topics, &ret_token->topics) &&
         ret_token->topics.length == 0)
-        problem_field(problem, "topics",
-                      "is empty: leave it out to allow all topics");
+        problem_field(problem, "topics", "is empty: leave it out to allow all topics");
     const char *fault = named ? token_fault(ret_token, &field) : NULL;
     if (fault != NULL)
         problem_field(problem, field, fault);

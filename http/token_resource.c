@@ -31,8 +31,7 @@ void token_write(struct json_writer *json, const struct token *token)
 }
 
 /* Only this answer shows the secret. */
-static void on_created(struct request *request,
-                       const struct backend_result *result)
+static void on_created(struct request *request, const struct backend_result *result)
 {
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '{');
@@ -49,27 +48,22 @@ void token_create(struct request *request)
     struct token token;
     request_body_token(request->body, &request->arena, &problem, &token);
     /* Once a token exists every request needs one, so the first must be an admin's. */
-    if (problem.status == 0 && request->caller.kind == CALLER_ANONYMOUS &&
-        token.role != ROLE_ADMIN)
+    if (problem.status == 0 && request->caller.kind == CALLER_ANONYMOUS && token.role != ROLE_ADMIN)
         problem_field(&problem, "role",
-                      "must be admin for the first token: without one nobody "
-                      "could make another");
+                      "must be admin for the first token: without one nobody could make another");
     if (!request_failed(request, &problem))
-        backend->token_create(backend->context,
-                              request_wait(request, on_created), &token);
+        backend->token_create(backend->context, request_wait(request, on_created), &token);
 }
 
-static void on_list(struct request *request,
-                    const struct backend_result *result)
+static void on_list(struct request *request, const struct backend_result *result)
 {
     uint32_t count = request_page_count(request, result->tokens.count);
     struct json_writer json = request_data_begin(request);
     json_write_begin(&json, '[');
     for (uint32_t i = 0; i < count; i++)
         token_write(&json, &result->tokens.all[i]);
-    request_page_end(
-        request, &json, 'k',
-        count < result->tokens.count ? result->tokens.all[count - 1].id : 0);
+    request_page_end(request, &json, 'k',
+                     count < result->tokens.count ? result->tokens.all[count - 1].id : 0);
 }
 
 void token_list(struct request *request)
@@ -77,12 +71,11 @@ void token_list(struct request *request)
     const struct backend *backend = request_backend(request);
     struct backend_page page;
     if (request_page(request, 'k', &page))
-        backend->token_list(backend->context, request_wait(request, on_list),
-                            request->consistency, &page);
+        backend->token_list(backend->context, request_wait(request, on_list), request->consistency,
+                            &page);
 }
 
-static void on_revoked(struct request *request,
-                       const struct backend_result *result)
+static void on_revoked(struct request *request, const struct backend_result *result)
 {
     (void)result;
     request_send(request, 204, NULL);
@@ -91,6 +84,5 @@ static void on_revoked(struct request *request,
 void token_revoke(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    backend->token_revoke(backend->context, request_wait(request, on_revoked),
-                          request->parameter);
+    backend->token_revoke(backend->context, request_wait(request, on_revoked), request->parameter);
 }

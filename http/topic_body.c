@@ -21,14 +21,12 @@ static bool is_visible(struct slice text)
 /* Returns whether this is a JSON pointer (RFC 6901). */
 static bool is_pointer(struct slice text)
 {
-    if (text.length == 0 || text.length > BOUND_INDEXED_POINTER ||
-        text.data[0] != '/')
+    if (text.length == 0 || text.length > BOUND_INDEXED_POINTER || text.data[0] != '/')
         return false;
     for (size_t i = 0; i < text.length; i++) {
         if (text.data[i] != '~')
             continue;
-        if (i + 1 == text.length ||
-            (text.data[i + 1] != '0' && text.data[i + 1] != '1'))
+        if (i + 1 == text.length || (text.data[i + 1] != '0' && text.data[i + 1] != '1'))
             return false;
     }
     return true;
@@ -36,26 +34,22 @@ static bool is_pointer(struct slice text)
 
 static const char *pointer_fault(struct slice text)
 {
-    return is_pointer(text)
-               ? NULL
-               : "is invalid: JSON pointers such as \"/customer/id\" are "
-                 "expected";
+    return is_pointer(text) ? NULL
+                            : "is invalid: JSON pointers such as \"/customer/id\" are expected";
 }
 
 static void read_indexed(struct body_fields *fields, struct slice *ret)
 {
-    static const struct body_list pointers = {
-        .most = BOUND_INDEXED_FIELDS,
-        .too_many = "has more than 16 elements",
-        .twice = "holds a JSON pointer twice",
-        .check = pointer_fault};
+    static const struct body_list pointers = {.most = BOUND_INDEXED_FIELDS,
+                                              .too_many = "has more than 16 elements",
+                                              .twice = "holds a JSON pointer twice",
+                                              .check = pointer_fault};
     *ret = slice_of(NULL, 0);
     body_fields_list(fields, "indexed_fields", &pointers, ret);
 }
 
 /* Reads the options and returns which were given. A blank one means its default. */
-static uint32_t read_options(struct body_fields *fields,
-                             struct topic_options *options)
+static uint32_t read_options(struct body_fields *fields, struct topic_options *options)
 {
     uint32_t given = 0;
     if (body_fields_value(fields, "origin_host") != NULL) {
@@ -67,19 +61,17 @@ static uint32_t read_options(struct body_fields *fields,
     }
     if (body_fields_value(fields, "recovery_enabled") != NULL) {
         given |= TOPIC_GIVES_RECOVERY;
-        body_fields_boolean(fields, "recovery_enabled", BODY_OPTIONAL,
-                            &options->recovery_enabled);
+        body_fields_boolean(fields, "recovery_enabled", BODY_OPTIONAL, &options->recovery_enabled);
     }
     if (body_fields_value(fields, "retention_seconds") != NULL) {
         given |= TOPIC_GIVES_RETENTION;
-        body_fields_integer_u64(fields, "retention_seconds", 1,
-                                RETENTION_SECONDS_MAX,
+        body_fields_integer_u64(fields, "retention_seconds", 1, RETENTION_SECONDS_MAX,
                                 &options->retention_seconds);
     }
     if (body_fields_value(fields, "max_backlog_bytes") != NULL) {
         given |= TOPIC_GIVES_BACKLOG;
-        body_fields_integer_u64(fields, "max_backlog_bytes", 1,
-                                backlog_bytes_max, &options->max_backlog_bytes);
+        body_fields_integer_u64(fields, "max_backlog_bytes", 1, backlog_bytes_max,
+                                &options->max_backlog_bytes);
     }
     if (body_fields_value(fields, "indexed_fields") != NULL) {
         given |= TOPIC_GIVES_INDEXED;
@@ -96,8 +88,7 @@ static const char *const names[] = {"name",
                                     "max_backlog_bytes",
                                     NULL};
 
-void request_body_topic(struct slice body, struct arena *arena,
-                        struct problem *problem,
+void request_body_topic(struct slice body, struct arena *arena, struct problem *problem,
                         struct topic_options *ret_options)
 {
     struct body_fields fields;
@@ -107,13 +98,11 @@ void request_body_topic(struct slice body, struct arena *arena,
     body_fields_topic(&fields, "name", &ret_options->name);
     body_fields_forbid_dots(&fields, "name", ret_options->name);
     read_options(&fields, ret_options);
-    if (ret_options->recovery_enabled &&
-        body_fields_filled(&fields, "origin_host") == NULL)
+    if (ret_options->recovery_enabled && body_fields_filled(&fields, "origin_host") == NULL)
         problem_field(problem, "origin_host", PROBLEM_BLANK);
 }
 
-void request_body_topic_change(struct slice body, struct arena *arena,
-                               struct problem *problem,
+void request_body_topic_change(struct slice body, struct arena *arena, struct problem *problem,
                                struct backend_topic_change *ret_change)
 {
     struct body_fields fields;

@@ -22,12 +22,9 @@ static void write_members(struct json_writer *json, const struct topic *topic)
     json_member_text_or_null(json, "origin_host",
                              target_masked(topic->options.origin_host, &arena));
     arena_close(&arena);
-    json_member_boolean(json, "recovery_enabled",
-                        topic->options.recovery_enabled);
-    json_member_u64_or_null(json, "retention_seconds",
-                            topic->options.retention_seconds);
-    json_member_u64_or_null(json, "max_backlog_bytes",
-                            topic->options.max_backlog_bytes);
+    json_member_boolean(json, "recovery_enabled", topic->options.recovery_enabled);
+    json_member_u64_or_null(json, "retention_seconds", topic->options.retention_seconds);
+    json_member_u64_or_null(json, "max_backlog_bytes", topic->options.max_backlog_bytes);
     write_indexed(json, topic->options.indexed_fields);
     json_member_time(json, "created_at", topic->created_ms);
     json_member_u64(json, "messages", topic->messages - topic->gone);
@@ -36,8 +33,7 @@ static void write_members(struct json_writer *json, const struct topic *topic)
     json_member_u64(json, "publishers", topic->publishers);
 }
 
-static void write_recovery(struct json_writer *json,
-                           const struct backend_recovery *recovery)
+static void write_recovery(struct json_writer *json, const struct backend_recovery *recovery)
 {
     if (recovery == NULL || !recovery->known) {
         json_member_null(json, "recovery");
@@ -45,8 +41,7 @@ static void write_recovery(struct json_writer *json,
     }
     json_write_name(json, "recovery");
     json_write_begin(json, '{');
-    json_member_string(json, "state",
-                       recovery->backing_off ? "backing_off" : "ok");
+    json_member_string(json, "state", recovery->backing_off ? "backing_off" : "ok");
     json_member_text_or_null(json, "last_error", recovery->last_error);
     json_member_time(json, "next_poll_at", recovery->next_poll_ms);
     json_member_u64(json, "waiting", recovery->waiting);
@@ -63,24 +58,21 @@ void topic_write(struct json_writer *json, const struct topic *topic)
 }
 
 /* Writes a topic with its recovery and its current rate. */
-static void write_live(struct json_writer *json,
-                       const struct backend_result *result, uint32_t index)
+static void write_live(struct json_writer *json, const struct backend_result *result,
+                       uint32_t index)
 {
     json_write_begin(json, '{');
     write_members(json, &result->topics.all[index]);
-    write_recovery(json, result->topics.recoveries == NULL
-                             ? NULL
-                             : &result->topics.recoveries[index]);
+    write_recovery(json,
+                   result->topics.recoveries == NULL ? NULL : &result->topics.recoveries[index]);
     if (result->topics.published_per_second == NULL)
         json_member_null(json, "published_per_second");
     else
-        rate_write(json, "published_per_second",
-                   result->topics.published_per_second[index]);
+        rate_write(json, "published_per_second", result->topics.published_per_second[index]);
     json_write_end(json, '}');
 }
 
-static void send_one(struct request *request,
-                     const struct backend_result *result, int status)
+static void send_one(struct request *request, const struct backend_result *result, int status)
 {
     char tag[ENTITY_TAG_SIZE];
     struct json_writer json = request_data_begin(request);
@@ -90,8 +82,7 @@ static void send_one(struct request *request,
     request_data_send(request, &json, status);
 }
 
-static void on_created(struct request *request,
-                       const struct backend_result *result)
+static void on_created(struct request *request, const struct backend_result *result)
 {
     send_one(request, result, 201);
 }
@@ -109,12 +100,10 @@ void topic_create(struct request *request)
     request_body_topic(request->body, &request->arena, &problem, &options);
     identity_check_topic(request, options.name, &problem);
     if (!request_failed(request, &problem))
-        backend->topic_create(backend->context,
-                              request_wait(request, on_created), &options);
+        backend->topic_create(backend->context, request_wait(request, on_created), &options);
 }
 
-static void on_list(struct request *request,
-                    const struct backend_result *result)
+static void on_list(struct request *request, const struct backend_result *result)
 {
     uint32_t count = request_page_count(request, result->topics.count);
     struct json_writer json = request_data_begin(request);
@@ -122,9 +111,8 @@ static void on_list(struct request *request,
     for (uint32_t i = 0; i < count; i++)
         if (identity_has_topic(request, result->topics.all[i].options.name))
             write_live(&json, result, i);
-    request_page_end(
-        request, &json, 't',
-        count < result->topics.count ? result->topics.all[count - 1].id : 0);
+    request_page_end(request, &json, 't',
+                     count < result->topics.count ? result->topics.all[count - 1].id : 0);
 }
 
 void topic_list(struct request *request)
@@ -132,15 +120,15 @@ void topic_list(struct request *request)
     const struct backend *backend = request_backend(request);
     struct backend_page page;
     if (request_page(request, 't', &page))
-        backend->topic_list(backend->context, request_wait(request, on_list),
-                            request->consistency, &page);
+        backend->topic_list(backend->context, request_wait(request, on_list), request->consistency,
+                            &page);
 }
 
 void topic_get(struct request *request)
 {
     const struct backend *backend = request_backend(request);
-    backend->topic_get(backend->context, request_wait(request, on_one),
-                       request->consistency, request->parameter);
+    backend->topic_get(backend->context, request_wait(request, on_one), request->consistency,
+                       request->parameter);
 }
 
 void topic_change(struct request *request)
@@ -148,18 +136,15 @@ void topic_change(struct request *request)
     const struct backend *backend = request_backend(request);
     struct problem problem = {0};
     struct backend_topic_change change;
-    request_body_topic_change(request->body, &request->arena, &problem,
-                              &change);
+    request_body_topic_change(request->body, &request->arena, &problem, &change);
     change.if_match = entity_tag_condition(request, &problem);
     if (request_failed(request, &problem))
         return;
     change.name = request->parameter;
-    backend->topic_change(backend->context, request_wait(request, on_one),
-                          &change);
+    backend->topic_change(backend->context, request_wait(request, on_one), &change);
 }
 
-static void on_deleted(struct request *request,
-                       const struct backend_result *result)
+static void on_deleted(struct request *request, const struct backend_result *result)
 {
     (void)result;
     request_send(request, 204, NULL);
@@ -173,11 +158,9 @@ void topic_delete(struct request *request)
     bool given = query_string_get(&request->query, "force", &text);
     bool force = given && slice_is(text, "true");
     if (given && !force && !slice_is(text, "false"))
-        problem_parameter(&problem, "force",
-                          "is invalid: true or false is expected");
+        problem_parameter(&problem, "force", "is invalid: true or false is expected");
     struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
-        backend->topic_delete(backend->context,
-                              request_wait(request, on_deleted),
+        backend->topic_delete(backend->context, request_wait(request, on_deleted),
                               request->parameter, force, if_match);
 }

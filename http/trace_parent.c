@@ -39,17 +39,13 @@ static bool is_valid(struct slice value)
     if (value.length < TRACE_PARENT_LENGTH || value.data[2] != '-' ||
         value.data[SPAN_AT - 1] != '-' || value.data[FLAGS_AT - 1] != '-')
         return false;
-    if (!are_digits(value, 0, 2) ||
-        !are_digits(value, TRACE_AT, TRACE_DIGITS) ||
-        !are_digits(value, SPAN_AT, SPAN_DIGITS) ||
-        !are_digits(value, FLAGS_AT, 2))
+    if (!are_digits(value, 0, 2) || !are_digits(value, TRACE_AT, TRACE_DIGITS) ||
+        !are_digits(value, SPAN_AT, SPAN_DIGITS) || !are_digits(value, FLAGS_AT, 2))
         return false;
-    return !are_zeros(value, TRACE_AT, TRACE_DIGITS) &&
-           !are_zeros(value, SPAN_AT, SPAN_DIGITS);
+    return !are_zeros(value, TRACE_AT, TRACE_DIGITS) && !are_zeros(value, SPAN_AT, SPAN_DIGITS);
 }
 
-bool trace_parent_read(struct slice value,
-                       char ret_text[TRACE_PARENT_LENGTH + 1])
+bool trace_parent_read(struct slice value, char ret_text[TRACE_PARENT_LENGTH + 1])
 {
     if (!is_valid(value) || memcmp(value.data, "ff", 2) == 0)
         return false;

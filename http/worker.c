@@ -1,7 +1,7 @@
 /* An HTTP thread: h2o's loop, the life of connections, and answers on their way out.
  *
- * h2o may only be called from within its loop, which finishes what a call has begun. So
- * the wake-ups and the timer are descriptors that it polls. */
+ * h2o may only be called from within its loop, which finishes what a call has begun. So the
+ * wake-ups and the timer are descriptors that it polls. */
 #include "http/worker.h"
 
 #include "base/clock.h"
@@ -42,8 +42,8 @@ struct generator {
     struct transfer *transfer;
 };
 
-/* LeakSanitizer asks these. h2o has no call that frees the buffers which a thread keeps
- * for reuse, and it forgets to free its context's queue. */
+/* LeakSanitizer asks these. h2o has no call that frees the buffers which a thread keeps for reuse,
+ * and it forgets to free its context's queue. */
 const char *__lsan_default_suppressions(void);
 const char *__lsan_default_suppressions(void)
 {
@@ -86,15 +86,14 @@ static void on_socket_closed(void *context);
 
 static void open_socket(struct connection *connection, int flags)
 {
-    connection->socket =
-        h2o_evloop_socket_create(self.context.loop, connection->fd, flags);
+    connection->socket = h2o_evloop_socket_create(self.context.loop, connection->fd, flags);
     connection->socket->on_close.cb = on_socket_closed;
     connection->socket->on_close.data = connection;
 }
 
-/* A refusal such as 413 is sent while its client still sends. If the socket were closed
- * with bytes unread, the kernel would reset the connection, and the client might lose the
- * answer (RFC 9112, section 9.6). So a second descriptor keeps the socket for a while. */
+/* A refusal such as 413 is sent while its client still sends. If the socket were closed with bytes
+ * unread, the kernel would reset the connection, and the client might lose the answer (RFC 9112,
+ * section 9.6). So a second descriptor keeps the socket for a while. */
 static void drain(struct connection *connection)
 {
     connection->fd = connection->drain_fd;
@@ -182,10 +181,9 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *request)
     transfer->is_head = slice_is(exchange->method, "HEAD");
     transfer->connection = connection;
     transfer->request = request;
-    transfer->generator = h2o_mem_alloc_shared(
-        &request->pool, sizeof(struct generator), on_request_disposed);
-    *transfer->generator =
-        (struct generator){.base.proceed = on_proceed, .transfer = transfer};
+    transfer->generator =
+        h2o_mem_alloc_shared(&request->pool, sizeof(struct generator), on_request_disposed);
+    *transfer->generator = (struct generator){.base.proceed = on_proceed, .transfer = transfer};
     LIST_INSERT_HEAD(&connection->transfers, transfer, link);
     connection->steps++;
     give_to_loop(transfer);
@@ -194,9 +192,8 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *request)
 
 /* ---- What h2o refuses by itself ---- */
 
-static void on_own_refusal(h2o_ostream_t *stream, h2o_req_t *request,
-                           h2o_iovec_t *buffers, size_t count,
-                           h2o_send_state_t state)
+static void on_own_refusal(h2o_ostream_t *stream, h2o_req_t *request, h2o_iovec_t *buffers,
+                           size_t count, h2o_send_state_t state)
 {
     (void)buffers;
     (void)count;
@@ -213,15 +210,13 @@ static void on_own_refusal(h2o_ostream_t *stream, h2o_req_t *request,
 }
 
 /* Drops h2o's answer in plain text, so that the loop answers in JSON, logs and counts. */
-static void on_response(h2o_filter_t *filter, h2o_req_t *request,
-                        h2o_ostream_t **slot)
+static void on_response(h2o_filter_t *filter, h2o_req_t *request, h2o_ostream_t **slot)
 {
     (void)filter;
     if (request->_generator->proceed == on_proceed)
         h2o_setup_next_ostream(request, slot);
     else
-        h2o_add_ostream(request, sizeof(h2o_ostream_t), slot)->do_send =
-            on_own_refusal;
+        h2o_add_ostream(request, sizeof(h2o_ostream_t), slot)->do_send = on_own_refusal;
 }
 
 /* ---- Answers ---- */
@@ -231,23 +226,19 @@ static void begin_answer(struct transfer *transfer)
     struct connection *connection = transfer->connection;
     const struct exchange *exchange = &transfer->exchange;
     h2o_req_t *request = transfer->request;
-    bool sized = exchange->step == EXCHANGE_ANSWER &&
-                 !status_is_bodiless(exchange->status);
+    bool sized = exchange->step == EXCHANGE_ANSWER && !status_is_bodiless(exchange->status);
     request->res.status = exchange->status;
     request->res.reason = status_phrase(exchange->status);
     request->res.content_length = sized ? exchange->content.length : SIZE_MAX;
-    h2o_vector_reserve(&request->pool, &request->res.headers,
-                       exchange->header_count);
+    h2o_vector_reserve(&request->pool, &request->res.headers, exchange->header_count);
     for (uint32_t i = 0; i < exchange->header_count; i++) {
         const struct head_field *header = &exchange->headers[i];
         h2o_add_header_by_str(&request->pool, &request->res.headers,
-                              (const char *)header->name.data,
-                              header->name.length, request->version >= 0x200,
-                              NULL, (const char *)header->value.data,
+                              (const char *)header->name.data, header->name.length,
+                              request->version >= 0x200, NULL, (const char *)header->value.data,
                               header->value.length);
     }
-    connection->protocol->answer(transfer, !connection->spare &&
-                                               !self.worker->common->ending);
+    connection->protocol->answer(transfer, !connection->spare && !self.worker->common->ending);
     transfer->begun = true;
     h2o_start_response(request, &transfer->generator->base);
 }
@@ -302,8 +293,7 @@ static void take_from_loop(struct transfer *transfer)
 
 /* ---- The beginning of a connection ---- */
 
-static void speak(struct connection *connection,
-                  const struct protocol *protocol)
+static void speak(struct connection *connection, const struct protocol *protocol)
 {
     connection->protocol = protocol;
     protocol->accept(connection, &self.accept);
@@ -320,8 +310,8 @@ static void on_handshake(h2o_socket_t *socket, const char *error)
     speak(socket->on_close.data, http2 ? &protocol_http2 : &protocol_http1);
 }
 
-/* h2o does not notice that a client has ended TLS, and would keep all that it sends
- * afterwards. When h2o ends TLS itself, only the socket is left of the connection. */
+/* h2o does not notice that a client has ended TLS, and would keep all that it sends afterwards.
+ * When h2o ends TLS itself, only the socket is left of the connection. */
 static void on_tls_event(const SSL *ssl, int event, int value)
 {
     (void)value;
@@ -347,8 +337,7 @@ static void on_first_bytes(h2o_socket_t *socket, const char *error)
     struct connection *connection = socket->on_close.data;
     if (error != NULL)
         h2o_socket_close(socket);
-    else if (socket->input->size > 0 &&
-             isupper((uint8_t)socket->input->bytes[0]))
+    else if (socket->input->size > 0 && isupper((uint8_t)socket->input->bytes[0]))
         speak(connection, &protocol_http1);
     else
         h2o_socket_ssl_handshake(socket, connection->tls, NULL, on_handshake);
@@ -415,17 +404,13 @@ static void configure(h2o_globalconf_t *config)
 {
     h2o_config_init(config);
     config->server_name = h2o_iovec_init(NULL, 0);
-    /* on_request() has the exact limit. HTTP/2 must never reach this one, since h2o would
-     * tell the client to repeat the request. */
-    config->max_request_entity_size =
-        self.worker->common->options.body_bytes_max + FRAME_BYTES + 1;
+    /* on_request() has the exact limit. HTTP/2 must never reach this one, since h2o would tell the
+     * client to repeat the request. */
+    config->max_request_entity_size = self.worker->common->options.body_bytes_max + FRAME_BYTES + 1;
     config->http1.upgrade_to_http2 = 0;
-    h2o_hostconf_t *host = h2o_config_register_host(
-        config, h2o_iovec_init(H2O_STRLIT("*")), 65535);
-    h2o_create_handler(&host->fallback_path, sizeof(h2o_handler_t))->on_req =
-        on_request;
-    h2o_create_filter(&host->fallback_path, sizeof(h2o_filter_t))
-        ->on_setup_ostream = on_response;
+    h2o_hostconf_t *host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("*")), 65535);
+    h2o_create_handler(&host->fallback_path, sizeof(h2o_handler_t))->on_req = on_request;
+    h2o_create_filter(&host->fallback_path, sizeof(h2o_filter_t))->on_setup_ostream = on_response;
     h2o_socket_buffer_prototype.allocator.max = BUFFERS_KEPT;
     /* Large bodies would go to files in /tmp. */
     h2o_socket_buffer_prototype.mmap_settings = NULL;
@@ -442,8 +427,8 @@ static h2o_socket_t *watch(int fd, h2o_socket_cb on_readable)
 {
     if (fd < 0)
         abort();
-    h2o_socket_t *socket = h2o_evloop_socket_create(self.context.loop, fd,
-                                                    H2O_SOCKET_FLAG_DONT_READ);
+    h2o_socket_t *socket =
+        h2o_evloop_socket_create(self.context.loop, fd, H2O_SOCKET_FLAG_DONT_READ);
     h2o_socket_read_start(socket, on_readable);
     return socket;
 }
@@ -459,12 +444,10 @@ void *worker_run(void *context)
     configure(&self.config);
     h2o_context_init(&self.context, loop, &self.config);
     set_timeouts(h2o_timeout__do_dispose);
-    self.accept =
-        (h2o_accept_ctx_t){.ctx = &self.context, .hosts = self.config.hosts};
+    self.accept = (h2o_accept_ctx_t){.ctx = &self.context, .hosts = self.config.hosts};
     self.timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
     h2o_socket_t *timer = watch(self.timer_fd, on_timer);
-    h2o_socket_t *woken =
-        watch(fcntl(worker->wake_fd, F_DUPFD_CLOEXEC, 0), on_woken);
+    h2o_socket_t *woken = watch(fcntl(worker->wake_fd, F_DUPFD_CLOEXEC, 0), on_woken);
     while (!self.closes || worker->connection_count > 0) {
         if (h2o_evloop_run(loop, INT32_MAX) != 0 && errno != EINTR)
             abort();

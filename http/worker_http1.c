@@ -1,8 +1,8 @@
 /* HTTP/1.1 with h2o.
  *
- * h2o's parsers take requests whose end is in doubt, and refuse others without a reason.
- * It calls them through the dynamic linker, so the two functions of the same names here
- * take their place: each head is read once, by head.h, and chunks by chunked.h. */
+ * h2o's parsers take requests whose end is in doubt, and refuse others without a reason. It calls
+ * them through the dynamic linker, so the two functions of the same names here take their place:
+ * each head is read once, by head.h, and chunks by chunked.h. */
 #include "http/worker.h"
 
 #include "http/wire/chunked.h"
@@ -31,22 +31,17 @@ struct phr_chunked_decoder {
     uint16_t length;
 };
 
-int phr_parse_request(const char *bytes, size_t length, const char **method,
-                      size_t *method_length, const char **path,
-                      size_t *path_length, int *minor_version,
-                      struct phr_header *headers, size_t *header_count,
-                      size_t length_before);
-ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes,
-                           size_t *length);
+int phr_parse_request(const char *bytes, size_t length, const char **method, size_t *method_length,
+                      const char **path, size_t *path_length, int *minor_version,
+                      struct phr_header *headers, size_t *header_count, size_t length_before);
+ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes, size_t *length);
 
 /* ---- Reading ---- */
 
-ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes,
-                           size_t *length)
+ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes, size_t *length)
 {
-    struct chunked chunked = {.left = decoder->left,
-                              .state = decoder->state,
-                              .length = decoder->length};
+    struct chunked chunked = {
+        .left = decoder->left, .state = decoder->state, .length = decoder->length};
     ssize_t rest = chunked_decode(&chunked, bytes, length);
     decoder->left = chunked.left;
     decoder->state = chunked.state;
@@ -54,11 +49,9 @@ ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes,
     return rest;
 }
 
-static struct slice moved(struct slice text, const uint8_t *from,
-                          const uint8_t *to)
+static struct slice moved(struct slice text, const uint8_t *from, const uint8_t *to)
 {
-    return text.data == NULL ? text
-                             : slice_of(to + (text.data - from), text.length);
+    return text.data == NULL ? text : slice_of(to + (text.data - from), text.length);
 }
 
 /* Copies the head, since h2o moves its input while the body arrives. */
@@ -83,22 +76,18 @@ static struct transfer *keep_head(const struct head *head, struct slice bytes)
     return transfer;
 }
 
-/* h2o is told only of the fields that frame the body. It makes their names lower case
- * in place. */
-static size_t pass_framing(const struct head *head, bool body_began,
-                           struct phr_header *headers)
+/* h2o is told only of the fields that frame the body. It makes their names lower case in place. */
+static size_t pass_framing(const struct head *head, bool body_began, struct phr_header *headers)
 {
-    const char *wanted[2] = {
-        head->chunked ? "transfer-encoding" : "content-length", "expect"};
+    const char *wanted[2] = {head->chunked ? "transfer-encoding" : "content-length", "expect"};
     size_t count = head->continues && !body_began ? 2 : 1;
     if (!head->chunked && head->body_bytes == 0)
         return 0;
     for (size_t i = 0; i < count; i++) {
-        const struct head_field *field = &head->fields[head_find(
-            head->fields, head->field_count, wanted[i])];
-        headers[i] = (struct phr_header){
-            (const char *)field->name.data, field->name.length,
-            (const char *)field->value.data, field->value.length};
+        const struct head_field *field =
+            &head->fields[head_find(head->fields, head->field_count, wanted[i])];
+        headers[i] = (struct phr_header){(const char *)field->name.data, field->name.length,
+                                         (const char *)field->value.data, field->value.length};
     }
     return count;
 }
@@ -110,8 +99,8 @@ static struct slice input_of(const struct connection *connection)
 }
 
 /* Returns the status to refuse the head with, or 0. */
-static int read_head(struct connection *connection, struct slice bytes,
-                     struct head *head, const char **ret_fault)
+static int read_head(struct connection *connection, struct slice bytes, struct head *head,
+                     const char **ret_fault)
 {
     size_t body_max = connection->worker->common->options.body_bytes_max;
     int status = head_read(bytes, head, ret_fault);
@@ -122,13 +111,11 @@ static int read_head(struct connection *connection, struct slice bytes,
     return 413;
 }
 
-/* What is refused looks to h2o like a request without a body, so that it reaches the
- * handler. The arguments point into h2o's request, which leads to the connection. */
-int phr_parse_request(const char *bytes, size_t length, const char **method,
-                      size_t *method_length, const char **path,
-                      size_t *path_length, int *minor_version,
-                      struct phr_header *headers, size_t *header_count,
-                      size_t length_before)
+/* What is refused looks to h2o like a request without a body, so that it reaches the handler. The
+ * arguments point into h2o's request, which leads to the connection. */
+int phr_parse_request(const char *bytes, size_t length, const char **method, size_t *method_length,
+                      const char **path, size_t *path_length, int *minor_version,
+                      struct phr_header *headers, size_t *header_count, size_t length_before)
 {
     h2o_req_t *request = container_of(method, h2o_req_t, input.method.base);
     h2o_socket_t *socket = request->conn->callbacks->get_socket(request->conn);
@@ -149,10 +136,9 @@ int phr_parse_request(const char *bytes, size_t length, const char **method,
     if (socket->input->size > 0)
         h2o_buffer_consume(&socket->input, head_skip(input_of(connection)));
     struct slice input = input_of(connection);
-    const char *fault =
-        connection->tls != NULL && socket->ssl == NULL
-            ? "This port speaks HTTPS: the URL must begin with https://."
-            : head_refuses(input);
+    const char *fault = connection->tls != NULL && socket->ssl == NULL
+                            ? "This port speaks HTTPS: the URL must begin with https://."
+                            : head_refuses(input);
     size_t head_bytes = head_length(input, &connection->http1.seen);
     if (fault == NULL && head_bytes == 0 && length < HEAD_BYTES_MAX)
         return PARSE_MORE;
@@ -161,8 +147,7 @@ int phr_parse_request(const char *bytes, size_t length, const char **method,
         fault = FAULT_HEAD;
     request->res.status =
         fault != NULL ? 400
-                      : read_head(connection, slice_of(input.data, head_bytes),
-                                  &head, &fault);
+                      : read_head(connection, slice_of(input.data, head_bytes), &head, &fault);
     if (request->res.status != 0) {
         request->res.reason = fault;
         return 0;
@@ -185,17 +170,15 @@ static void on_early_input(h2o_socket_t *socket, const char *error)
     connection_cut(connection);
 }
 
-/* h2o has stopped polling the socket, which would cost two calls of epoll_ctl() a request.
- * It is polled on without being read, so the body stays where it is, and h2o does not
- * close the connection before it has something to write. */
-static struct transfer *read_request(struct connection *connection,
-                                     h2o_req_t *request)
+/* h2o has stopped polling the socket, which would cost two calls of epoll_ctl() a request. It is
+ * polled on without being read, so the body stays where it is, and h2o does not close the
+ * connection before it has something to write. */
+static struct transfer *read_request(struct connection *connection, h2o_req_t *request)
 {
     struct transfer *transfer =
         connection->arriving != NULL ? connection->arriving : transfer_new(0);
     connection->arriving = NULL;
-    transfer->exchange.body =
-        slice_of(request->entity.base, request->entity.len);
+    transfer->exchange.body = slice_of(request->entity.base, request->entity.len);
     h2o_socket_read_start(connection->socket, on_early_input);
     h2o_socket_dont_read(connection->socket, 1);
     return transfer;
@@ -209,18 +192,16 @@ static void release(struct connection *connection)
 static struct input measure(struct connection *connection)
 {
     const h2o_buffer_t *input = connection->socket->input;
-    return (struct input){
-        .arriving = LIST_EMPTY(&connection->transfers) && input->size > 0,
-        .reads = LIST_EMPTY(&connection->transfers),
-        .bytes = input->size,
-        .capacity = input->bytes == NULL ? 0 : input->capacity};
+    return (struct input){.arriving = LIST_EMPTY(&connection->transfers) && input->size > 0,
+                          .reads = LIST_EMPTY(&connection->transfers),
+                          .bytes = input->size,
+                          .capacity = input->bytes == NULL ? 0 : input->capacity};
 }
 
 static bool refuse(struct connection *connection, int status, const char *fault)
 {
     h2o_req_t *request = connection->http1.request;
-    if (h2o_socket_is_writing(
-            connection->socket)) /* h2o is still sending "100 Continue". */
+    if (h2o_socket_is_writing(connection->socket)) /* h2o is still sending "100 Continue". */
         return false;
     request->res.status = status;
     request->res.reason = fault;
@@ -237,8 +218,7 @@ static void answer(struct transfer *transfer, bool persists)
     /* HTTP/1.0 has no chunks: there a long answer ends with the connection. */
     bool unframed = exchange->old && exchange->step != EXCHANGE_ANSWER;
     transfer->request->http1_is_persistent =
-        persists && transfer->persists && !exchange->closes &&
-        exchange->refusal == 0 && !unframed;
+        persists && transfer->persists && !exchange->closes && exchange->refusal == 0 && !unframed;
     if (exchange->closes && !connection->is_cut)
         connection->drain_fd = fcntl(connection->fd, F_DUPFD_CLOEXEC, 0);
 }
@@ -252,8 +232,7 @@ static void cut(struct transfer *transfer)
 
 /* ---- The connection ---- */
 
-static void accept_client(struct connection *connection,
-                          h2o_accept_ctx_t *context)
+static void accept_client(struct connection *connection, h2o_accept_ctx_t *context)
 {
     h2o_http1_accept(context, connection->socket, (struct timeval){0});
 }

@@ -35,8 +35,7 @@ static struct slice text_of(h2o_iovec_t text)
 }
 
 /* Returns the next stream from *bucket on whose body is arriving, or NULL. */
-static h2o_http2_stream_t *next_upload(const h2o_http2_conn_t *conn,
-                                       khiter_t *bucket)
+static h2o_http2_stream_t *next_upload(const h2o_http2_conn_t *conn, khiter_t *bucket)
 {
     while (*bucket < kh_end(conn->streams)) {
         khiter_t at = (*bucket)++;
@@ -51,10 +50,10 @@ static h2o_http2_stream_t *next_upload(const h2o_http2_conn_t *conn,
 
 /* ---- Frames ---- */
 
-/* The answer waits for the end of the body, which is dropped as it comes: many clients
- * lose an answer that comes while they send. */
-static void drop_body(struct connection *connection, h2o_http2_stream_t *stream,
-                      int status, const char *fault)
+/* The answer waits for the end of the body, which is dropped as it comes: many clients lose an
+ * answer that comes while they send. */
+static void drop_body(struct connection *connection, h2o_http2_stream_t *stream, int status,
+                      const char *fault)
 {
     if (stream->req.res.status == 0) {
         stream->req.res.status = status;
@@ -71,9 +70,8 @@ static void send_continue(h2o_http2_conn_t *conn, uint32_t stream_id)
     static const uint8_t block[] = {0x08, 0x03, '1', '0', '0'};
     size_t size = H2O_HTTP2_FRAME_HEADER_SIZE + sizeof block;
     uint8_t *to = (uint8_t *)h2o_buffer_reserve(&conn->_write.buf, size).base;
-    to = h2o_http2_encode_frame_header(
-        to, sizeof block, H2O_HTTP2_FRAME_TYPE_HEADERS,
-        H2O_HTTP2_FRAME_FLAG_END_HEADERS, (int32_t)stream_id);
+    to = h2o_http2_encode_frame_header(to, sizeof block, H2O_HTTP2_FRAME_TYPE_HEADERS,
+                                       H2O_HTTP2_FRAME_FLAG_END_HEADERS, (int32_t)stream_id);
     memcpy(to, block, sizeof block);
     conn->_write.buf->size += size;
     h2o_http2_conn_request_write(conn);
@@ -87,12 +85,11 @@ static bool ends_header(const h2o_http2_frame_t *frame)
 }
 
 /* Returns 0, or the error that ends the connection. */
-static int check_stream(struct connection *connection,
-                        const h2o_http2_frame_t *frame, const char **ret_fault)
+static int check_stream(struct connection *connection, const h2o_http2_frame_t *frame,
+                        const char **ret_fault)
 {
     size_t body_max = connection->worker->common->options.body_bytes_max;
-    h2o_http2_stream_t *stream =
-        h2o_http2_conn_get_stream(conn_of(connection), frame->stream_id);
+    h2o_http2_stream_t *stream = h2o_http2_conn_get_stream(conn_of(connection), frame->stream_id);
     if (stream == NULL)
         return 0;
     if (stream->req.headers.size > RAW_FIELDS_MAX) {
@@ -101,8 +98,7 @@ static int check_stream(struct connection *connection,
     }
     if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY)
         return 0;
-    if (ends_header(frame) &&
-        h2o_find_header(&stream->req.headers, H2O_TOKEN_EXPECT, -1) >= 0)
+    if (ends_header(frame) && h2o_find_header(&stream->req.headers, H2O_TOKEN_EXPECT, -1) >= 0)
         send_continue(conn_of(connection), frame->stream_id);
     size_t expected = stream->_expected_content_length;
     if (stream->req.res.status != 0 || stream->_req_body->size > body_max ||
@@ -112,16 +108,16 @@ static int check_stream(struct connection *connection,
 }
 
 /* Returns how many bytes were used, or one of h2o's errors. */
-static ssize_t read_frame(h2o_http2_conn_t *conn, const uint8_t *bytes,
-                          size_t length, const char **ret_fault)
+static ssize_t read_frame(h2o_http2_conn_t *conn, const uint8_t *bytes, size_t length,
+                          const char **ret_fault)
 {
     struct connection *connection = conn->sock->on_close.data;
     h2o_http2_frame_t frame = {0};
     if (connection->http2.greeted) {
-        ssize_t size = h2o_http2_decode_frame(
-            &frame, bytes, length, &H2O_HTTP2_SETTINGS_HOST, ret_fault);
-        if (size < 0 || (frame.type > H2O_HTTP2_FRAME_TYPE_CONTINUATION &&
-                         conn->_headers_unparsed == NULL))
+        ssize_t size =
+            h2o_http2_decode_frame(&frame, bytes, length, &H2O_HTTP2_SETTINGS_HOST, ret_fault);
+        if (size < 0 ||
+            (frame.type > H2O_HTTP2_FRAME_TYPE_CONTINUATION && conn->_headers_unparsed == NULL))
             return size;
     }
     /* h2o changes the function when it expects something else next. */
@@ -167,24 +163,21 @@ static struct slice append(uint8_t **to, struct slice text)
 }
 
 /* All is copied, the body too, since a reset frees the stream at any time. */
-static struct transfer *read_request(struct connection *connection,
-                                     h2o_req_t *request)
+static struct transfer *read_request(struct connection *connection, h2o_req_t *request)
 {
     size_t bytes;
     size_t count = request->headers.size;
-    bool many = count_fields(&request->headers, &bytes) > HEAD_FIELDS_MAX ||
-                count > RAW_FIELDS_MAX;
+    bool many = count_fields(&request->headers, &bytes) > HEAD_FIELDS_MAX || count > RAW_FIELDS_MAX;
     if (many || bytes > HEAD_BYTES_MAX) {
         request->res.status = 400;
         request->res.reason = many ? HEAD_TOO_MANY_FIELDS : FAULT_HEAD;
         count = bytes = 0;
     }
-    struct slice body =
-        request->res.status != 0 ? slice_of(NULL, 0) : text_of(request->entity);
+    struct slice body = request->res.status != 0 ? slice_of(NULL, 0) : text_of(request->entity);
     size_t fields_bytes = (count + 1) * sizeof(struct head_field);
-    struct transfer *transfer = transfer_new(
-        fields_bytes + bytes + request->input.authority.len +
-        request->input.method.len + request->input.path.len + body.length);
+    struct transfer *transfer =
+        transfer_new(fields_bytes + bytes + request->input.authority.len +
+                     request->input.method.len + request->input.path.len + body.length);
     struct exchange *exchange = &transfer->exchange;
     struct head_field *fields = (struct head_field *)(transfer + 1);
     uint8_t *to = (uint8_t *)fields + fields_bytes;
@@ -196,10 +189,9 @@ static struct transfer *read_request(struct connection *connection,
     }
     exchange->field_count = (uint32_t)count;
     /* h2o puts in its own name where the client gives none. */
-    if (request->input.authority.base !=
-        request->hostconf->authority.hostport.base)
-        fields[exchange->field_count++] = (struct head_field){
-            slice_text("host"), append(&to, text_of(request->input.authority))};
+    if (request->input.authority.base != request->hostconf->authority.hostport.base)
+        fields[exchange->field_count++] =
+            (struct head_field){slice_text("host"), append(&to, text_of(request->input.authority))};
     exchange->method = append(&to, text_of(request->input.method));
     exchange->target = append(&to, text_of(request->input.path));
     exchange->body = append(&to, body);
@@ -219,14 +211,12 @@ static struct input measure(struct connection *connection)
 {
     const h2o_http2_conn_t *conn = conn_of(connection);
     const h2o_buffer_t *frames = connection->socket->input;
-    struct input input = {
-        .arriving = frames->size > 0 || conn->_headers_unparsed != NULL,
-        .reads = true,
-        .bytes = connection->http2.dropped,
-        .capacity = capacity_of(frames) + capacity_of(conn->_headers_unparsed)};
+    struct input input = {.arriving = frames->size > 0 || conn->_headers_unparsed != NULL,
+                          .reads = true,
+                          .bytes = connection->http2.dropped,
+                          .capacity = capacity_of(frames) + capacity_of(conn->_headers_unparsed)};
     khiter_t bucket = 0;
-    for (h2o_http2_stream_t *stream;
-         (stream = next_upload(conn, &bucket)) != NULL;) {
+    for (h2o_http2_stream_t *stream; (stream = next_upload(conn, &bucket)) != NULL;) {
         size_t head_bytes;
         count_fields(&stream->req.headers, &head_bytes);
         input.arriving = true;
@@ -245,17 +235,14 @@ static bool refuse(struct connection *connection, int status, const char *fault)
     h2o_http2_conn_t *conn = conn_of(connection);
     khiter_t bucket = 0;
     bool found = false;
-    for (h2o_http2_stream_t *stream;
-         (stream = next_upload(conn, &bucket)) != NULL;) {
+    for (h2o_http2_stream_t *stream; (stream = next_upload(conn, &bucket)) != NULL;) {
         bool dropped = stream->req.res.status != 0;
         found |= !dropped || status == 408;
         drop_body(connection, stream, status, fault);
         if (status != 408)
             continue;
-        h2o_http2_stream_set_state(conn, stream,
-                                   H2O_HTTP2_STREAM_STATE_REQ_PENDING);
-        h2o_http2_stream_set_state(conn, stream,
-                                   H2O_HTTP2_STREAM_STATE_SEND_HEADERS);
+        h2o_http2_stream_set_state(conn, stream, H2O_HTTP2_STREAM_STATE_REQ_PENDING);
+        h2o_http2_stream_set_state(conn, stream, H2O_HTTP2_STREAM_STATE_SEND_HEADERS);
         h2o_process_request(&stream->req);
     }
     return found && conn->_headers_unparsed == NULL;
@@ -265,8 +252,8 @@ static bool refuse(struct connection *connection, int status, const char *fault)
 
 static void send_goaway(h2o_http2_conn_t *conn, uint32_t last_stream_id)
 {
-    h2o_http2_encode_goaway_frame(&conn->_write.buf, last_stream_id,
-                                  H2O_HTTP2_ERROR_NONE, (h2o_iovec_t){0});
+    h2o_http2_encode_goaway_frame(&conn->_write.buf, last_stream_id, H2O_HTTP2_ERROR_NONE,
+                                  (h2o_iovec_t){0});
     h2o_http2_conn_request_write(conn);
 }
 
@@ -285,8 +272,7 @@ static void answer(struct transfer *transfer, bool persists)
 static void cut(struct transfer *transfer)
 {
     h2o_http2_conn_t *conn = conn_of(transfer->connection);
-    h2o_http2_stream_t *stream =
-        container_of(transfer->request, h2o_http2_stream_t, req);
+    h2o_http2_stream_t *stream = container_of(transfer->request, h2o_http2_stream_t, req);
     h2o_http2__encode_rst_stream_frame(&conn->_write.buf, stream->stream_id,
                                        -H2O_HTTP2_ERROR_INTERNAL);
     h2o_http2_conn_request_write(conn);
@@ -305,8 +291,7 @@ static void end(struct connection *connection)
 }
 
 /* What came with the handshake is held back until read_frame() is in place. */
-static void accept_client(struct connection *connection,
-                          h2o_accept_ctx_t *context)
+static void accept_client(struct connection *connection, h2o_accept_ctx_t *context)
 {
     h2o_socket_t *socket = connection->socket;
     h2o_buffer_t *early = socket->input;

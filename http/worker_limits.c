@@ -1,6 +1,6 @@
-/* The sweep looks at a thread's connections ten times a second. It ends those that take
- * too long (timeouts.h) or too much memory, and all when the server closes. It never
- * frees one: h2o does that when it next looks at the socket. */
+/* The sweep looks at a thread's connections ten times a second. It ends those that take too long
+ * (timeouts.h) or too much memory, and all when the server closes. It never frees one: h2o does
+ * that when it next looks at the socket. */
 #include "http/worker.h"
 
 #include "base/clock.h"
@@ -15,13 +15,13 @@ enum {
     SCARCE_GRACE_MS = 3000,
     /* Otherwise a request may be slow, as long as so many bytes arrive in each grace period. */
     PROGRESS_BYTES = 4096,
-    /* The requests of all clients may take so much memory, or four times the largest body if
-     * that is more. Beyond it large ones are refused. */
+    /* The requests of all clients may take so much memory, or four times the largest body if that
+     * is more. Beyond it large ones are refused. */
     INPUT_BYTES_MAX = 512 * 1024 * 1024,
     /* While answers take too much memory, large ones may wait so long. */
     ANSWER_MS = 1000,
-    /* After so much memory was in use, free memory is returned to the system once the load has
-     * been low for a while. */
+    /* After so much memory was in use, free memory is returned to the system once the load has been
+     * low for a while. */
     PEAK_BYTES = 64 * 1024 * 1024,
     TRIM_DELAY_MS = 1000,
     /* The loop answers its remaining requests at the deadline. Those answers get this long to
@@ -49,8 +49,7 @@ void connection_cut(struct connection *connection)
 }
 
 /* Returns whether the client has had too long to read an answer. */
-static bool has_overdue_answer(struct connection *connection,
-                               struct sweep *sweep)
+static bool has_overdue_answer(struct connection *connection, struct sweep *sweep)
 {
     struct transfer *transfer;
     size_t bytes = 0;
@@ -65,9 +64,9 @@ static bool has_overdue_answer(struct connection *connection,
             transfer->since_ms = sweep->now_ms;
         bytes += length;
         waited |= sweep->now_ms - transfer->since_ms >= ANSWER_MS;
-        late |= transfer->exchange.abandoned ||
-                timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms,
-                                 sweep->now_ms, length);
+        late |=
+            transfer->exchange.abandoned ||
+            timeouts_expired(&sweep->timeouts, SENDING, transfer->since_ms, sweep->now_ms, length);
     }
     sweep->answer_bytes += bytes;
     if (late || !waited || bytes < sweep->answer_share)
@@ -77,13 +76,11 @@ static bool has_overdue_answer(struct connection *connection,
     return true;
 }
 
-/* Notes since when the connection has had this activity. A new request restarts the time, even
- * with the same activity. */
-static void observe(struct connection *connection, enum activity activity,
-                    uint64_t now_ms)
+/* Notes since when the connection has had this activity. A new request restarts the time, even with
+ * the same activity. */
+static void observe(struct connection *connection, enum activity activity, uint64_t now_ms)
 {
-    if (activity == connection->activity &&
-        connection->steps == connection->steps_seen)
+    if (activity == connection->activity && connection->steps == connection->steps_seen)
         return;
     connection->activity = activity;
     connection->steps_seen = connection->steps;
@@ -92,15 +89,13 @@ static void observe(struct connection *connection, enum activity activity,
 }
 
 /* Returns whether a slow request goes on steadily, while there is room for it. */
-static bool is_steady(struct connection *connection, size_t bytes,
-                      const struct sweep *sweep)
+static bool is_steady(struct connection *connection, size_t bytes, const struct sweep *sweep)
 {
     if (bytes >= connection->progress_bytes + PROGRESS_BYTES) {
         connection->progress_bytes = bytes;
         connection->progress_ms = sweep->now_ms;
     }
-    return !sweep->scarce &&
-           sweep->now_ms - connection->progress_ms < sweep->timeouts.grace_ms;
+    return !sweep->scarce && sweep->now_ms - connection->progress_ms < sweep->timeouts.grace_ms;
 }
 
 /* Returns whether the connection must be cut. */
@@ -112,8 +107,8 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
     if (connection->closing)
         return true;
     if (protocol == NULL) /* The TLS handshake is still in progress. */
-        return timeouts_expired(&sweep->timeouts, RECEIVING,
-                                connection->since_ms, sweep->now_ms, 0);
+        return timeouts_expired(&sweep->timeouts, RECEIVING, connection->since_ms, sweep->now_ms,
+                                0);
     if (has_overdue_answer(connection, sweep))
         return true;
     struct input input = protocol->measure(connection);
@@ -121,18 +116,14 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
     enum activity activity = input.arriving ? RECEIVING : busy ? WAITING : IDLE;
     sweep->input_bytes += input.capacity;
     observe(connection, activity, sweep->now_ms);
-    bool late =
-        timeouts_expired(&sweep->timeouts, activity, connection->since_ms,
-                         sweep->now_ms, input.bytes);
+    bool late = timeouts_expired(&sweep->timeouts, activity, connection->since_ms, sweep->now_ms,
+                                 input.bytes);
     if (connection->ended && input.reads)
         return true;
-    if (activity == RECEIVING && !is_steady(connection, input.bytes, sweep) &&
-        late)
-        return !protocol->refuse(connection, 408,
-                                 "The request did not arrive fast enough.");
+    if (activity == RECEIVING && !is_steady(connection, input.bytes, sweep) && late)
+        return !protocol->refuse(connection, 408, "The request did not arrive fast enough.");
     if (activity == RECEIVING && input.capacity >= sweep->input_share)
-        return !protocol->refuse(connection, 503,
-                                 "Too many large requests at once.");
+        return !protocol->refuse(connection, 503, "Too many large requests at once.");
     if (activity == IDLE && (late || sweep->closes || connection->leaving))
         protocol->end(connection);
     return false;
@@ -140,8 +131,7 @@ static bool must_close(struct connection *connection, struct sweep *sweep)
 
 static size_t share_of(size_t total, size_t most, uint32_t connection_count)
 {
-    return total > most && connection_count > 0 ? total / connection_count
-                                                : SIZE_MAX;
+    return total > most && connection_count > 0 ? total / connection_count : SIZE_MAX;
 }
 
 static struct sweep sweep_begin(const struct worker_common *common)
@@ -149,20 +139,17 @@ static struct sweep sweep_begin(const struct worker_common *common)
     const struct threads_options *options = &common->options;
     uint32_t count = common->connection_count;
     uint64_t deadline_ms = common->deadline_ms;
-    size_t input_max = options->body_bytes_max > INPUT_BYTES_MAX / 4
-                           ? 4 * options->body_bytes_max
-                           : INPUT_BYTES_MAX;
-    struct sweep sweep = {
-        .now_ms = clock_ms(),
-        .timeouts = options->timeouts,
-        .closes = deadline_ms != 0,
-        .input_share = share_of(common->input_bytes, input_max, count),
-        .answer_share =
-            share_of(common->answer_bytes, options->answers_bytes_max, count)};
+    size_t input_max = options->body_bytes_max > INPUT_BYTES_MAX / 4 ? 4 * options->body_bytes_max
+                                                                     : INPUT_BYTES_MAX;
+    struct sweep sweep = {.now_ms = clock_ms(),
+                          .timeouts = options->timeouts,
+                          .closes = deadline_ms != 0,
+                          .input_share = share_of(common->input_bytes, input_max, count),
+                          .answer_share =
+                              share_of(common->answer_bytes, options->answers_bytes_max, count)};
     sweep.over = sweep.closes && sweep.now_ms >= deadline_ms + FLUSH_MS;
     /* When few connections are left, idle and slow ones are closed sooner. */
-    sweep.scarce =
-        count > options->connections_max - options->connections_max / 8;
+    sweep.scarce = count > options->connections_max - options->connections_max / 8;
     if (!sweep.scarce)
         return sweep;
     if (sweep.timeouts.idle_ms > SCARCE_IDLE_MS)
@@ -201,8 +188,7 @@ static bool sweep_once(struct worker *worker)
     worker->input_bytes = sweep.input_bytes;
     worker->answer_bytes = sweep.answer_bytes;
     trim(worker, sweep.now_ms);
-    return sweep.input_share == SIZE_MAX &&
-           sweep_begin(common).input_share != SIZE_MAX;
+    return sweep.input_share == SIZE_MAX && sweep_begin(common).input_share != SIZE_MAX;
 }
 
 bool worker_sweep(struct worker *worker)

@@ -14,8 +14,7 @@ struct bootstrap_message {
     uint64_t log_id;
 };
 
-static void message_serialize(struct serializer *s,
-                              struct bootstrap_message *message)
+static void message_serialize(struct serializer *s, struct bootstrap_message *message)
 {
     serialize_u8(s, &message->version);
     serialize_check_known(s, message->version == MESSAGE_VERSION);
@@ -24,8 +23,7 @@ static void message_serialize(struct serializer *s,
     serialize_u64(s, &message->log_id);
 }
 
-static DEFINE_DECODER(message_decode, struct bootstrap_message,
-                      message_serialize)
+static DEFINE_DECODER(message_decode, struct bootstrap_message, message_serialize)
 
 /* Keeps the members sorted by node id, so that all nodes have the same order. */
 static void add_member(struct bootstrap *bootstrap, uint32_t node_id)
@@ -37,8 +35,7 @@ static void add_member(struct bootstrap *bootstrap, uint32_t node_id)
     bootstrap->members[at] = (struct bootstrap_member){.node_id = node_id};
 }
 
-static struct bootstrap_member *find(struct bootstrap *bootstrap,
-                                     uint32_t node_id)
+static struct bootstrap_member *find(struct bootstrap *bootstrap, uint32_t node_id)
 {
     for (unsigned i = 0; i < bootstrap->count; i++)
         if (bootstrap->members[i].node_id == node_id)
@@ -46,8 +43,7 @@ static struct bootstrap_member *find(struct bootstrap *bootstrap,
     return NULL;
 }
 
-static const char *address_of(const struct cluster_address *members,
-                              size_t count, uint32_t node_id)
+static const char *address_of(const struct cluster_address *members, size_t count, uint32_t node_id)
 {
     for (size_t i = 0; i < count; i++)
         if (members[i].node_id == node_id)
@@ -55,9 +51,8 @@ static const char *address_of(const struct cluster_address *members,
     return "";
 }
 
-void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id,
-                    uint64_t nonce, const struct cluster_address *members,
-                    size_t count)
+void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id, uint64_t nonce,
+                    const struct cluster_address *members, size_t count)
 {
     struct encoder list = {0};
     *bootstrap = (struct bootstrap){.node_id = node_id};
@@ -73,8 +68,8 @@ void bootstrap_init(struct bootstrap *bootstrap, uint32_t node_id,
     find(bootstrap, node_id)->nonce = nonce;
 }
 
-void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id,
-                         uint64_t nonce, uint64_t log_id)
+void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id, uint64_t nonce,
+                         uint64_t log_id)
 {
     *bootstrap = (struct bootstrap){.node_id = node_id, .log_id = log_id};
     add_member(bootstrap, node_id);
@@ -84,21 +79,17 @@ void bootstrap_init_done(struct bootstrap *bootstrap, uint32_t node_id,
 static bool reaches_all(const struct bootstrap *bootstrap)
 {
     for (unsigned i = 0; i < bootstrap->count; i++)
-        if (!bootstrap->members[i].reached &&
-            bootstrap->members[i].node_id != bootstrap->node_id)
+        if (!bootstrap->members[i].reached && bootstrap->members[i].node_id != bootstrap->node_id)
             return false;
     return true;
 }
 
-void bootstrap_encode(const struct bootstrap *bootstrap,
-                      uint8_t message[BOOTSTRAP_MESSAGE_BYTES])
+void bootstrap_encode(const struct bootstrap *bootstrap, uint8_t message[BOOTSTRAP_MESSAGE_BYTES])
 {
-    const struct bootstrap_member *own =
-        find((struct bootstrap *)bootstrap, bootstrap->node_id);
+    const struct bootstrap_member *own = find((struct bootstrap *)bootstrap, bootstrap->node_id);
     bool sends_nonce = bootstrap->log_id != 0 || reaches_all(bootstrap);
     struct bootstrap_message fields = {MESSAGE_VERSION, bootstrap->list,
-                                       sends_nonce ? own->nonce : 0,
-                                       bootstrap->log_id};
+                                       sends_nonce ? own->nonce : 0, bootstrap->log_id};
     struct encoder out = {.data = message, .capacity = BOOTSTRAP_MESSAGE_BYTES};
     message_serialize(&(struct serializer){.out = &out}, &fields);
 }
@@ -113,33 +104,30 @@ static uint64_t make_log_id(const struct bootstrap *bootstrap)
             return 0;
         put_u64(bytes + 8 + (size_t)i * 8, bootstrap->members[i].nonce);
     }
-    return entry_checksum(slice_of(bytes, 8 + (size_t)bootstrap->count * 8)) |
-           1;
+    return entry_checksum(slice_of(bytes, 8 + (size_t)bootstrap->count * 8)) | 1;
 }
 
 static int alone_already(struct error *error, uint32_t node_id)
 {
     return error_set(error, ERR_CONFLICT,
-                     "node %u has a cluster of its own, from a start without "
-                     "the others: to join it, start this node with --join and "
-                     "its URL; or stop it, move its data directory away (its "
-                     "messages stay there) and start it with --initial-cluster",
+                     "node %u has a cluster of its own, from a start without the others: to join "
+                     "it, start this node with --join and its URL; or stop it, move its data "
+                     "directory away (its messages stay there) and start it with --initial-cluster",
                      node_id);
 }
 
 /* Checks that every existing log was created from the known nonces. */
-static int check_log_ids(const struct bootstrap *bootstrap, uint64_t log_id,
-                         struct error *error)
+static int check_log_ids(const struct bootstrap *bootstrap, uint64_t log_id, struct error *error)
 {
     for (unsigned i = 0; i < bootstrap->count; i++) {
         const struct bootstrap_member *member = &bootstrap->members[i];
         if (member->log_id != 0 && member->nonce == 0)
             return alone_already(error, member->node_id);
         if (member->log_id != 0 && log_id != 0 && member->log_id != log_id)
-            return error_set(error, ERR_STALE,
-                             "node %u belongs to a cluster that was founded "
-                             "with an earlier state of this node",
-                             member->node_id);
+            return error_set(
+                error, ERR_STALE,
+                "node %u belongs to a cluster that was founded with an earlier state of this node",
+                member->node_id);
     }
     return 0;
 }
@@ -155,8 +143,7 @@ static bool may_create(const struct bootstrap *bootstrap, uint64_t log_id)
     return reaches_all(bootstrap);
 }
 
-void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id,
-                        bool reached, bool has_log)
+void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id, bool reached, bool has_log)
 {
     struct bootstrap_member *member = find(bootstrap, node_id);
     if (member == NULL)
@@ -168,33 +155,29 @@ void bootstrap_set_peer(struct bootstrap *bootstrap, uint32_t node_id,
 /* Returns why this member is missing, or 0. That it has a log does not show whether its cluster
  * knows this node; only its message does. */
 static int describe_missing(const struct bootstrap *bootstrap,
-                            const struct bootstrap_member *member,
-                            struct error *ret)
+                            const struct bootstrap_member *member, struct error *ret)
 {
     if (member->nonce == 0 && member->log_id != 0)
         return alone_already(ret, member->node_id);
     if (!member->reached)
-        return error_set(
-            ret, ERR_UNAVAILABLE,
-            "node %u cannot be reached at its address in --initial-cluster",
-            member->node_id);
+        return error_set(ret, ERR_UNAVAILABLE,
+                         "node %u cannot be reached at its address in --initial-cluster",
+                         member->node_id);
     if (member->nonce != 0)
         return 0;
     if (member->has_log)
-        return error_set(ret, ERR_CONFLICT,
-                         "node %u has a cluster and does not answer this node: "
-                         "its /api/cluster shows whether it was once started "
-                         "alone, or has another address for node %u",
-                         member->node_id, bootstrap->node_id);
-    return error_set(
-        ret, ERR_UNAVAILABLE,
-        "node %u does not answer: does it reach this node (%u) at "
-        "its address in --initial-cluster? It must reach all others, too",
-        member->node_id, bootstrap->node_id);
+        return error_set(
+            ret, ERR_CONFLICT,
+            "node %u has a cluster and does not answer this node: its /api/cluster shows whether "
+            "it was once started alone, or has another address for node %u",
+            member->node_id, bootstrap->node_id);
+    return error_set(ret, ERR_UNAVAILABLE,
+                     "node %u does not answer: does it reach this node (%u) at its address in "
+                     "--initial-cluster? It must reach all others, too",
+                     member->node_id, bootstrap->node_id);
 }
 
-bool bootstrap_describe_wait(const struct bootstrap *bootstrap,
-                             struct error *ret)
+bool bootstrap_describe_wait(const struct bootstrap *bootstrap, struct error *ret)
 {
     for (unsigned i = 0; i < bootstrap->count && bootstrap->log_id == 0; i++)
         if (bootstrap->members[i].node_id != bootstrap->node_id &&
@@ -203,9 +186,8 @@ bool bootstrap_describe_wait(const struct bootstrap *bootstrap,
     return false;
 }
 
-int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
-                      struct slice message, uint64_t *ret_log_id,
-                      struct error *error)
+int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id, struct slice message,
+                      uint64_t *ret_log_id, struct error *error)
 {
     struct bootstrap_message fields;
     struct bootstrap_member *member = find(bootstrap, node_id);
@@ -218,8 +200,7 @@ int bootstrap_receive(struct bootstrap *bootstrap, uint32_t node_id,
         return 0;
     if (member == NULL || (fields.list != 0 && fields.list != bootstrap->list))
         return error_set(error, ERR_CONFLICT,
-                         "node %u has another --initial-cluster: give all "
-                         "first members the same",
+                         "node %u has another --initial-cluster: give all first members the same",
                          node_id);
     member->nonce = fields.nonce;
     member->log_id = fields.log_id;

@@ -1,8 +1,8 @@
 /* calls.h - requests to other members that wait for their answers. No I/O.
  *
- * Each call has a slot. Its id names the slot and is never reused, so a late answer finds
- * nothing. Ids begin at a random number, so this also holds for answers to an earlier run of
- * this node. Thread: the loop. */
+ * Each call has a slot. Its id names the slot and is never reused, so a late answer finds nothing.
+ * Ids begin at a random number, so this also holds for answers to an earlier run of this node.
+ * Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_CALLS_H
 #define POSTOFFICE_RAFT_CALLS_H
 

@@ -1,13 +1,12 @@
-/* The shell around `replica`: threads and timers in, events to the core,
- * effects out.
+/* The shell around `replica`: threads and timers in, events to the core, effects out.
  *
  *     submit, timer, wake --> replica --> perform() --> log, vote, transport
  *                                             |
  *     cluster_pump() <-- wake <-- threads <-----------+
  *       `--> committed, leading, deposed, failed
  *
- * Callbacks come only from cluster_pump(), which the wake handle and the timer run. Other
- * calls only wake it. */
+ * Callbacks come only from cluster_pump(), which the wake handle and the timer run. Other calls
+ * only wake it. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -26,8 +25,7 @@ enum {
 
 /* --- Effects ------------------------------------------------------------ */
 
-static struct log_write *write_of_vote(struct cluster *cluster, uint64_t term,
-                                       uint64_t vote)
+static struct log_write *write_of_vote(struct cluster *cluster, uint64_t term, uint64_t vote)
 {
     struct log_write *write = memory_new_zeroed(1, sizeof *write);
     cluster->dir.vote.term = term;
@@ -63,9 +61,9 @@ static void free_write(struct log_write *write)
     free(write);
 }
 
-/* Sends messages before it queues writes. They do not depend on the writes, or the replica
- * would have held them back. Waking the writer's thread can cost this one its core, and the
- * followers have the longer way to their disks. */
+/* Sends messages before it queues writes. They do not depend on the writes, or the replica would
+ * have held them back. Waking the writer's thread can cost this one its core, and the followers
+ * have the longer way to their disks. */
 void cluster_perform(struct cluster *cluster)
 {
     struct replica_effect effect;
@@ -134,8 +132,7 @@ static bool give(struct cluster *cluster, const struct entry *entry)
         .bytes = entry->payload,
         .buffer = entry->buffer,
     };
-    cluster->blocked =
-        !cluster->callbacks.committed(cluster->callbacks.context, &given);
+    cluster->blocked = !cluster->callbacks.committed(cluster->callbacks.context, &given);
     return !cluster->blocked;
 }
 
@@ -145,8 +142,7 @@ static const struct entry *find_fetched(struct cluster *cluster, uint64_t index)
     struct log_read *fetched = cluster->fetched;
     if (fetched == NULL)
         return NULL;
-    if (index >= fetched->first_index &&
-        index < fetched->first_index + fetched->count)
+    if (index >= fetched->first_index && index < fetched->first_index + fetched->count)
         return &fetched->entries[index - fetched->first_index];
     log_read_free(fetched);
     cluster->fetched = NULL;
@@ -161,8 +157,7 @@ static void fetch(struct cluster *cluster, uint64_t index)
         return;
     cluster->reading = true;
     cluster->reader = 0;
-    log_read(cluster->log, index, commit < last ? commit : last,
-             CLUSTER_READ_BYTES);
+    log_read(cluster->log, index, commit < last ? commit : last, CLUSTER_READ_BYTES);
 }
 
 /* Hands over one entry. Returns false if none is ready. */
@@ -201,8 +196,7 @@ static void hand_over(struct cluster *cluster)
         cluster_fail(cluster, &cluster->fetched->error);
         return;
     }
-    while (!cluster_is_idle(cluster) && !cluster->blocked &&
-           hand_over_one(cluster))
+    while (!cluster_is_idle(cluster) && !cluster->blocked && hand_over_one(cluster))
         ;
 }
 
@@ -217,8 +211,8 @@ static void announce_leadership(struct cluster *cluster)
         cluster->in_flight = 0;
         cluster->callbacks.deposed(cluster->callbacks.context);
     }
-    /* The caller must first get all earlier committed entries, even if they have to be read
-     * from disk. */
+    /* The caller must first get all earlier committed entries, even if they have to be read from
+     * disk. */
     if (term == 0 || cluster_is_idle(cluster) ||
         replica_peek(cluster->replica, &next) != REPLICA_NOTHING)
         return;
@@ -235,8 +229,7 @@ static void arm(struct cluster *cluster);
 static void check_failure(struct cluster *cluster)
 {
     struct error error = {0};
-    if (!cluster_is_idle(cluster) &&
-        replica_failure(cluster->replica, &error) != 0)
+    if (!cluster_is_idle(cluster) && replica_failure(cluster->replica, &error) != 0)
         cluster_fail(cluster, &error);
 }
 
@@ -277,15 +270,14 @@ void cluster_on_wake(uv_async_t *wake)
     cluster_pump(wake->data);
 }
 
-/* Warns after a pause: this node's heartbeats were late, or it may wrongly think that the
- * leader is dead. */
+/* Warns after a pause: this node's heartbeats were late, or it may wrongly think that the leader is
+ * dead. */
 static void warn_if_paused(const struct cluster *cluster, uint64_t now_ms)
 {
     uint64_t due_ms = cluster->armed_ms;
     if (due_ms != 0 && cluster->members_count > 0 &&
         now_ms >= due_ms + cluster->options.election_timeout_ms / 2)
-        LOG_WARN("raft", "this node stood still",
-                 FIELD_U64("for_ms", now_ms - due_ms),
+        LOG_WARN("raft", "this node stood still", FIELD_U64("for_ms", now_ms - due_ms),
                  FIELD_U64("leads", cluster->leading_term != 0));
 }
 
@@ -323,8 +315,7 @@ static void arm(struct cluster *cluster)
         return;
     cluster->armed_ms = deadline > now ? deadline : now;
     uv_update_time(cluster->loop);
-    uv_timer_start(&cluster->timer, cluster_on_timer, cluster->armed_ms - now,
-                   0);
+    uv_timer_start(&cluster->timer, cluster_on_timer, cluster->armed_ms - now, 0);
 }
 
 void cluster_wake(void *context)
@@ -337,19 +328,16 @@ void cluster_wake(void *context)
 
 bool cluster_can_submit(const struct cluster *cluster)
 {
-    if (cluster_is_idle(cluster) || cluster->leading_term == 0 ||
-        cluster->transfer.active ||
+    if (cluster_is_idle(cluster) || cluster->leading_term == 0 || cluster->transfer.active ||
         replica_leading(cluster->replica) != cluster->leading_term)
         return false;
     struct replica_status status = replica_status(cluster->replica);
-    return !status.transferring && !status.pausing &&
-           status.commit_index >= cluster->in_flight;
+    return !status.transferring && !status.pausing && status.commit_index >= cluster->in_flight;
 }
 
 static int may_submit(struct cluster *cluster, size_t length)
 {
-    if (length > log_entry_bytes_max(cluster->log) ||
-        length > BOUND_ENTRY_BYTES_MAX)
+    if (length > log_entry_bytes_max(cluster->log) || length > BOUND_ENTRY_BYTES_MAX)
         return ERR_TOO_LARGE;
     if (cluster_is_idle(cluster) || cluster->leading_term == 0 ||
         replica_leading(cluster->replica) != cluster->leading_term)
@@ -362,8 +350,7 @@ static int may_submit(struct cluster *cluster, size_t length)
     return log_no_space(cluster->log) ? ERR_NO_SPACE : ERR_BUSY;
 }
 
-int cluster_submit(struct cluster *cluster, struct buffer *entry,
-                   uint64_t *ret_index)
+int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
 {
     uint64_t index;
     int rc = may_submit(cluster, entry->length);
@@ -387,24 +374,20 @@ void cluster_resume(struct cluster *cluster)
         cluster_wake(cluster);
 }
 
-/* Returns the index after which others need the log: lagging members within the bounds, and a
- * node that is getting a snapshot. */
+/* Returns the index after which others need the log: lagging members within the bounds, and a node
+ * that is getting a snapshot. */
 static uint64_t kept_for_others(const struct cluster *cluster)
 {
     const struct positions *positions = log_positions(cluster->log);
-    size_t segments = (size_t)(cluster->options.kept_log_bytes /
-                               cluster->options.segment_bytes) +
-                      1;
+    size_t segments =
+        (size_t)(cluster->options.kept_log_bytes / cluster->options.segment_bytes) + 1;
     uint64_t least = replica_keep_index(cluster->replica);
-    uint64_t kept = cluster->leading_term != 0 || least == UINT64_MAX
-                        ? least
-                        : cluster->keep_index;
+    uint64_t kept = cluster->leading_term != 0 || least == UINT64_MAX ? least : cluster->keep_index;
     size_t count = positions->segments_count;
     uint64_t last = positions_last(positions);
     uint64_t entries = cluster->options.kept_log_entries;
     uint64_t bound = last > entries ? last - entries : 0;
-    if (count > segments &&
-        positions->segments[count - segments].base.index > bound)
+    if (count > segments && positions->segments[count - segments].base.index > bound)
         bound = positions->segments[count - segments].base.index;
     kept = kept > bound ? kept : bound;
     return kept < cluster->snapshot_index ? kept : cluster->snapshot_index;
@@ -423,13 +406,11 @@ static uint64_t trim_point(const struct cluster *cluster)
 
 void cluster_trim(struct cluster *cluster)
 {
-    const struct position_segment *first =
-        log_plan(cluster->log, trim_point(cluster));
+    const struct position_segment *first = log_plan(cluster->log, trim_point(cluster));
     if (first == NULL)
         return;
     uint64_t number = first->number;
-    if (replica_compact(cluster->replica, clock_ms(), cluster->durable_index,
-                        first->base.index))
+    if (replica_compact(cluster->replica, clock_ms(), cluster->durable_index, first->base.index))
         log_trim(cluster->log, number);
     cluster_wake(cluster);
 }
@@ -442,9 +423,8 @@ void cluster_need_space(struct cluster *cluster, bool needed)
     if (!needed)
         return;
     if (kept_for_others(cluster) < cluster->durable_index)
-        LOG_INFO("raft",
-                 "the disk is full: the log is no longer kept for members that "
-                 "lack it, which are rebuilt when they return");
+        LOG_INFO("raft", "the disk is full: the log is no longer kept for members that lack it, "
+                         "which are rebuilt when they return");
     cluster_trim(cluster);
 }
 
@@ -497,19 +477,15 @@ bool cluster_no_space(const struct cluster *cluster)
 struct cluster_status cluster_status(const struct cluster *cluster)
 {
     if (has_no_replica(cluster))
-        return (struct cluster_status){.role = CLUSTER_FOLLOWER,
-                                       .state = cluster->state,
-                                       .own_address = cluster->options.address,
-                                       .waits_for =
-                                           cluster->wait.reason.code != 0
-                                               ? cluster->wait.reason.text
-                                               : NULL};
+        return (struct cluster_status){
+            .role = CLUSTER_FOLLOWER,
+            .state = cluster->state,
+            .own_address = cluster->options.address,
+            .waits_for = cluster->wait.reason.code != 0 ? cluster->wait.reason.text : NULL};
     struct replica_status status = replica_status(cluster->replica);
     struct log_statistics statistics = log_statistics(cluster->log);
     return (struct cluster_status){
-        .majority_lost = cluster->majority_lost.code != 0
-                             ? cluster->majority_lost.text
-                             : NULL,
+        .majority_lost = cluster->majority_lost.code != 0 ? cluster->majority_lost.text : NULL,
         .state = cluster->state,
         .role = role_of(status.state),
         .leading = cluster->leading_term != 0,

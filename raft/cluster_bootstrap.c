@@ -19,8 +19,7 @@ enum {
 /* The log's first entry lists the initial members, and several of them leave a nonce. */
 bool cluster_was_always_alone(const struct cluster *cluster)
 {
-    return cluster->dir.vote.nonce == 0 &&
-           replica_members(cluster->replica) == 1 &&
+    return cluster->dir.vote.nonce == 0 && replica_members(cluster->replica) == 1 &&
            replica_configuration(cluster->replica) <= 1;
 }
 
@@ -30,8 +29,7 @@ static bool may_be_the_same(const char *listed, const char *advertised)
     struct endpoint one;
     struct endpoint other;
     struct sockaddr_storage socket;
-    if (endpoint_parse(listed, &one, NULL) != 0 ||
-        endpoint_parse(advertised, &other, NULL) != 0)
+    if (endpoint_parse(listed, &one, NULL) != 0 || endpoint_parse(advertised, &other, NULL) != 0)
         return true;
     if (other.port != 0 && one.port != other.port)
         return false;
@@ -45,9 +43,8 @@ static void check_own_address(const struct cluster_options *options)
     if (may_be_the_same(listed, options->address))
         return;
     LOG_WARN("raft",
-             "--initial-cluster has another address for this node than it "
-             "advertises: the others dial the one in the list; correct it on "
-             "all nodes, or --raft-advertise here",
+             "--initial-cluster has another address for this node than it advertises: the others "
+             "dial the one in the list; correct it on all nodes, or --raft-advertise here",
              FIELD_U64("node", options->node_id), FIELD_TEXT("listed", listed),
              FIELD_TEXT("advertised", options->address));
 }
@@ -57,15 +54,12 @@ static void check_list_is_current(const struct cluster *cluster)
     const struct cluster_options *options = &cluster->options;
     bool same = replica_members(cluster->replica) == options->members_count;
     for (size_t i = 0; same && i < options->members_count; i++) {
-        struct replica_member member =
-            members_configured(cluster, options->members[i].node_id);
-        same = member.id != 0 &&
-               strcmp(member.address, options->members[i].address) == 0;
+        struct replica_member member = members_configured(cluster, options->members[i].node_id);
+        same = member.id != 0 && strcmp(member.address, options->members[i].address) == 0;
     }
     if (!same && options->members_count > 1)
-        LOG_INFO("raft",
-                 "--initial-cluster differs from the cluster's current "
-                 "members, and is not used: the cluster exists already");
+        LOG_INFO("raft", "--initial-cluster differs from the cluster's current members, and is not "
+                         "used: the cluster exists already");
 }
 
 void initial_start(struct cluster *cluster)
@@ -76,30 +70,25 @@ void initial_start(struct cluster *cluster)
         /* Nonce 0 says "alone", which is wrong for a single node that has grown since. */
         bool has_grown = vote->nonce == 0 && !cluster_was_always_alone(cluster);
         bootstrap_init_done(&cluster->bootstrap, vote->node_id,
-                            has_grown ? vote->log_id : vote->nonce,
-                            vote->log_id);
+                            has_grown ? vote->log_id : vote->nonce, vote->log_id);
         members_follow(cluster);
         check_list_is_current(cluster);
         return;
     }
     if (cluster->state == MEMBER_MISCONFIGURED) {
-        bootstrap_init_done(&cluster->bootstrap, vote->node_id, 0,
-                            vote->log_id);
+        bootstrap_init_done(&cluster->bootstrap, vote->node_id, 0, vote->log_id);
         cluster->wait.fail_at_ms = clock_ms() + GRACE_MS;
     } else if (cluster->state == MEMBER_BOOTSTRAPPING) {
-        bootstrap_init(&cluster->bootstrap, options->node_id, vote->nonce,
-                       options->members, options->members_count);
-        LOG_INFO("raft",
-                 "waiting for all first members before the cluster is founded",
-                 FIELD_U64("node", options->node_id),
-                 FIELD_U64("members", options->members_count));
+        bootstrap_init(&cluster->bootstrap, options->node_id, vote->nonce, options->members,
+                       options->members_count);
+        LOG_INFO("raft", "waiting for all first members before the cluster is founded",
+                 FIELD_U64("node", options->node_id), FIELD_U64("members", options->members_count));
         check_own_address(options);
     } else {
         return;
     }
     for (size_t i = 0; i < options->members_count; i++)
-        members_add(cluster, options->members[i].node_id, 0,
-                    options->members[i].address);
+        members_add(cluster, options->members[i].node_id, 0, options->members[i].address);
 }
 
 /* --- Sending --- */
@@ -108,8 +97,7 @@ void initial_send(struct cluster *cluster, uint32_t node_id)
 {
     uint8_t message[BOOTSTRAP_MESSAGE_BYTES];
     bootstrap_encode(&cluster->bootstrap, message);
-    gossip_send(cluster, node_id, CALL_BOOTSTRAP,
-                slice_of(message, sizeof message));
+    gossip_send(cluster, node_id, CALL_BOOTSTRAP, slice_of(message, sizeof message));
 }
 
 /* Logs each new reason once, if it lasts. */
@@ -127,12 +115,11 @@ static void log_missing_members(struct cluster *cluster, uint64_t now_ms)
     if (wait->log_at_ms == 0 || now_ms < wait->log_at_ms)
         return;
     wait->log_at_ms = 0;
-    LOG_WARN("raft", "the cluster is not founded yet",
-             FIELD_TEXT("reason", reason.text));
+    LOG_WARN("raft", "the cluster is not founded yet", FIELD_TEXT("reason", reason.text));
 }
 
-/* Returns whether all members are connected. If one has a log, this node is either just
- * slower and follows in a moment, or it has to join: it asks after the grace period. */
+/* Returns whether all members are connected. If one has a log, this node is either just slower and
+ * follows in a moment, or it has to join: it asks after the grace period. */
 static bool update_reachable(struct cluster *cluster)
 {
     bool all = true;
@@ -140,10 +127,8 @@ static bool update_reachable(struct cluster *cluster)
     for (unsigned i = 0; i < cluster->members_count; i++) {
         const struct member *member = cluster->members[i];
         bool has_log = member->proved_id >> 16 != 0;
-        bool reached = transport_connected(cluster->transport, member->node_id,
-                                           CHANNEL_CALLS);
-        bootstrap_set_peer(&cluster->bootstrap, member->node_id, reached,
-                           has_log);
+        bool reached = transport_connected(cluster->transport, member->node_id, CHANNEL_CALLS);
+        bootstrap_set_peer(&cluster->bootstrap, member->node_id, reached, has_log);
         any_log |= has_log;
         all &= reached;
     }
@@ -157,15 +142,13 @@ void initial_tick(struct cluster *cluster, uint64_t now_ms)
     struct error error = {0};
     if (cluster->state == MEMBER_JOINING || cluster->state == MEMBER_REMOVED)
         return;
-    if (cluster->state == MEMBER_MISCONFIGURED &&
-        now_ms >= cluster->wait.fail_at_ms) {
+    if (cluster->state == MEMBER_MISCONFIGURED && now_ms >= cluster->wait.fail_at_ms) {
         /* The others would wait for ever, while this node kept messages on one disk. */
-        error_set(
-            &error, ERR_CONFLICT,
-            "%s holds a cluster of this node alone, but --initial-cluster "
-            "names others: to begin with them, move it away (its messages "
-            "stay there) and start again; to stay alone, leave the list out",
-            cluster->options.data_dir);
+        error_set(&error, ERR_CONFLICT,
+                  "%s holds a cluster of this node alone, but --initial-cluster names others: to "
+                  "begin with them, move it away (its messages stay there) and start again; to "
+                  "stay alone, leave the list out",
+                  cluster->options.data_dir);
         cluster_fail(cluster, &error);
         return;
     }
@@ -180,18 +163,17 @@ void initial_tick(struct cluster *cluster, uint64_t now_ms)
 
 /* --- Receiving --- */
 
-static void log_refusal(struct cluster *cluster, const char *message,
-                        const struct error *error, uint32_t from)
+static void log_refusal(struct cluster *cluster, const char *message, const struct error *error,
+                        uint32_t from)
 {
     static const struct log_rate rate = {.lines = 1, .window_ms = 60000};
     uint64_t silenced;
     char source[32];
     snprintf(source, sizeof source, "%u %d", from, error->code);
     cluster->wait.refusal = *error;
-    if (log_throttle_allows(&cluster->wait.refusals, &rate,
-                            log_throttle_key(source), clock_ms(), &silenced))
-        LOG_ERROR("raft", message, FIELD_TEXT("reason", error->text),
-                  FIELD_U64("node", from));
+    if (log_throttle_allows(&cluster->wait.refusals, &rate, log_throttle_key(source), clock_ms(),
+                            &silenced))
+        LOG_ERROR("raft", message, FIELD_TEXT("reason", error->text), FIELD_U64("node", from));
 }
 
 /* Answers a node that still waits. A node that was always alone has no connection to it. */
@@ -203,17 +185,13 @@ static void answer_waiting(struct cluster *cluster, uint32_t from)
         !cluster_was_always_alone(cluster))
         return;
     error_set(&error, ERR_CONFLICT,
-              "this node has a cluster of its own: to begin one with node "
-              "%u, stop this node, move %s away (its messages stay there) "
-              "and start it with the same --initial-cluster",
+              "this node has a cluster of its own: to begin one with node %u, stop this node, move "
+              "%s away (its messages stay there) and start it with the same --initial-cluster",
               from, cluster->options.data_dir);
-    log_refusal(cluster,
-                "another node waits for this one, which will never join it",
-                &error, from);
+    log_refusal(cluster, "another node waits for this one, which will never join it", &error, from);
 }
 
-void initial_receive(struct cluster *cluster, uint32_t from,
-                     struct slice message)
+void initial_receive(struct cluster *cluster, uint32_t from, struct slice message)
 {
     struct error error = {0};
     uint64_t log_id = 0;
@@ -222,8 +200,7 @@ void initial_receive(struct cluster *cluster, uint32_t from,
     if (cluster->state != MEMBER_BOOTSTRAPPING)
         return;
     update_reachable(cluster);
-    int rc =
-        bootstrap_receive(&cluster->bootstrap, from, message, &log_id, &error);
+    int rc = bootstrap_receive(&cluster->bootstrap, from, message, &log_id, &error);
     if (rc == ERR_STALE)
         cluster_join(cluster, error.text);
     else if (rc != 0)

@@ -4,8 +4,8 @@
  *       cluster_request() --calls channel-->  requested()
  *       answered()        <-calls channel---  cluster_answer()
  *
- * answered() is called exactly once. If the answer was lost, the connection broke or the call
- * timed out, nobody knows whether the request was served. */
+ * answered() is called exactly once. If the answer was lost, the connection broke or the call timed
+ * out, nobody knows whether the request was served. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -13,8 +13,8 @@
 
 enum {
     /* A paused member keeps its connections, because its kernel still acknowledges, so it is
-     * recognised by its silence. That takes two checks in a row: at the first, this node itself
-     * may have been paused and not read its input yet. */
+     * recognised by its silence. That takes two checks in a row: at the first, this node itself may
+     * have been paused and not read its input yet. */
     CHECK_MS = 500,
     SILENT_CHECKS = 2,
     SILENT_MS = 3000,
@@ -25,9 +25,8 @@ static void fail(const struct call *call)
     call->answered(call->context, ERR_UNKNOWN_OUTCOME, NULL);
 }
 
-int cluster_request(struct cluster *cluster, uint32_t node_id,
-                    struct buffer *body, uint32_t timeout_ms,
-                    cluster_answered answered, void *context)
+int cluster_request(struct cluster *cluster, uint32_t node_id, struct buffer *body,
+                    uint32_t timeout_ms, cluster_answered answered, void *context)
 {
     const struct call call = {
         .node_id = node_id,
@@ -58,8 +57,8 @@ int cluster_request(struct cluster *cluster, uint32_t node_id,
 }
 
 /* Saves their callers from waiting until the timeout. */
-static void send_dropped(struct cluster *cluster, const struct member *member,
-                         const uint64_t *ids, size_t count)
+static void send_dropped(struct cluster *cluster, const struct member *member, const uint64_t *ids,
+                         size_t count)
 {
     struct encoder body = {0};
     for (size_t i = 0; i < count; i++)
@@ -74,8 +73,7 @@ void calls_connected(struct cluster *cluster, struct member *member)
     member->answered_count = 0;
     if (count > 0)
         send_dropped(cluster, member, member->answered,
-                     count < BOUND_CALLS_WAITING ? (size_t)count
-                                                 : BOUND_CALLS_WAITING);
+                     count < BOUND_CALLS_WAITING ? (size_t)count : BOUND_CALLS_WAITING);
 }
 
 int cluster_answer(struct cluster *cluster, const struct cluster_caller *caller,
@@ -87,21 +85,17 @@ int cluster_answer(struct cluster *cluster, const struct cluster_caller *caller,
         .payload = buffer_slice(body),
         .buffer = body,
     };
-    struct member *member =
-        members_find(cluster, handshake_node(caller->raft_id));
-    if (cluster_is_idle(cluster) || member == NULL ||
-        member->proved_id != caller->raft_id)
+    struct member *member = members_find(cluster, handshake_node(caller->raft_id));
+    if (cluster_is_idle(cluster) || member == NULL || member->proved_id != caller->raft_id)
         return ERR_UNAVAILABLE;
-    member->answered[member->answered_count++ % BOUND_CALLS_WAITING] =
-        caller->id;
+    member->answered[member->answered_count++ % BOUND_CALLS_WAITING] = caller->id;
     int rc = transport_send(cluster->transport, member->node_id, &frame);
     if (rc == ERR_BUSY || rc == ERR_TOO_LARGE)
         send_dropped(cluster, member, &caller->id, 1);
     return rc;
 }
 
-static void receive_request(struct cluster *cluster, uint64_t from,
-                            const struct frame *frame)
+static void receive_request(struct cluster *cluster, uint64_t from, const struct frame *frame)
 {
     const struct cluster_call asked = {
         .caller = {.raft_id = from, .id = frame->call.id},
@@ -112,8 +106,7 @@ static void receive_request(struct cluster *cluster, uint64_t from,
         cluster->callbacks.requested(cluster->callbacks.context, &asked);
 }
 
-static void receive_answer(struct cluster *cluster, uint64_t from,
-                           const struct frame *frame)
+static void receive_answer(struct cluster *cluster, uint64_t from, const struct frame *frame)
 {
     struct call call;
     const struct cluster_answer answer = {
@@ -137,8 +130,7 @@ static void receive_dropped(struct cluster *cluster, struct slice ids)
             fail(&call);
 }
 
-void calls_receive(struct cluster *cluster, uint64_t from,
-                   const struct frame *frame)
+void calls_receive(struct cluster *cluster, uint64_t from, const struct frame *frame)
 {
     if (frame->type == FRAME_ANSWER)
         receive_answer(cluster, from, frame);
@@ -155,12 +147,10 @@ void calls_broken(struct cluster *cluster, uint32_t node_id)
         fail(&call);
 }
 
-static bool is_silent(const struct cluster *cluster,
-                      const struct member *member, uint64_t now_ms)
+static bool is_silent(const struct cluster *cluster, const struct member *member, uint64_t now_ms)
 {
     uint64_t limit = 2 * (uint64_t)cluster->options.election_timeout_ms;
-    return now_ms - member->contact_ms >=
-           (limit > SILENT_MS ? limit : SILENT_MS);
+    return now_ms - member->contact_ms >= (limit > SILENT_MS ? limit : SILENT_MS);
 }
 
 static void check_silence(struct cluster *cluster, uint64_t now_ms)

@@ -1,5 +1,5 @@
-/* Additions and removals that an operator asks for. Each waits here until it is committed or
- * its time is over. An addition only invites the node: it joins by asking, like any other. */
+/* Additions and removals that an operator asks for. Each waits here until it is committed or its
+ * time is over. An addition only invites the node: it joins by asking, like any other. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -8,15 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum {
-    JOIN_TIMEOUT_MS = 15000
-}; /* From the invitation until the node is a learner. */
+enum { JOIN_TIMEOUT_MS = 15000 }; /* From the invitation until the node is a learner. */
 
 struct change {
     LIST_ENTRY(change) link;
     enum { REMOVAL_ASKED, REMOVAL_PROPOSED, INVITING, INVITED } step;
-    struct cluster
-        *cluster; /* NULL: it has closed while the step was INVITING. */
+    struct cluster *cluster; /* NULL: it has closed while the step was INVITING. */
     uint64_t began_ms;
     uint32_t node_id; /* Of a removal. */
     cluster_done done;
@@ -29,22 +26,19 @@ struct change {
     struct error error;
 };
 
-static struct change *new_change(struct cluster *cluster, cluster_done done,
-                                 void *context)
+static struct change *new_change(struct cluster *cluster, cluster_done done, void *context)
 {
     struct change *change = memory_new(sizeof *change);
-    *change = (struct change){.cluster = cluster,
-                              .began_ms = clock_ms(),
-                              .done = done,
-                              .context = context};
+    *change = (struct change){
+        .cluster = cluster, .began_ms = clock_ms(), .done = done, .context = context};
     LIST_INSERT_HEAD(&cluster->changes, change, link);
     return change;
 }
 
 /* --- Removal --- */
 
-int cluster_remove_member(struct cluster *cluster, uint32_t node_id,
-                          cluster_done done, void *context)
+int cluster_remove_member(struct cluster *cluster, uint32_t node_id, cluster_done done,
+                          void *context)
 {
     if (cluster_is_idle(cluster))
         return ERR_UNAVAILABLE;
@@ -54,8 +48,7 @@ int cluster_remove_member(struct cluster *cluster, uint32_t node_id,
 }
 
 /* Returns whether the removal has ended, with change->error. */
-static bool try_removal(struct cluster *cluster, struct change *change,
-                        uint64_t now_ms)
+static bool try_removal(struct cluster *cluster, struct change *change, uint64_t now_ms)
 {
     struct error error = {0};
     uint64_t waited_ms = now_ms - change->began_ms;
@@ -67,8 +60,7 @@ static bool try_removal(struct cluster *cluster, struct change *change,
     if ((rc == ERR_BUSY && waited_ms < CHANGE_TIMEOUT_MS) ||
         (rc == ERR_VERSION && waited_ms < CHANGE_LEVEL_MS))
         return false;
-    error_set(&change->error, rc, "%s",
-              error.text[0] != '\0' ? error.text : error_text(rc));
+    error_set(&change->error, rc, "%s", error.text[0] != '\0' ? error.text : error_text(rc));
     return true;
 }
 
@@ -85,15 +77,13 @@ static void invite(uv_work_t *work)
     struct change *change = container_of(work, struct change, work);
     struct join_answer answer;
     struct wire wire = {0};
-    if (join_ask(&change->client, change->address, &change->invitation, &wire,
-                 &answer, &change->error) != 0)
-        change->error.code =
-            change->error.code == ERR_CONFLICT ? ERR_CONFLICT : ERR_INVALID;
+    if (join_ask(&change->client, change->address, &change->invitation, &wire, &answer,
+                 &change->error) != 0)
+        change->error.code = change->error.code == ERR_CONFLICT ? ERR_CONFLICT : ERR_INVALID;
     else if (answer.verdict != JOIN_RETRY)
         error_set(&change->error, ERR_CONFLICT, "%s", answer.text);
     else
-        change->error = (struct error){
-            0}; /* TLS may have failed before plain TCP worked. */
+        change->error = (struct error){0}; /* TLS may have failed before plain TCP worked. */
     wire_close(&wire);
 }
 
@@ -110,17 +100,15 @@ static void on_invited(uv_work_t *work, int status)
         free(change);
 }
 
-int cluster_add_member(struct cluster *cluster, const char *address,
-                       cluster_done done, void *context)
+int cluster_add_member(struct cluster *cluster, const char *address, cluster_done done,
+                       void *context)
 {
     uint32_t node_id = cluster->options.node_id;
-    if (cluster_is_idle(cluster) ||
-        members_configured(cluster, node_id).id == 0)
+    if (cluster_is_idle(cluster) || members_configured(cluster, node_id).id == 0)
         return ERR_UNAVAILABLE;
     struct change *change = new_change(cluster, done, context);
     change->step = INVITING;
-    change->invitation =
-        (struct join_request){.type = JOIN_INVITE, .raft_id = node_id};
+    change->invitation = (struct join_request){.type = JOIN_INVITE, .raft_id = node_id};
     snprintf(change->invitation.address, MEMBER_ADDRESS_SIZE, "%s",
              members_configured(cluster, node_id).address);
     snprintf(change->address, MEMBER_ADDRESS_SIZE, "%s", address);
@@ -132,19 +120,16 @@ int cluster_add_member(struct cluster *cluster, const char *address,
 }
 
 /* Returns whether the addition has ended, with change->error. */
-static bool check_addition(const struct cluster *cluster, struct change *change,
-                           uint64_t now_ms)
+static bool check_addition(const struct cluster *cluster, struct change *change, uint64_t now_ms)
 {
     const struct replica *replica = cluster->replica;
-    bool committed =
-        replica_status(replica).commit_index >= replica_configuration(replica);
+    bool committed = replica_status(replica).commit_index >= replica_configuration(replica);
     for (unsigned i = 0; committed && i < replica_members(replica); i++)
         if (strcmp(replica_member(replica, i).address, change->address) == 0)
             return true;
     if (change->error.code == 0 && now_ms - change->began_ms >= JOIN_TIMEOUT_MS)
-        error_set(
-            &change->error, ERR_UNKNOWN_OUTCOME,
-            "the node was invited, and has not joined yet: its log says why");
+        error_set(&change->error, ERR_UNKNOWN_OUTCOME,
+                  "the node was invited, and has not joined yet: its log says why");
     return change->error.code != 0;
 }
 
@@ -157,9 +142,8 @@ void changes_run(struct cluster *cluster)
     LIST_FOREACH_SAFE(change, &cluster->changes, link, next)
     {
         if (change->step == INVITING ||
-            !(change->step == INVITED
-                  ? check_addition(cluster, change, clock_ms())
-                  : try_removal(cluster, change, clock_ms())))
+            !(change->step == INVITED ? check_addition(cluster, change, clock_ms())
+                                      : try_removal(cluster, change, clock_ms())))
             continue;
         LIST_REMOVE(change, link);
         change->done(change->context, &change->error);
@@ -169,8 +153,7 @@ void changes_run(struct cluster *cluster)
 
 void changes_close(struct cluster *cluster)
 {
-    const struct error cancelled = {.code = ERR_CANCELLED,
-                                    .text = "the node is stopping"};
+    const struct error cancelled = {.code = ERR_CANCELLED, .text = "the node is stopping"};
     struct change *change;
     struct change *next;
     LIST_FOREACH_SAFE(change, &cluster->changes, link, next)

@@ -17,8 +17,8 @@ static const char log_name[] = "log";
 /* --- Creating the log --- */
 
 /* Encodes a configuration of voters that share one incarnation. NULL: no memory. */
-static struct buffer *encode_voters(const struct cluster_address *members,
-                                    size_t count, uint64_t incarnation)
+static struct buffer *encode_voters(const struct cluster_address *members, size_t count,
+                                    uint64_t incarnation)
 {
     struct raft_configuration configuration;
     struct raft_buffer bytes = {0};
@@ -26,8 +26,7 @@ static struct buffer *encode_voters(const struct cluster_address *members,
     int rc = 0;
     raft_configuration_init(&configuration);
     for (size_t i = 0; i < count && rc == 0; i++)
-        rc = raft_configuration_add(&configuration,
-                                    incarnation << 16 | members[i].node_id,
+        rc = raft_configuration_add(&configuration, incarnation << 16 | members[i].node_id,
                                     members[i].address, RAFT_VOTER);
     if (rc == 0 && raft_configuration_encode(&configuration, &bytes) == 0) {
         payload = entry_copy(slice_of(bytes.base, bytes.len));
@@ -37,22 +36,19 @@ static struct buffer *encode_voters(const struct cluster_address *members,
     return payload;
 }
 
-struct buffer *cluster_single_configuration(uint64_t raft_id,
-                                            const char *address)
+struct buffer *cluster_single_configuration(uint64_t raft_id, const char *address)
 {
     const struct cluster_address own = {handshake_node(raft_id), address};
     return encode_voters(&own, 1, raft_id >> 16);
 }
 
-int cluster_dir_create_log(struct cluster_dir *dir,
-                           const struct cluster_options *options,
+int cluster_dir_create_log(struct cluster_dir *dir, const struct cluster_options *options,
                            struct error *error)
 {
     struct buffer *payload =
         options->members_count > 1
             ? encode_voters(options->members, options->members_count, 1)
-            : cluster_single_configuration(vote_raft_id(&dir->vote),
-                                           options->address);
+            : cluster_single_configuration(vote_raft_id(&dir->vote), options->address);
     if (payload == NULL)
         return error_set(error, ERR_NO_MEMORY, "encode the first members");
     struct entry entry = {
@@ -63,8 +59,8 @@ int cluster_dir_create_log(struct cluster_dir *dir,
         .payload = buffer_slice(payload),
         .buffer = payload,
     };
-    int rc = log_create(dir->log_directory, dir->vote.log_id,
-                        options->segment_bytes, &entry, 1, error);
+    int rc =
+        log_create(dir->log_directory, dir->vote.log_id, options->segment_bytes, &entry, 1, error);
     entry_unref(&entry);
     if (rc != 0)
         return error_wrap(error, rc, "found a cluster");
@@ -74,8 +70,7 @@ int cluster_dir_create_log(struct cluster_dir *dir,
 
 /* --- Opening --- */
 
-const char *cluster_listed_address(const struct cluster_options *options,
-                                   uint32_t node_id)
+const char *cluster_listed_address(const struct cluster_options *options, uint32_t node_id)
 {
     for (size_t i = 0; i < options->members_count; i++)
         if (options->members[i].node_id == node_id)
@@ -89,25 +84,21 @@ static enum member_state state_when_empty(const struct cluster_options *options)
     if (options->start == CLUSTER_START_REBUILD)
         return MEMBER_JOINING;
     if (cluster_listed_address(options, options->node_id) != NULL)
-        return options->members_count > 1 ? MEMBER_BOOTSTRAPPING
-                                          : MEMBER_ACTIVE;
-    return options->start == CLUSTER_START_JOIN || options->members_count > 0
-               ? MEMBER_JOINING
-               : MEMBER_ACTIVE;
+        return options->members_count > 1 ? MEMBER_BOOTSTRAPPING : MEMBER_ACTIVE;
+    return options->start == CLUSTER_START_JOIN || options->members_count > 0 ? MEMBER_JOINING
+                                                                              : MEMBER_ACTIVE;
 }
 
-static int create_vote(struct cluster_dir *dir,
-                       const struct cluster_options *options,
+static int create_vote(struct cluster_dir *dir, const struct cluster_options *options,
                        struct error *error)
 {
     bool alone = state_when_empty(options) == MEMBER_ACTIVE;
     if (options->members_count == 0 && options->start == CLUSTER_START_LISTED)
-        return error_set(
-            error, ERR_INVALID,
-            "%s is empty, and in Kubernetes a node founds no cluster by "
-            "default: name all first members with --initial-cluster, or for a "
-            "single node itself: --initial-cluster %u=%.60s",
-            options->data_dir, options->node_id, options->address);
+        return error_set(error, ERR_INVALID,
+                         "%s is empty, and in Kubernetes a node founds no cluster by default: name "
+                         "all first members with --initial-cluster, or for a single node itself: "
+                         "--initial-cluster %u=%.60s",
+                         options->data_dir, options->node_id, options->address);
     dir->vote = (struct vote){
         .stage = VOTE_EMPTY,
         .term = 1,
@@ -123,26 +114,23 @@ static int create_vote(struct cluster_dir *dir,
 }
 
 /* Opens the log's directory if there is one, and says whether it holds a log. */
-static int find_log(struct cluster_dir *dir, bool *ret_exists,
-                    struct error *error)
+static int find_log(struct cluster_dir *dir, bool *ret_exists, struct error *error)
 {
     struct stat status;
     *ret_exists = false;
     if (fstatat(dir->directory, log_name, &status, 0) != 0)
         return 0;
-    int rc = disk_open_directory(dir->directory, log_name, false,
-                                 &dir->log_directory, error);
+    int rc = disk_open_directory(dir->directory, log_name, false, &dir->log_directory, error);
     return rc == 0 ? log_exists(dir->log_directory, ret_exists, error) : rc;
 }
 
 /* Checks that a node without a vote file has nothing else either. */
-static int check_empty(bool has_log, const struct cluster_options *options,
-                       struct error *error)
+static int check_empty(bool has_log, const struct cluster_options *options, struct error *error)
 {
     if (has_log)
         return error_set(error, ERR_CORRUPT,
-                         "there is a log in %s, but no vote file: how this "
-                         "node has voted is unknown; rebuild it",
+                         "there is a log in %s, but no vote file: how this node has voted is "
+                         "unknown; rebuild it",
                          options->directory);
     if (options->applied_index > 0)
         return error_set(error, ERR_CORRUPT,
@@ -152,37 +140,33 @@ static int check_empty(bool has_log, const struct cluster_options *options,
     return 0;
 }
 
-static int check_vote(const struct cluster_dir *dir,
-                      const struct cluster_options *options,
+static int check_vote(const struct cluster_dir *dir, const struct cluster_options *options,
                       struct error *error)
 {
     if (dir->vote.stage < VOTE_EMPTY || dir->vote.stage > VOTE_REMOVED)
-        return error_set(
-            error, ERR_VERSION,
-            "the vote file has a stage that this version does not know");
+        return error_set(error, ERR_VERSION,
+                         "the vote file has a stage that this version does not know");
     if (dir->vote.stage != VOTE_EMPTY && dir->vote.node_id != options->node_id)
         return error_set(error, ERR_CONFLICT,
-                         "%s belongs to node %u, but this is node %u: give "
-                         "--node-id %u, or this node's own --data-dir",
-                         options->data_dir, dir->vote.node_id, options->node_id,
-                         dir->vote.node_id);
+                         "%s belongs to node %u, but this is node %u: give --node-id %u, or this "
+                         "node's own --data-dir",
+                         options->data_dir, dir->vote.node_id, options->node_id, dir->vote.node_id);
     return 0;
 }
 
-/* Applies settings that were corrected before anything was stored. The nonce stays while there
- * are other members: they may have created the cluster with it, and this node can follow. */
-static int correct_vote(struct cluster_dir *dir,
-                        const struct cluster_options *options,
+/* Applies settings that were corrected before anything was stored. The nonce stays while there are
+ * other members: they may have created the cluster with it, and this node can follow. */
+static int correct_vote(struct cluster_dir *dir, const struct cluster_options *options,
                         struct error *error)
 {
     struct vote *vote = &dir->vote;
     bool alone = state_when_empty(options) == MEMBER_ACTIVE;
     if (alone && vote->nonce != 0 && options->members_count == 0)
-        return error_set(error, ERR_CONFLICT,
-                         "%s waits for the other first members since an "
-                         "earlier start: give --initial-cluster again; for a "
-                         "cluster of this node alone let it name only this one",
-                         options->data_dir);
+        return error_set(
+            error, ERR_CONFLICT,
+            "%s waits for the other first members since an earlier start: give --initial-cluster "
+            "again; for a cluster of this node alone let it name only this one",
+            options->data_dir);
     if (vote->node_id == options->node_id && alone == (vote->nonce == 0))
         return 0;
     vote->node_id = options->node_id;
@@ -193,8 +177,7 @@ static int correct_vote(struct cluster_dir *dir,
     return vote_write(dir->vote_file, vote, error);
 }
 
-static int open_empty(struct cluster_dir *dir,
-                      const struct cluster_options *options,
+static int open_empty(struct cluster_dir *dir, const struct cluster_options *options,
                       enum member_state *ret_state, struct error *error)
 {
     *ret_state = state_when_empty(options);
@@ -204,21 +187,18 @@ static int open_empty(struct cluster_dir *dir,
         close(dir->log_directory);
     dir->log_directory = -1;
     if (rc == 0)
-        rc = disk_open_directory(dir->directory, log_name, true,
-                                 &dir->log_directory, error);
+        rc = disk_open_directory(dir->directory, log_name, true, &dir->log_directory, error);
     if (rc == 0 && *ret_state == MEMBER_ACTIVE)
         rc = cluster_dir_create_log(dir, options, error);
     return rc;
 }
 
-int cluster_dir_open(const struct cluster_options *options,
-                     struct cluster_dir *ret, enum member_state *ret_state,
-                     struct error *error)
+int cluster_dir_open(const struct cluster_options *options, struct cluster_dir *ret,
+                     enum member_state *ret_state, struct error *error)
 {
     bool has_log = false;
     *ret = (struct cluster_dir){.directory = -1, .log_directory = -1};
-    int rc = disk_open_directory(AT_FDCWD, options->directory, true,
-                                 &ret->directory, error);
+    int rc = disk_open_directory(AT_FDCWD, options->directory, true, &ret->directory, error);
     if (rc == 0)
         rc = find_log(ret, &has_log, error);
     if (rc != 0)
@@ -235,13 +215,11 @@ int cluster_dir_open(const struct cluster_options *options,
         return rc;
     if (ret->vote.stage == VOTE_EMPTY)
         return open_empty(ret, options, ret_state, error);
-    *ret_state =
-        ret->vote.stage == VOTE_REMOVED ? MEMBER_REMOVED : MEMBER_ACTIVE;
+    *ret_state = ret->vote.stage == VOTE_REMOVED ? MEMBER_REMOVED : MEMBER_ACTIVE;
     if (*ret_state == MEMBER_ACTIVE && !has_log)
-        return error_set(
-            error, ERR_CORRUPT,
-            "%s has a vote file, but its log is %s; rebuild this node",
-            options->directory, ret->log_directory < 0 ? "missing" : "empty");
+        return error_set(error, ERR_CORRUPT,
+                         "%s has a vote file, but its log is %s; rebuild this node",
+                         options->directory, ret->log_directory < 0 ? "missing" : "empty");
     return 0;
 }
 
@@ -273,8 +251,7 @@ int cluster_dir_renew_nonce(struct cluster_dir *dir, struct error *error)
 int cluster_dir_mark_removed(const char *directory, struct error *error)
 {
     struct cluster_dir dir = {.directory = -1, .log_directory = -1};
-    int rc =
-        disk_open_directory(AT_FDCWD, directory, false, &dir.directory, error);
+    int rc = disk_open_directory(AT_FDCWD, directory, false, &dir.directory, error);
     if (rc == 0)
         rc = vote_open(dir.directory, &dir.vote_file, &dir.vote, error);
     dir.vote.stage = VOTE_REMOVED;
@@ -308,15 +285,14 @@ static void meta_serialize(struct serializer *s, struct meta *meta)
 
 static DEFINE_DECODER(meta_decode, struct meta, meta_serialize)
 
-void snapshot_meta_encode(struct encoder *out, uint64_t log_id,
-                          const struct log_base *base)
+void snapshot_meta_encode(struct encoder *out, uint64_t log_id, const struct log_base *base)
 {
     struct meta meta = {log_id, *base, buffer_slice(base->configuration)};
     meta_serialize(&(struct serializer){.out = out}, &meta);
 }
 
-int snapshot_meta_decode(struct slice bytes, uint64_t index,
-                         uint64_t *ret_log_id, struct log_base *ret_base)
+int snapshot_meta_decode(struct slice bytes, uint64_t index, uint64_t *ret_log_id,
+                         struct log_base *ret_base)
 {
     struct meta meta;
     int rc = meta_decode(bytes, &meta);
@@ -329,22 +305,19 @@ int snapshot_meta_decode(struct slice bytes, uint64_t index,
     return ret_base->configuration == NULL ? ERR_NO_MEMORY : 0;
 }
 
-int cluster_dir_create(const char *directory,
-                       const struct cluster_dir_seed *seed, struct error *error)
+int cluster_dir_create(const char *directory, const struct cluster_dir_seed *seed,
+                       struct error *error)
 {
     struct cluster_dir dir = {.directory = -1, .log_directory = -1};
     struct vote vote = seed->vote;
     vote.stage = VOTE_SERVING;
-    int rc =
-        disk_open_directory(AT_FDCWD, directory, true, &dir.directory, error);
+    int rc = disk_open_directory(AT_FDCWD, directory, true, &dir.directory, error);
     if (rc == 0)
-        rc = disk_open_directory(dir.directory, log_name, true,
-                                 &dir.log_directory, error);
+        rc = disk_open_directory(dir.directory, log_name, true, &dir.log_directory, error);
     if (rc == 0)
         rc = log_create_after(dir.log_directory, vote.log_id,
-                              seed->segment_bytes != 0
-                                  ? seed->segment_bytes
-                                  : (uint64_t)BOUND_SEGMENT_BYTES,
+                              seed->segment_bytes != 0 ? seed->segment_bytes
+                                                       : (uint64_t)BOUND_SEGMENT_BYTES,
                               &seed->base, error);
     if (rc == 0)
         rc = vote_create(dir.directory, &vote, &dir.vote_file, error);

@@ -29,9 +29,8 @@
 #include "raft/transport.h"
 
 enum {
-    CLUSTER_READ_BYTES =
-        4 * 1024 * 1024,       /* Old entries read from disk at once. */
-    CHANGE_TIMEOUT_MS = 10000, /* Covers an election and a slow disk. */
+    CLUSTER_READ_BYTES = 4 * 1024 * 1024, /* Old entries read from disk at once. */
+    CHANGE_TIMEOUT_MS = 10000,            /* Covers an election and a slow disk. */
     /* A new cluster learns within this time that its members can change the membership. */
     CHANGE_LEVEL_MS = 3000,
     MATCH_BYTES = 24,
@@ -40,13 +39,13 @@ enum {
 /* Kinds of requests between members. Only CALL_ASK gets an answer. */
 enum cluster_call_kind {
     CALL_BOOTSTRAP = 1, /* bootstrap.h */
-    CALL_KEEP, /* From the leader: the index after which the log is still needed. */
-    CALL_ASK,     /* cluster_request() */
-    CALL_DROPPED, /* Ids of calls whose answers were lost. */
-    CALL_BEHIND,  /* From the leader: the receiver needs a snapshot. */
-    CALL_LEFT,    /* The receiver may have been removed, and should ask. */
-    CALL_ADDRESS, /* The sender's HOST:PORT. */
-    CALL_MATCH, /* The receiver's Raft id, a term, and the index acknowledged in it. */
+    CALL_KEEP,          /* From the leader: the index after which the log is still needed. */
+    CALL_ASK,           /* cluster_request() */
+    CALL_DROPPED,       /* Ids of calls whose answers were lost. */
+    CALL_BEHIND,        /* From the leader: the receiver needs a snapshot. */
+    CALL_LEFT,          /* The receiver may have been removed, and should ask. */
+    CALL_ADDRESS,       /* The sender's HOST:PORT. */
+    CALL_MATCH,         /* The receiver's Raft id, a term, and the index acknowledged in it. */
 };
 
 struct cluster_transfer {
@@ -68,11 +67,10 @@ struct member {
     uint64_t contact_ms;    /* When its last frame came; 0: never. */
     unsigned silent_checks; /* Consecutive checks that found it silent. */
     struct sender sender;
-    uint64_t behind_sent_ms; /* When it was last sent CALL_BEHIND. */
-    uint64_t empty_ms; /* When it last asked as an empty node; 0: never. */
-    uint8_t
-        match[MATCH_BYTES]; /* CALL_MATCH, as of this node's last leadership. */
-    uint64_t removed_ms;    /* 0: it is in the configuration. */
+    uint64_t behind_sent_ms;    /* When it was last sent CALL_BEHIND. */
+    uint64_t empty_ms;          /* When it last asked as an empty node; 0: never. */
+    uint8_t match[MATCH_BYTES]; /* CALL_MATCH, as of this node's last leadership. */
+    uint64_t removed_ms;        /* 0: it is in the configuration. */
     /* A ring of its calls that were answered on the current connection. */
     uint64_t answered[BOUND_CALLS_WAITING];
     uint64_t answered_count;
@@ -91,9 +89,8 @@ struct bootstrap_wait {
     uint64_t log_at_ms;   /* When to log the reason; 0: it was logged. */
     struct error refusal; /* The last one that was logged. */
     struct log_throttle refusals;
-    uint64_t
-        probe_at_ms; /* When to ask a member that has a log; 0: none was seen. */
-    uint64_t fail_at_ms; /* In MEMBER_MISCONFIGURED. */
+    uint64_t probe_at_ms; /* When to ask a member that has a log; 0: none was seen. */
+    uint64_t fail_at_ms;  /* In MEMBER_MISCONFIGURED. */
 };
 
 struct cluster {
@@ -118,12 +115,11 @@ struct cluster {
 
     bool closing;
     bool failed;
-    bool blocked;          /* committed() has returned false. */
-    uint64_t leading_term; /* As last given to leading(); 0: not leading. */
-    uint64_t leaderships;  /* Number of calls of leading(). */
-    uint64_t in_flight;    /* Index of the last submitted entry. */
-    uint64_t
-        promised_until_ms; /* End of the promise from before the restart (vote.h). */
+    bool blocked;               /* committed() has returned false. */
+    uint64_t leading_term;      /* As last given to leading(); 0: not leading. */
+    uint64_t leaderships;       /* Number of calls of leading(). */
+    uint64_t in_flight;         /* Index of the last submitted entry. */
+    uint64_t promised_until_ms; /* End of the promise from before the restart (vote.h). */
     uint64_t durable_index;
     uint64_t keep_index;     /* Other members need the entries after it. */
     uint64_t snapshot_index; /* cluster_keep_from() */
@@ -132,8 +128,7 @@ struct cluster {
     uint64_t silence_checked_ms;
     struct stall appends; /* In flight to the log's writer. */
 
-    struct log_read
-        *fetched; /* Entries read from disk for committed(); may be NULL. */
+    struct log_read *fetched; /* Entries read from disk for committed(); may be NULL. */
     bool reading;
     uint32_t reader;      /* Node id that the read is for; 0: this node. */
     unsigned next_reader; /* Position in `members` whose turn is next. */
@@ -188,16 +183,14 @@ bool cluster_was_always_alone(const struct cluster *cluster);
 void initial_start(struct cluster *cluster);
 void initial_tick(struct cluster *cluster, uint64_t now_ms);
 void initial_send(struct cluster *cluster, uint32_t node_id);
-void initial_receive(struct cluster *cluster, uint32_t from,
-                     struct slice message);
+void initial_receive(struct cluster *cluster, uint32_t from, struct slice message);
 
 /* --- cluster_join.c, cluster_admit.c, cluster_changes.c --- */
 
 /* Notes whether there is a leader, and updates the address of a leader that has moved. */
 void join_tick(struct cluster *cluster, uint64_t now_ms);
 /* Is transport_callbacks.join_requested. */
-void admit_on_request(void *cluster, uint64_t from, struct slice request,
-                      struct wire *wire);
+void admit_on_request(void *cluster, uint64_t from, struct slice request, struct wire *wire);
 /* The pump calls these two: they answer what has been decided or has timed out. */
 void admit_run(struct cluster *cluster);
 void changes_run(struct cluster *cluster);
@@ -209,8 +202,7 @@ void changes_close(struct cluster *cluster);
 /* Opens the transport. Errors: as transport_open(). */
 int members_open(struct cluster *cluster, struct error *error);
 /* Adds a member, or changes its address. */
-void members_add(struct cluster *cluster, uint32_t node_id, uint64_t raft_id,
-                 const char *address);
+void members_add(struct cluster *cluster, uint32_t node_id, uint64_t raft_id, const char *address);
 /* Updates the table from the newest configuration. */
 void members_follow(struct cluster *cluster);
 /* Disconnects the members that were removed a while before `now_ms`. */
@@ -220,31 +212,28 @@ void members_clear(struct cluster *cluster);
 /* Returns NULL for an unknown node, and for this one. */
 struct member *members_find(const struct cluster *cluster, uint32_t node_id);
 /* Finds a node in the newest configuration. Its id is 0 if it is not there. */
-struct replica_member members_configured(const struct cluster *cluster,
-                                         uint32_t node_id);
+struct replica_member members_configured(const struct cluster *cluster, uint32_t node_id);
 /* Returns whether Raft's messages can be sent to the node. */
 bool members_connected(const struct cluster *cluster, uint32_t node_id);
 /* Writes the cluster's id for handshakes, or zeros while the node has no cluster. */
-void members_cluster_id(const struct cluster *cluster,
-                        uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]);
+void members_cluster_id(const struct cluster *cluster, uint8_t cluster_id[HANDSHAKE_CLUSTER_ID]);
 
 /* --- cluster_send.c --- */
 
 /* Sends the effect's message, and closes the effect. */
 void members_send(struct cluster *cluster, struct replica_effect *effect);
 /* Takes entries that were read from disk for this member. */
-void members_take_read(struct cluster *cluster, uint32_t node_id,
-                       struct log_read *read);
+void members_take_read(struct cluster *cluster, uint32_t node_id, struct log_read *read);
 /* Starts a read for the next member that wants old entries, unless one is running. */
 void members_read(struct cluster *cluster);
 
 /* --- cluster_gossip.c --- */
 
 /* Sends a short request that gets no answer and may be lost. */
-void gossip_send(struct cluster *cluster, uint32_t node_id,
-                 enum cluster_call_kind kind, struct slice body);
-void gossip_receive(struct cluster *cluster, uint64_t from,
-                    enum cluster_call_kind kind, struct slice body);
+void gossip_send(struct cluster *cluster, uint32_t node_id, enum cluster_call_kind kind,
+                 struct slice body);
+void gossip_receive(struct cluster *cluster, uint64_t from, enum cluster_call_kind kind,
+                    struct slice body);
 void gossip_tick(struct cluster *cluster, uint64_t now_ms);
 void gossip_connected(struct cluster *cluster, struct member *member);
 /* Saves what the member has acknowledged, if this node leads. */
@@ -254,8 +243,7 @@ bool address_is_dialable(const char *address);
 /* --- cluster_calls.c --- */
 
 /* Takes a frame of the kind CALL_ASK or CALL_DROPPED, or an answer. */
-void calls_receive(struct cluster *cluster, uint64_t from,
-                   const struct frame *frame);
+void calls_receive(struct cluster *cluster, uint64_t from, const struct frame *frame);
 /* Tells the member that the answers on the previous connection may be lost. */
 void calls_connected(struct cluster *cluster, struct member *member);
 /* Fails the calls to this member. */

@@ -1,5 +1,5 @@
-/* Decides when this node asks a member for its place in the cluster, and what it asks
- * (join.h). src/rebuild sends the request and acts on the answer. */
+/* Decides when this node asks a member for its place in the cluster, and what it asks (join.h).
+ * src/rebuild sends the request and acts on the answer. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -8,16 +8,13 @@
 #include <stdio.h>
 #include <string.h>
 
-enum {
-    NO_LEADER_MS = 5000
-}; /* At least; then the node asks whether it is a member. */
+enum { NO_LEADER_MS = 5000 }; /* At least; then the node asks whether it is a member. */
 
 void cluster_join(struct cluster *cluster, const char *reason)
 {
     struct error error = {0};
     bool was_bootstrapping = cluster->state == MEMBER_BOOTSTRAPPING;
-    if (cluster->closing ||
-        (!was_bootstrapping && cluster->state != MEMBER_JOINING))
+    if (cluster->closing || (!was_bootstrapping && cluster->state != MEMBER_JOINING))
         return;
     if (cluster_dir_renew_nonce(&cluster->dir, &error) != 0) {
         cluster_fail(cluster, &error);
@@ -25,10 +22,9 @@ void cluster_join(struct cluster *cluster, const char *reason)
     }
     if (was_bootstrapping)
         LOG_WARN("raft",
-                 "the first members have a cluster that this node's directory "
-                 "does not belong to: it asks to join as an empty member",
-                 FIELD_U64("node", cluster->options.node_id),
-                 FIELD_TEXT("reason", reason));
+                 "the first members have a cluster that this node's directory does not belong to: "
+                 "it asks to join as an empty member",
+                 FIELD_U64("node", cluster->options.node_id), FIELD_TEXT("reason", reason));
     cluster->state = MEMBER_JOINING;
     cluster->wait.reason = (struct error){0};
     members_clear(cluster);
@@ -44,8 +40,7 @@ void cluster_set_damaged(struct cluster *cluster)
 /* Returns whether the log has another address for this node than it advertises. */
 static bool has_moved(const struct cluster *cluster)
 {
-    struct replica_member own =
-        members_configured(cluster, cluster->options.node_id);
+    struct replica_member own = members_configured(cluster, cluster->options.node_id);
     return own.id == vote_raft_id(&cluster->dir.vote) &&
            strcmp(own.address, cluster->options.address) != 0 &&
            address_is_dialable(cluster->options.address);
@@ -55,8 +50,7 @@ static bool may_be_removed(const struct cluster *cluster, uint64_t now_ms)
 {
     uint64_t limit = 3 * (uint64_t)cluster->options.election_timeout_ms;
     return now_ms < cluster->ask_until_ms ||
-           now_ms - cluster->leader_seen_ms >=
-               (limit > NO_LEADER_MS ? limit : NO_LEADER_MS);
+           now_ms - cluster->leader_seen_ms >= (limit > NO_LEADER_MS ? limit : NO_LEADER_MS);
 }
 
 const char *cluster_successor(const struct cluster *cluster)
@@ -66,8 +60,7 @@ const char *cluster_successor(const struct cluster *cluster)
                : transport_successor(cluster->transport);
 }
 
-bool cluster_join_request(const struct cluster *cluster,
-                          struct join_request *ret)
+bool cluster_join_request(const struct cluster *cluster, struct join_request *ret)
 {
     uint64_t now = clock_ms();
     if (cluster->closing || cluster->failed)
@@ -80,8 +73,7 @@ bool cluster_join_request(const struct cluster *cluster,
         if (cluster->state != MEMBER_BOOTSTRAPPING)
             return cluster->state == MEMBER_JOINING;
         ret->type = JOIN_PROBE;
-        return cluster->wait.probe_at_ms != 0 &&
-               now >= cluster->wait.probe_at_ms;
+        return cluster->wait.probe_at_ms != 0 && now >= cluster->wait.probe_at_ms;
     }
     struct replica_status status = replica_status(cluster->replica);
     ret->raft_id = vote_raft_id(&cluster->dir.vote);
@@ -90,14 +82,12 @@ bool cluster_join_request(const struct cluster *cluster,
         return true;
     bool is_cut_off = has_moved(cluster) || may_be_removed(cluster, now);
     ret->damaged = cluster->state == MEMBER_DAMAGED && !is_cut_off;
-    return status.state != RAFT_LEADER &&
-           (is_cut_off || cluster->state != MEMBER_ACTIVE);
+    return status.state != RAFT_LEADER && (is_cut_off || cluster->state != MEMBER_ACTIVE);
 }
 
 void cluster_join_client(const struct cluster *cluster, struct join_client *ret)
 {
-    *ret = (struct join_client){.level = cluster->options.level,
-                                .tls = cluster->options.tls};
+    *ret = (struct join_client){.level = cluster->options.level, .tls = cluster->options.tls};
     members_cluster_id(cluster, ret->cluster_id);
     if (cluster->transport == NULL)
         return;
@@ -117,10 +107,8 @@ void join_tick(struct cluster *cluster, uint64_t now_ms)
         (void)replica_admit(cluster->replica, now_ms, &own, &error);
 }
 
-bool cluster_has_entry(const struct cluster *cluster, uint64_t index,
-                       uint64_t term)
+bool cluster_has_entry(const struct cluster *cluster, uint64_t index, uint64_t term)
 {
-    return cluster->replica != NULL &&
-           (replica_status(cluster->replica).commit_index >= index ||
-            replica_term_of(cluster->replica, index) == term);
+    return cluster->replica != NULL && (replica_status(cluster->replica).commit_index >= index ||
+                                        replica_term_of(cluster->replica, index) == term);
 }

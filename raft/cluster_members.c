@@ -21,8 +21,7 @@ struct member *members_find(const struct cluster *cluster, uint32_t node_id)
     return NULL;
 }
 
-struct replica_member members_configured(const struct cluster *cluster,
-                                         uint32_t node_id)
+struct replica_member members_configured(const struct cluster *cluster, uint32_t node_id)
 {
     for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
         struct replica_member member = replica_member(cluster->replica, i);
@@ -39,8 +38,7 @@ bool members_connected(const struct cluster *cluster, uint32_t node_id)
 }
 
 /* An unusable address is only logged: it is in the log, and that member may still reach us. */
-void members_add(struct cluster *cluster, uint32_t node_id, uint64_t raft_id,
-                 const char *address)
+void members_add(struct cluster *cluster, uint32_t node_id, uint64_t raft_id, const char *address)
 {
     struct error error = {0};
     struct member *member = members_find(cluster, node_id);
@@ -57,9 +55,8 @@ void members_add(struct cluster *cluster, uint32_t node_id, uint64_t raft_id,
     member->removed_ms = 0;
     snprintf(member->address, sizeof member->address, "%s", address);
     if (transport_set_peer(cluster->transport, node_id, address, &error) != 0)
-        LOG_ERROR("raft", "a member has no usable address",
-                  FIELD_U64("node", node_id), FIELD_TEXT("address", address),
-                  FIELD_TEXT("reason", error.text));
+        LOG_ERROR("raft", "a member has no usable address", FIELD_U64("node", node_id),
+                  FIELD_TEXT("address", address), FIELD_TEXT("reason", error.text));
 }
 
 void members_follow(struct cluster *cluster)
@@ -70,13 +67,11 @@ void members_follow(struct cluster *cluster)
     cluster->members_configuration = index;
     for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
         struct replica_member member = replica_member(cluster->replica, i);
-        members_add(cluster, handshake_node(member.id), member.id,
-                    member.address);
+        members_add(cluster, handshake_node(member.id), member.id, member.address);
     }
     for (unsigned i = 0; i < cluster->members_count; i++) {
         struct member *member = cluster->members[i];
-        if (members_configured(cluster, member->node_id).id != 0 ||
-            member->removed_ms != 0)
+        if (members_configured(cluster, member->node_id).id != 0 || member->removed_ms != 0)
             continue;
         member->removed_ms = clock_ms();
         gossip_send(cluster, member->node_id, CALL_LEFT, slice_text(""));
@@ -112,8 +107,7 @@ void members_clear(struct cluster *cluster)
 
 /* --- Status ------------------------------------------------------------- */
 
-static void describe(const struct cluster *cluster, uint64_t now_ms,
-                     struct cluster_member *ret)
+static void describe(const struct cluster *cluster, uint64_t now_ms, struct cluster_member *ret)
 {
     const struct member *member = members_find(cluster, ret->node_id);
     struct replica_status status = replica_status(cluster->replica);
@@ -129,18 +123,15 @@ static void describe(const struct cluster *cluster, uint64_t now_ms,
         ret->lag = status.last_index - ret->match_index;
     if (itself) {
         ret->level = cluster->options.level;
-        if (cluster->transport != NULL &&
-            transport_is_duplicate(cluster->transport))
+        if (cluster->transport != NULL && transport_is_duplicate(cluster->transport))
             ret->duplicate_source = cluster->options.address;
         return;
     }
-    ret->contact_ago_ms = member != NULL && member->contact_ms != 0
-                              ? now_ms - member->contact_ms
-                              : UINT64_MAX;
+    ret->contact_ago_ms =
+        member != NULL && member->contact_ms != 0 ? now_ms - member->contact_ms : UINT64_MAX;
     if (cluster->transport != NULL) {
         ret->level = transport_level_of(cluster->transport, ret->node_id);
-        ret->duplicate_source =
-            transport_duplicate_of(cluster->transport, ret->node_id);
+        ret->duplicate_source = transport_duplicate_of(cluster->transport, ret->node_id);
     }
 }
 
@@ -151,8 +142,8 @@ static int compare_ids(const void *a, const void *b)
     return (one->node_id > other->node_id) - (one->node_id < other->node_id);
 }
 
-unsigned cluster_members(const struct cluster *cluster,
-                         struct cluster_member *ret, unsigned capacity)
+unsigned cluster_members(const struct cluster *cluster, struct cluster_member *ret,
+                         unsigned capacity)
 {
     uint64_t now = clock_ms();
     if (cluster_is_idle(cluster))
@@ -176,27 +167,22 @@ unsigned cluster_members(const struct cluster *cluster,
 
 /* --- Incoming frames --- */
 
-/* Answers count only from the incarnation in the configuration. The core judges requests: they
- * may come from a leader whose incarnation this node's log does not know yet. */
-static bool is_acceptable(const struct member *member, uint64_t from,
-                          enum frame_type type)
+/* Answers count only from the incarnation in the configuration. The core judges requests: they may
+ * come from a leader whose incarnation this node's log does not know yet. */
+static bool is_acceptable(const struct member *member, uint64_t from, enum frame_type type)
 {
-    bool answers = type == FRAME_APPEND_ENTRIES_RESULT ||
-                   type == FRAME_REQUEST_VOTE_RESULT;
-    return from >> 16 != 0 &&
-           (member == NULL || member->raft_id == from || !answers);
+    bool answers = type == FRAME_APPEND_ENTRIES_RESULT || type == FRAME_REQUEST_VOTE_RESULT;
+    return from >> 16 != 0 && (member == NULL || member->raft_id == from || !answers);
 }
 
-static void receive_raft(struct cluster *cluster, uint64_t from,
-                         const struct frame *frame)
+static void receive_raft(struct cluster *cluster, uint64_t from, const struct frame *frame)
 {
-    unsigned count = frame->type == FRAME_APPEND_ENTRIES
-                         ? frame->message.append_entries.n_entries
-                         : 0;
+    unsigned count =
+        frame->type == FRAME_APPEND_ENTRIES ? frame->message.append_entries.n_entries : 0;
     for (unsigned i = 0; i < count; i++)
         entry_ref(&frame->entries[i]);
-    replica_receive(cluster->replica, clock_ms(), from, &frame->message,
-                    &frame->stamp, frame->entries);
+    replica_receive(cluster->replica, clock_ms(), from, &frame->message, &frame->stamp,
+                    frame->entries);
     cluster_pump(cluster);
 }
 
@@ -211,8 +197,7 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
         member->contact_ms = clock_ms();
     }
     bool is_request = frame->type == FRAME_REQUEST;
-    if (is_request && frame->call.kind != CALL_ASK &&
-        frame->call.kind != CALL_DROPPED)
+    if (is_request && frame->call.kind != CALL_ASK && frame->call.kind != CALL_DROPPED)
         gossip_receive(cluster, from, frame->call.kind, frame->payload);
     else if (is_request || frame->type == FRAME_ANSWER)
         calls_receive(cluster, from, frame);
@@ -222,8 +207,7 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
         receive_raft(cluster, from, frame);
 }
 
-static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
-                         enum frame_channel channel)
+static void on_connected(void *context, uint64_t peer, uint64_t raft_id, enum frame_channel channel)
 {
     struct cluster *cluster = context;
     struct member *member = members_find(cluster, handshake_node(peer));
@@ -237,8 +221,7 @@ static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
     }
 }
 
-static void on_disconnected(void *context, uint64_t peer,
-                            enum frame_channel channel)
+static void on_disconnected(void *context, uint64_t peer, enum frame_channel channel)
 {
     struct cluster *cluster = context;
     struct member *member = members_find(cluster, handshake_node(peer));
@@ -252,8 +235,7 @@ static void on_disconnected(void *context, uint64_t peer,
 
 /* --- The transport --- */
 
-void members_cluster_id(const struct cluster *cluster,
-                        uint8_t cluster_id[HANDSHAKE_CLUSTER_ID])
+void members_cluster_id(const struct cluster *cluster, uint8_t cluster_id[HANDSHAKE_CLUSTER_ID])
 {
     memset(cluster_id, 0, HANDSHAKE_CLUSTER_ID);
     if (cluster->dir.vote.stage != VOTE_SERVING)
@@ -283,22 +265,19 @@ int members_open(struct cluster *cluster, struct error *error)
     if (cluster->dir.vote.stage == VOTE_SERVING)
         options.raft_id = vote_raft_id(&cluster->dir.vote);
     members_cluster_id(cluster, options.cluster_id);
-    int rc = transport_open(cluster->loop, &options, &callbacks,
-                            &cluster->transport, error);
+    int rc = transport_open(cluster->loop, &options, &callbacks, &cluster->transport, error);
     if (rc == 0)
         initial_start(cluster);
     return rc;
 }
 
-void cluster_set_secrets(struct cluster *cluster, struct slice secret,
-                         struct slice also)
+void cluster_set_secrets(struct cluster *cluster, struct slice secret, struct slice also)
 {
     if (cluster->transport != NULL && !cluster->closing)
         transport_set_secrets(cluster->transport, secret, also);
 }
 
-void cluster_set_credentials(struct cluster *cluster,
-                             struct ssl_ctx_st *credentials)
+void cluster_set_credentials(struct cluster *cluster, struct ssl_ctx_st *credentials)
 {
     if (cluster->transport != NULL && !cluster->closing)
         transport_set_credentials(cluster->transport, credentials);
@@ -308,13 +287,10 @@ uint64_t cluster_certificate_expires_s(const struct cluster *cluster)
 {
     return cluster->transport == NULL || cluster->closing
                ? 0
-               : certificate_expires_s(
-                     transport_credentials(cluster->transport));
+               : certificate_expires_s(transport_credentials(cluster->transport));
 }
 
 uint16_t cluster_port(const struct cluster *cluster)
 {
-    return cluster->transport == NULL || cluster->closing
-               ? 0
-               : transport_port(cluster->transport);
+    return cluster->transport == NULL || cluster->closing ? 0 : transport_port(cluster->transport);
 }

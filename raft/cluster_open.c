@@ -14,105 +14,87 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-_Static_assert((int)BOUND_ENTRY_BYTES_MAX + 4 * (int)SEGMENT_BLOCK <
-                   (int)BOUND_SEGMENT_BYTES,
+_Static_assert((int)BOUND_ENTRY_BYTES_MAX + 4 * (int)SEGMENT_BLOCK < (int)BOUND_SEGMENT_BYTES,
                "the largest entry fits in a segment");
 
 /* --- Checks --- */
 
-static int check_options(const struct cluster_options *options,
-                         struct error *error)
+static int check_options(const struct cluster_options *options, struct error *error)
 {
     uint64_t segment = options->segment_bytes;
     if (options->node_id == 0 || options->node_id > 65535)
-        return error_set(error, ERR_INVALID,
-                         "the node id must be 1 to 65535, not %u",
+        return error_set(error, ERR_INVALID, "the node id must be 1 to 65535, not %u",
                          options->node_id);
-    if (options->heartbeat_ms == 0 ||
-        options->election_timeout_ms <= options->heartbeat_ms)
-        return error_set(error, ERR_INVALID,
-                         "the election timeout must exceed the heartbeat");
-    if (segment != 0 &&
-        (segment % SEGMENT_BLOCK != 0 || segment < SEGMENT_BYTES_MIN ||
-         segment > BOUND_SEGMENT_BYTES))
-        return error_set(error, ERR_INVALID,
-                         "a segment of %" PRIu64 " bytes is not possible",
+    if (options->heartbeat_ms == 0 || options->election_timeout_ms <= options->heartbeat_ms)
+        return error_set(error, ERR_INVALID, "the election timeout must exceed the heartbeat");
+    if (segment != 0 && (segment % SEGMENT_BLOCK != 0 || segment < SEGMENT_BYTES_MIN ||
+                         segment > BOUND_SEGMENT_BYTES))
+        return error_set(error, ERR_INVALID, "a segment of %" PRIu64 " bytes is not possible",
                          segment);
     return 0;
 }
 
-static int check_member(const struct cluster_options *options, size_t number,
-                        struct error *error)
+static int check_member(const struct cluster_options *options, size_t number, struct error *error)
 {
     const struct cluster_address *member = &options->members[number];
     struct endpoint endpoint;
     if (member->node_id == 0 || member->node_id > 65535)
-        return error_set(error, ERR_INVALID,
-                         "a first member's id must be 1 to 65535, not %u",
+        return error_set(error, ERR_INVALID, "a first member's id must be 1 to 65535, not %u",
                          member->node_id);
     for (size_t i = 0; i < number; i++)
         if (options->members[i].node_id == member->node_id ||
             strcmp(options->members[i].address, member->address) == 0)
             return error_set(error, ERR_INVALID,
-                             "node %u or its address %.100s appears twice "
-                             "among the first members",
+                             "node %u or its address %.100s appears twice among the first members",
                              member->node_id, member->address);
     return endpoint_parse(member->address, &endpoint, error);
 }
 
-static int check_members(const struct cluster_options *options,
-                         struct error *error)
+static int check_members(const struct cluster_options *options, struct error *error)
 {
     int rc = 0;
     if ((options->members_count > 1 || options->start == CLUSTER_START_JOIN) &&
         options->listen == NULL)
-        return error_set(error, ERR_INVALID,
-                         "several members need a listening address");
+        return error_set(error, ERR_INVALID, "several members need a listening address");
     if (options->members_count >= BOUND_PEERS)
-        return error_set(error, ERR_INVALID, "more than %d first members",
-                         BOUND_PEERS - 1);
+        return error_set(error, ERR_INVALID, "more than %d first members", BOUND_PEERS - 1);
     for (size_t i = 0; i < options->members_count && rc == 0; i++)
         rc = check_member(options, i, error);
     return rc;
 }
 
 /* Checks that the log continues where the store ends. */
-static int check_reach(const struct log_found *found, uint64_t applied_index,
-                       struct error *error)
+static int check_reach(const struct log_found *found, uint64_t applied_index, struct error *error)
 {
     uint64_t last = found->base.index + found->count;
     if (last < applied_index)
         return error_set(error, ERR_CORRUPT,
-                         "the log ends at entry %" PRIu64
-                         ", but the store holds up to %" PRIu64
+                         "the log ends at entry %" PRIu64 ", but the store holds up to %" PRIu64
                          ": acknowledged entries are lost; rebuild this node",
                          last, applied_index);
     if (found->base.index > applied_index)
-        return error_set(
-            error, ERR_CORRUPT,
-            "the log begins after entry %" PRIu64
-            ", but the store holds only up to %" PRIu64
-            ": the entries in between are missing; rebuild this node",
-            found->base.index, applied_index);
+        return error_set(error, ERR_CORRUPT,
+                         "the log begins after entry %" PRIu64
+                         ", but the store holds only up to %" PRIu64
+                         ": the entries in between are missing; rebuild this node",
+                         found->base.index, applied_index);
     return 0;
 }
 
 /* --- The log and the replica --- */
 
-/* What open_log() reads and makes. It is separate from the cluster, so that a worker thread can
- * own it while the loop goes on. */
+/* What open_log() reads and makes. It is separate from the cluster, so that a worker thread can own
+ * it while the loop goes on. */
 struct opening {
     uv_work_t work;
-    struct cluster
-        *cluster; /* A worker reads only its options, which never change. */
+    struct cluster *cluster; /* A worker reads only its options, which never change. */
     struct cluster_dir dir;
     struct log *log;
     struct replica *replica;
     struct error error;
 };
 
-static int open_replica(struct opening *opening, struct log_found *found,
-                        struct error *error)
+static int open_replica(struct opening *opening, struct log_found *found, struct error *error)
 {
     const struct cluster_options *options = &opening->cluster->options;
     const struct vote *vote = &opening->dir.vote;
@@ -181,8 +163,7 @@ static int open_existing(struct cluster *cluster, struct error *error)
     struct opening opening = {.cluster = cluster, .dir = cluster->dir};
     int rc = open_log(&opening, error);
     take_log(cluster, &opening);
-    if (rc != 0 || cluster->options.members_count <= 1 ||
-        !cluster_was_always_alone(cluster))
+    if (rc != 0 || cluster->options.members_count <= 1 || !cluster_was_always_alone(cluster))
         return rc;
     cluster->state = MEMBER_MISCONFIGURED;
     log_close(cluster->log);
@@ -199,8 +180,7 @@ static void create(uv_work_t *work)
 {
     struct opening *opening = container_of(work, struct opening, work);
     struct error *error = &opening->error;
-    int rc = cluster_dir_create_log(&opening->dir, &opening->cluster->options,
-                                    error);
+    int rc = cluster_dir_create_log(&opening->dir, &opening->cluster->options, error);
     if (rc == 0)
         rc = open_log(opening, error);
     if (rc == 0)
@@ -217,19 +197,16 @@ static void on_created(uv_work_t *work, int status)
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
     (void)status;
     take_log(cluster, opening);
-    cluster->state =
-        opening->error.code == 0 ? MEMBER_ACTIVE : MEMBER_BOOTSTRAPPING;
+    cluster->state = opening->error.code == 0 ? MEMBER_ACTIVE : MEMBER_BOOTSTRAPPING;
     if (cluster->closing) {
         stop_log(cluster);
     } else if (opening->error.code != 0) {
         cluster_fail(cluster, &opening->error);
     } else {
-        LOG_INFO("raft", "the cluster is founded",
-                 FIELD_U64("node", cluster->options.node_id),
+        LOG_INFO("raft", "the cluster is founded", FIELD_U64("node", cluster->options.node_id),
                  FIELD_U64("members", cluster->options.members_count));
         members_cluster_id(cluster, cluster_id);
-        transport_identify(cluster->transport, cluster_id,
-                           vote_raft_id(&cluster->dir.vote));
+        transport_identify(cluster->transport, cluster_id, vote_raft_id(&cluster->dir.vote));
         initial_start(cluster);
         cluster_wake(cluster);
     }
@@ -288,8 +265,7 @@ static int start(struct cluster *cluster, struct error *error)
     if (number != 0) {
         free_state(cluster);
         free_cluster(cluster);
-        return error_set(error, ERR_IO, "start the cluster: %s",
-                         uv_strerror(number));
+        return error_set(error, ERR_IO, "start the cluster: %s", uv_strerror(number));
     }
     uv_timer_init(cluster->loop, &cluster->timer);
     cluster->wake.data = cluster;
@@ -320,14 +296,10 @@ static int start(struct cluster *cluster, struct error *error)
 
 static const char *copy_text(struct cluster *cluster, const char *text)
 {
-    return text == NULL
-               ? NULL
-               : (const char *)arena_copy(&cluster->arena, slice_text(text))
-                     .data;
+    return text == NULL ? NULL : (const char *)arena_copy(&cluster->arena, slice_text(text)).data;
 }
 
-static void copy_options(struct cluster *cluster,
-                         const struct cluster_options *options)
+static void copy_options(struct cluster *cluster, const struct cluster_options *options)
 {
     struct cluster_options *copy = &cluster->options;
     *copy = *options;
@@ -335,12 +307,11 @@ static void copy_options(struct cluster *cluster,
     copy->address = copy_text(cluster, options->address);
     copy->listen = copy_text(cluster, options->listen);
     copy->data_dir =
-        copy_text(cluster, options->data_dir != NULL ? options->data_dir
-                                                     : options->directory);
+        copy_text(cluster, options->data_dir != NULL ? options->data_dir : options->directory);
     copy->secret = arena_copy(&cluster->arena, options->secret);
     copy->secret_also = arena_copy(&cluster->arena, options->secret_also);
-    struct cluster_address *members = arena_take(
-        &cluster->arena, (options->members_count + 1) * sizeof *members);
+    struct cluster_address *members =
+        arena_take(&cluster->arena, (options->members_count + 1) * sizeof *members);
     for (size_t i = 0; i < options->members_count; i++)
         members[i] = (struct cluster_address){
             .node_id = options->members[i].node_id,
@@ -358,8 +329,8 @@ static void copy_options(struct cluster *cluster,
 }
 
 int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
-                 const struct cluster_callbacks *callbacks,
-                 struct cluster **ret_cluster, struct error *error)
+                 const struct cluster_callbacks *callbacks, struct cluster **ret_cluster,
+                 struct error *error)
 {
     int rc = check_options(options, error);
     if (rc == 0)
@@ -374,8 +345,7 @@ int cluster_open(uv_loop_t *loop, const struct cluster_options *options,
     cluster->snapshot_index = UINT64_MAX;
     cluster->leader_seen_ms = clock_ms();
     copy_options(cluster, options);
-    rc = cluster_dir_open(&cluster->options, &cluster->dir, &cluster->state,
-                          error);
+    rc = cluster_dir_open(&cluster->options, &cluster->dir, &cluster->state, error);
     if (rc == 0 && member_has_log(cluster->state))
         rc = open_existing(cluster, error);
     if (rc != 0) {
@@ -424,8 +394,7 @@ static void on_threads_joined(uv_work_t *work, int status)
 static void stop_log(struct cluster *cluster)
 {
     cluster->close_work.data = cluster;
-    uv_queue_work(cluster->loop, &cluster->close_work, join_threads,
-                  on_threads_joined);
+    uv_queue_work(cluster->loop, &cluster->close_work, join_threads, on_threads_joined);
 }
 
 static void on_transport_closed(void *context)
@@ -433,8 +402,7 @@ static void on_transport_closed(void *context)
     finish(context);
 }
 
-void cluster_close(struct cluster *cluster, void (*done)(void *context),
-                   void *context)
+void cluster_close(struct cluster *cluster, void (*done)(void *context), void *context)
 {
     assert(!cluster->closing);
     cluster->closing = true;

@@ -14,8 +14,7 @@ struct destination {
 static int send_frame(void *context, const struct frame *frame)
 {
     const struct destination *destination = context;
-    return transport_send(destination->cluster->transport, destination->node_id,
-                          frame);
+    return transport_send(destination->cluster->transport, destination->node_id, frame);
 }
 
 static struct sender_context context_of(const struct cluster *cluster,
@@ -31,16 +30,13 @@ static struct sender_context context_of(const struct cluster *cluster,
 }
 
 /* Tells a member whose entries are gone from the log to ask for a snapshot. */
-static void notify_behind(struct cluster *cluster, struct member *member,
-                          bool was_behind)
+static void notify_behind(struct cluster *cluster, struct member *member, bool was_behind)
 {
     enum { REPEAT_MS = 1000 };
     if (!member->sender.too_far)
         return;
     if (!was_behind)
-        LOG_WARN("raft",
-                 "a member lacks entries that are no longer in the log: it "
-                 "will be rebuilt",
+        LOG_WARN("raft", "a member lacks entries that are no longer in the log: it will be rebuilt",
                  FIELD_U64("node", member->node_id));
     if (clock_ms() - member->behind_sent_ms < REPEAT_MS)
         return;
@@ -62,18 +58,15 @@ static void send_control(struct cluster *cluster, const struct member *member,
     (void)transport_send(cluster->transport, member->node_id, &frame);
 }
 
-static void send_log(struct cluster *cluster, struct member *member,
-                     struct replica_effect *effect)
+static void send_log(struct cluster *cluster, struct member *member, struct replica_effect *effect)
 {
-    struct destination destination = {.cluster = cluster,
-                                      .node_id = member->node_id};
+    struct destination destination = {.cluster = cluster, .node_id = member->node_id};
     struct sender_context context = context_of(cluster, &destination);
     bool was_behind = member->sender.too_far;
     if (effect->send.message.type == RAFT_INSTALL_SNAPSHOT)
         effect->send.stamp.time_ms = clock_ms();
     member->sender.raft_id = member->raft_id;
-    sender_send(&member->sender, &context, &effect->send.message,
-                &effect->send.stamp);
+    sender_send(&member->sender, &context, &effect->send.message, &effect->send.stamp);
     notify_behind(cluster, member, was_behind);
 }
 
@@ -86,10 +79,8 @@ static bool is_reached(const struct member *member, uint64_t raft_id)
 void members_send(struct cluster *cluster, struct replica_effect *effect)
 {
     const struct raft_message *message = &effect->send.message;
-    bool is_log = message->type == RAFT_APPEND_ENTRIES ||
-                  message->type == RAFT_INSTALL_SNAPSHOT;
-    struct member *member =
-        members_find(cluster, handshake_node(effect->send.to));
+    bool is_log = message->type == RAFT_APPEND_ENTRIES || message->type == RAFT_INSTALL_SNAPSHOT;
+    struct member *member = members_find(cluster, handshake_node(effect->send.to));
     if (cluster->transport != NULL && is_reached(member, effect->send.to) &&
         !transport_may_be_duplicate(cluster->transport)) {
         if (is_log)
@@ -105,23 +96,19 @@ void members_send(struct cluster *cluster, struct replica_effect *effect)
 
 /* --- Reading from disk --- */
 
-/* Moves the log's beginning past the entry once the store has it, so that members which lack it
- * get a snapshot. */
-static void skip_unreadable(struct cluster *cluster, uint64_t index,
-                            const struct error *error)
+/* Moves the log's beginning past the entry once the store has it, so that members which lack it get
+ * a snapshot. */
+static void skip_unreadable(struct cluster *cluster, uint64_t index, const struct error *error)
 {
-    if (!replica_skip_unreadable(cluster->replica, clock_ms(),
-                                 cluster->durable_index, index))
+    if (!replica_skip_unreadable(cluster->replica, clock_ms(), cluster->durable_index, index))
         return;
-    LOG_ERROR(
-        "raft",
-        "an old entry of the log cannot be read: members that lack it get "
-        "a copy of the state, which has it; check this disk",
-        FIELD_U64("entry", index), FIELD_TEXT("error", error->text));
+    LOG_ERROR("raft",
+              "an old entry of the log cannot be read: members that lack it get a copy of the "
+              "state, which has it; check this disk",
+              FIELD_U64("entry", index), FIELD_TEXT("error", error->text));
 }
 
-void members_take_read(struct cluster *cluster, uint32_t node_id,
-                       struct log_read *read)
+void members_take_read(struct cluster *cluster, uint32_t node_id, struct log_read *read)
 {
     struct member *member = members_find(cluster, node_id);
     if (cluster_is_idle(cluster) || member == NULL) {
@@ -150,8 +137,7 @@ static bool read_for(struct cluster *cluster, struct member *member)
     cluster->reading = true;
     cluster->reader = member->node_id;
     member->sender.wanted_index = 0;
-    log_read(cluster->log, first, positions_last(positions),
-             CLUSTER_READ_BYTES);
+    log_read(cluster->log, first, positions_last(positions), CLUSTER_READ_BYTES);
     return true;
 }
 

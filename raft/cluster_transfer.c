@@ -12,9 +12,9 @@
 #include <inttypes.h>
 
 enum {
-    /* In election timeouts: the limit of a transfer, and how long a write may hang before this
-     * node steps down, or exits. A slow disk is no reason to exit, but one that hangs while
-     * others wait is. */
+    /* In election timeouts: the limit of a transfer, and how long a write may hang before this node
+     * steps down, or exits. A slow disk is no reason to exit, but one that hangs while others wait
+     * is. */
     TRANSFER_TIMEOUTS = 3,
     STALL_TIMEOUTS = 2,
     STALL_TIMEOUTS_MAX = 10,
@@ -24,28 +24,24 @@ enum {
 
 /* --- Choosing the target --- */
 
-static bool is_up(const struct cluster *cluster, uint64_t raft_id,
-                  uint64_t now_ms)
+static bool is_up(const struct cluster *cluster, uint64_t raft_id, uint64_t now_ms)
 {
-    const struct member *member =
-        members_find(cluster, handshake_node(raft_id));
+    const struct member *member = members_find(cluster, handshake_node(raft_id));
     return member != NULL && member->proved_id == raft_id &&
            members_connected(cluster, member->node_id) &&
            now_ms - member->contact_ms < cluster->options.election_timeout_ms;
 }
 
 /* Returns the named voter, or else the connected voter with most of the log; 0: none. */
-static uint64_t choose(const struct cluster *cluster, uint32_t node_id,
-                       uint64_t now_ms)
+static uint64_t choose(const struct cluster *cluster, uint32_t node_id, uint64_t now_ms)
 {
     uint64_t chosen = 0;
     uint64_t most = 0;
     for (unsigned i = 0; i < replica_members(cluster->replica); i++) {
         struct replica_member member = replica_member(cluster->replica, i);
-        bool meant = node_id == 0 ? is_up(cluster, member.id, now_ms)
-                                  : handshake_node(member.id) == node_id;
-        if (!member.voter || !meant ||
-            handshake_node(member.id) == cluster->options.node_id)
+        bool meant =
+            node_id == 0 ? is_up(cluster, member.id, now_ms) : handshake_node(member.id) == node_id;
+        if (!member.voter || !meant || handshake_node(member.id) == cluster->options.node_id)
             continue;
         if (chosen == 0 || member.match_index > most) {
             chosen = member.id;
@@ -57,15 +53,13 @@ static uint64_t choose(const struct cluster *cluster, uint32_t node_id,
 
 /* --- The transfer ------------------------------------------------------- */
 
-int cluster_transfer(struct cluster *cluster, uint32_t node_id,
-                     cluster_done done, void *context)
+int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done done, void *context)
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     uint64_t now = clock_ms();
     /* An elected leader may transfer before its barrier is committed: its disk or its store may
      * hang. */
-    if (cluster_is_idle(cluster) ||
-        replica_status(cluster->replica).state != RAFT_LEADER)
+    if (cluster_is_idle(cluster) || replica_status(cluster->replica).state != RAFT_LEADER)
         return ERR_NOT_LEADER;
     if (transfer->active)
         return ERR_BUSY;
@@ -75,8 +69,7 @@ int cluster_transfer(struct cluster *cluster, uint32_t node_id,
         .active = true,
         .node_id = node_id,
         .term = replica_status(cluster->replica).term,
-        .due_ms = now + (uint64_t)TRANSFER_TIMEOUTS *
-                            cluster->options.election_timeout_ms,
+        .due_ms = now + (uint64_t)TRANSFER_TIMEOUTS * cluster->options.election_timeout_ms,
         .done = done,
         .context = context,
     };
@@ -94,8 +87,7 @@ static void conclude(struct cluster *cluster, const struct error *error)
 static void give_up(struct cluster *cluster, const char *text)
 {
     struct error error = {0};
-    error_set(&error, ERR_UNAVAILABLE, "leadership was not handed over: %s",
-              text);
+    error_set(&error, ERR_UNAVAILABLE, "leadership was not handed over: %s", text);
     conclude(cluster, &error);
 }
 
@@ -108,8 +100,7 @@ static void ask_target(struct cluster *cluster, uint64_t now_ms)
         replica_transfer(cluster->replica, now_ms, to) != 0)
         return;
     transfer->asked = true;
-    LOG_INFO("raft", "another member is asked to lead",
-             FIELD_U64("node", handshake_node(to)),
+    LOG_INFO("raft", "another member is asked to lead", FIELD_U64("node", handshake_node(to)),
              FIELD_U64("term", transfer->term));
 }
 
@@ -128,11 +119,8 @@ static void advance(struct cluster *cluster, uint64_t now_ms)
     else if (leads && !status.transferring)
         give_up(cluster, "the other member did not take over");
     if (transfer->active && now_ms >= transfer->due_ms)
-        give_up(
-            cluster,
-            leads
-                ? "no other member has all entries"
-                : "this node has stepped down, but there is no new leader yet");
+        give_up(cluster, leads ? "no other member has all entries"
+                               : "this node has stepped down, but there is no new leader yet");
 }
 
 /* --- A disk that stalls ------------------------------------------------- */
@@ -144,29 +132,27 @@ static void on_stall_transferred(void *context, const struct error *error)
         LOG_WARN("raft", "the disk stalls", FIELD_TEXT("reason", error->text));
 }
 
-/* Transfers leadership when a write to the log hangs. The followers could commit
- * without this leader's disk, but a leader that can write is faster, and this
- * one's own copy is at risk. Leaders call it with every heartbeat. */
+/* Transfers leadership when a write to the log hangs. The followers could commit without this
+ * leader's disk, but a leader that can write is faster, and this one's own copy is at risk. Leaders
+ * call it with every heartbeat. */
 static void watch_disk(struct cluster *cluster, uint64_t now_ms)
 {
     uint64_t timeout = cluster->options.election_timeout_ms;
     uint64_t stalled = stall_ms(&cluster->appends, now_ms, timeout);
     struct replica_status status = replica_status(cluster->replica);
     struct error error = {0};
-    if (stalled < STALL_TIMEOUTS * timeout || status.state != RAFT_LEADER ||
-        status.sole_voter || cluster->transfer.active)
+    if (stalled < STALL_TIMEOUTS * timeout || status.state != RAFT_LEADER || status.sole_voter ||
+        cluster->transfer.active)
         return;
     if (stalled >= STALL_MS_MAX && stalled >= STALL_TIMEOUTS_MAX * timeout) {
         error_set(&error, ERR_IO,
-                  "a write to the log has hung for %" PRIu64
-                  " ms, and no other member can lead",
+                  "a write to the log has hung for %" PRIu64 " ms, and no other member can lead",
                   stalled);
         cluster_fail(cluster, &error);
         return;
     }
     if (cluster_transfer(cluster, 0, on_stall_transferred, cluster) == 0)
-        LOG_WARN("raft",
-                 "a write to the log hangs: this node hands over leadership",
+        LOG_WARN("raft", "a write to the log hangs: this node hands over leadership",
                  FIELD_U64("ms", stalled));
 }
 

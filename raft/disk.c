@@ -9,8 +9,8 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-int disk_write(int file, const void *bytes, size_t length, uint64_t offset,
-               const char *name, struct error *error)
+int disk_write(int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+               struct error *error)
 {
     const uint8_t *from = bytes;
     while (length > 0) {
@@ -26,13 +26,13 @@ int disk_write(int file, const void *bytes, size_t length, uint64_t offset,
     return 0;
 }
 
-int disk_read(int file, void *bytes, size_t length, uint64_t offset,
-              const char *name, size_t *ret_length, struct error *error)
+int disk_read(int file, void *bytes, size_t length, uint64_t offset, const char *name,
+              size_t *ret_length, struct error *error)
 {
     size_t total = 0;
     while (total < length) {
-        ssize_t got = pread(file, (uint8_t *)bytes + total, length - total,
-                            (off_t)(offset + total));
+        ssize_t got =
+            pread(file, (uint8_t *)bytes + total, length - total, (off_t)(offset + total));
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)
@@ -70,8 +70,8 @@ static int sync_parent(int directory, const char *path, struct error *error)
     return rc;
 }
 
-int disk_open_directory(int parent, const char *path, bool create,
-                        int *ret_directory, struct error *error)
+int disk_open_directory(int parent, const char *path, bool create, int *ret_directory,
+                        struct error *error)
 {
     if (create && mkdirat(parent, path, 0750) != 0 && errno != EEXIST)
         return error_system(error, errno, "create %s", path);

@@ -32,8 +32,7 @@ struct buffer *entry_copy(struct slice bytes)
     return buffer;
 }
 
-struct log_base log_base_after(const struct log_base *base,
-                               const struct entry *entry)
+struct log_base log_base_after(const struct log_base *base, const struct entry *entry)
 {
     struct log_base after = *base;
     after.index = entry->index;

@@ -1,9 +1,9 @@
 /* entry.h - one entry of the replicated log, and a point between two entries.
  *
- * The same struct goes from the replica through the tail to the log writer, and comes back
- * from the log reader. Its payload is written once and then shared. The checksum is computed
- * where the payload enters the cluster, and checked by every later reader. Thread: references
- * are counted on the loop; other threads borrow. */
+ * The same struct goes from the replica through the tail to the log writer, and comes back from the
+ * log reader. Its payload is written once and then shared. The checksum is computed where the
+ * payload enters the cluster, and checked by every later reader. Thread: references are counted on
+ * the loop; other threads borrow. */
 #ifndef POSTOFFICE_RAFT_ENTRY_H
 #define POSTOFFICE_RAFT_ENTRY_H
 
@@ -21,8 +21,8 @@ struct entry {
     struct buffer *buffer; /* The struct's holder owns a reference. */
 };
 
-/* The state of the log after some entry. A segment begins with one, and the core gets one in
- * place of compacted entries. */
+/* The state of the log after some entry. A segment begins with one, and the core gets one in place
+ * of compacted entries. */
 struct log_base {
     uint64_t index; /* 0: before the first entry. */
     uint64_t term;
@@ -43,7 +43,6 @@ struct buffer *entry_copy(struct slice bytes);
 
 /* Returns the base one entry later. It borrows the configuration from the entry's buffer or the
  * previous base. The replica makes sure that a CHANGE's payload is its whole buffer. */
-struct log_base log_base_after(const struct log_base *base,
-                               const struct entry *entry);
+struct log_base log_base_after(const struct log_base *base, const struct entry *entry);
 
 #endif

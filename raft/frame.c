@@ -10,16 +10,13 @@
 #include <xxhash.h>
 
 enum { FRAME_MAGIC = 0x46534f50 /* "POSF" */ };
-_Static_assert((int)FRAME_REQUEST == (int)RAFT_TIMEOUT_NOW + 1,
-               "our own types follow libraft's");
+_Static_assert((int)FRAME_REQUEST == (int)RAFT_TIMEOUT_NOW + 1, "our own types follow libraft's");
 _Static_assert(BOUND_APPEND_BYTES <= BOUND_ENTRY_BYTES_MAX,
                "several entries are never larger than the largest one");
 
 static const struct frame_format *format_of(unsigned type)
 {
-    return type < FRAME_TYPES && frame_formats[type].name != NULL
-               ? &frame_formats[type]
-               : NULL;
+    return type < FRAME_TYPES && frame_formats[type].name != NULL ? &frame_formats[type] : NULL;
 }
 
 const char *frame_type_name(enum frame_type type)
@@ -30,8 +27,7 @@ const char *frame_type_name(enum frame_type type)
 
 static enum frame_channel channel_of(enum frame_type type, size_t fields_bytes)
 {
-    bool heartbeat = type == FRAME_APPEND_ENTRIES &&
-                     fields_bytes == frame_formats[type].fields_min;
+    bool heartbeat = type == FRAME_APPEND_ENTRIES && fields_bytes == frame_formats[type].fields_min;
     return heartbeat ? CHANNEL_CONTROL : frame_formats[type].channel;
 }
 
@@ -43,8 +39,7 @@ unsigned frame_fit(const struct entry *entries, unsigned count)
     unsigned fit = 0;
     while (fit < count && fit < BOUND_APPEND_ENTRIES) {
         bytes += entries[fit].payload.length;
-        if (fit > 0 &&
-            (bytes > BOUND_APPEND_BYTES || entries[fit].type == ENTRY_CHANGE))
+        if (fit > 0 && (bytes > BOUND_APPEND_BYTES || entries[fit].type == ENTRY_CHANGE))
             break;
         fit++;
     }
@@ -78,14 +73,12 @@ int frame_measure(const struct frame *frame, struct frame_size *ret)
     return 0;
 }
 
-void frame_encode(const struct frame *frame, const struct frame_size *size,
-                  uint8_t *head)
+void frame_encode(const struct frame *frame, const struct frame_size *size, uint8_t *head)
 {
     size_t fields = size->head - FRAME_HEADER;
     /* The encoder has exactly the measured size, so it never grows. */
     struct encoder to = {.data = head + FRAME_HEADER, .capacity = fields};
-    frame_formats[frame->type].serialize(&(struct serializer){.out = &to},
-                                         serialize_const(frame));
+    frame_formats[frame->type].serialize(&(struct serializer){.out = &to}, serialize_const(frame));
     assert(to.length == fields);
     put_u64(head + 8, XXH3_64bits(head + FRAME_HEADER, fields));
     put_u64(head + 16, frame->stamp.promise_ms);
@@ -101,28 +94,24 @@ void frame_encode(const struct frame *frame, const struct frame_size *size,
 
 /* --- Receiving ---------------------------------------------------------- */
 
-int frame_header_decode(const uint8_t bytes[FRAME_HEADER],
-                        struct frame_header *ret, struct error *error)
+int frame_header_decode(const uint8_t bytes[FRAME_HEADER], struct frame_header *ret,
+                        struct error *error)
 {
     if (get_u64(bytes) != XXH3_64bits(bytes + 8, FRAME_HEADER - 8) ||
         get_u32(bytes + 32) != FRAME_MAGIC)
         return error_set(error, ERR_CORRUPT, "the header of a frame is bad");
     if (bytes[44] != FRAME_VERSION)
-        return error_set(error, ERR_VERSION, "a frame of version %u",
-                         bytes[44]);
+        return error_set(error, ERR_VERSION, "a frame of version %u", bytes[44]);
     const struct frame_format *format = format_of(bytes[45]);
     if (format == NULL || get_u16(bytes + 46) != 0)
-        return error_set(error, ERR_VERSION, "a frame of unknown type %u",
-                         bytes[45]);
+        return error_set(error, ERR_VERSION, "a frame of unknown type %u", bytes[45]);
     uint32_t fields = get_u32(bytes + 36);
     uint32_t payload = get_u32(bytes + 40);
     if (fields < format->fields_min)
-        return error_set(error, ERR_CORRUPT,
-                         "%s with %" PRIu32 " bytes of fields", format->name,
+        return error_set(error, ERR_CORRUPT, "%s with %" PRIu32 " bytes of fields", format->name,
                          fields);
     if (fields > format->fields_max || payload > format->payload_max)
-        return error_set(error, ERR_TOO_LARGE,
-                         "%s with %" PRIu32 " and %" PRIu32 " bytes",
+        return error_set(error, ERR_TOO_LARGE, "%s with %" PRIu32 " and %" PRIu32 " bytes",
                          format->name, fields, payload);
     *ret = (struct frame_header){
         .type = (enum frame_type)bytes[45],
@@ -135,22 +124,19 @@ int frame_header_decode(const uint8_t bytes[FRAME_HEADER],
     return 0;
 }
 
-int frame_decode(const struct frame_header *header, struct buffer *body,
-                 uint64_t from, struct entry *entries, struct frame *ret,
-                 struct error *error)
+int frame_decode(const struct frame_header *header, struct buffer *body, uint64_t from,
+                 struct entry *entries, struct frame *ret, struct error *error)
 {
     assert(body->length == frame_body_bytes(header));
     const struct frame_format *format = &frame_formats[header->type];
     struct slice fields = slice_of(body->data, header->fields_bytes);
     if (XXH3_64bits(fields.data, fields.length) != header->fields_checksum)
-        return error_set(error, ERR_CORRUPT, "%s: its fields are damaged",
-                         format->name);
+        return error_set(error, ERR_CORRUPT, "%s: its fields are damaged", format->name);
     *ret = (struct frame){
         .type = header->type,
         .stamp = header->stamp,
         .entries = entries,
-        .payload =
-            slice_of(body->data + header->fields_bytes, header->payload_bytes),
+        .payload = slice_of(body->data + header->fields_bytes, header->payload_bytes),
         .buffer = body,
     };
     /* libraft's enumeration ends where our own types begin. */
@@ -162,7 +148,5 @@ int frame_decode(const struct frame_header *header, struct buffer *body,
     const char *fault = format->serialize(&s, ret);
     if (fault == NULL && serializer_end(&s) != 0)
         fault = "its fields are malformed";
-    return fault == NULL
-               ? 0
-               : error_set(error, ERR_CORRUPT, "%s: %s", format->name, fault);
+    return fault == NULL ? 0 : error_set(error, ERR_CORRUPT, "%s: %s", format->name, fault);
 }

@@ -4,9 +4,9 @@
  *     | sum, lengths | numbers, sums ... | entries' bytes, as they arrived |
  *        checked alone   covered by header   covered by sums in the fields
  *
- * The header has its own checksum, so that its lengths can be trusted before anything is
- * allocated; each type also bounds them. Fields and payload are read into one buffer. The
- * payload is copied neither for sending nor after receiving. All numbers are little-endian:
+ * The header has its own checksum, so that its lengths can be trusted before anything is allocated;
+ * each type also bounds them. Fields and payload are read into one buffer. The payload is copied
+ * neither for sending nor after receiving. All numbers are little-endian:
  *
  *     0 checksum u64   XXH3 of the rest of the header
  *     8 fields u64     XXH3 of the fields
@@ -19,18 +19,17 @@
  *    45 type u8        enum frame_type
  *    46 zero u16
  *
- * The stamp carries the lease. A request has the sender's time, and its result returns that
- * time, so a leader knows since when a majority follows it. A result also says for how long
- * the follower votes for nobody else. Older versions return the whole stamp unchanged, so a
- * request carries the leader's own promise.
+ * The stamp carries the lease. A request has the sender's time, and its result returns that time,
+ * so a leader knows since when a majority follows it. A result also says for how long the follower
+ * votes for nobody else. Older versions return the whole stamp unchanged, so a request carries the
+ * leader's own promise.
  *
  * Each type belongs to one of three channels, which are separate connections: entries delay no
- * heartbeat, and neither delays a forwarded API request. Frames of one channel keep their
- * order. A heartbeat may overtake entries, so its sender uses a previous entry that is known
- * to match; otherwise the follower would reject it.
+ * heartbeat, and neither delays a forwarded API request. Frames of one channel keep their order. A
+ * heartbeat may overtake entries, so its sender uses a previous entry that is known to match;
+ * otherwise the follower would reject it.
  *
- * The messages are those of the Raft paper (Ongaro and Ousterhout 2014) as
- * libraft has them.
+ * The messages are those of the Raft paper (Ongaro and Ousterhout 2014) as libraft has them.
  * Thread: any. */
 #ifndef POSTOFFICE_RAFT_FRAME_H
 #define POSTOFFICE_RAFT_FRAME_H
@@ -56,12 +55,7 @@ enum frame_type {
     FRAME_TYPES,
 };
 
-enum frame_channel {
-    CHANNEL_ENTRIES,
-    CHANNEL_CONTROL,
-    CHANNEL_CALLS,
-    CHANNELS
-};
+enum frame_channel { CHANNEL_ENTRIES, CHANNEL_CONTROL, CHANNEL_CALLS, CHANNELS };
 
 struct frame_stamp {
     uint64_t promise_ms;
@@ -77,8 +71,8 @@ struct frame_call {
 struct frame {
     enum frame_type type;
     struct frame_stamp stamp;
-    /* For the Raft types. server_id is the other member's. Its pointers are NULL: their data is
-     * in the members below. */
+    /* For the Raft types. server_id is the other member's. Its pointers are NULL: their data is in
+     * the members below. */
     struct raft_message message;
     /* AppendEntries: message.append_entries.n_entries entries that follow the previous index.
      * Encoding reads term, type, checksum and payload. */
@@ -113,8 +107,7 @@ int frame_measure(const struct frame *frame, struct frame_size *ret);
 
 /* Writes the head with the measured size. The caller sends the entries' payloads, or the call's
  * body, after it. */
-void frame_encode(const struct frame *frame, const struct frame_size *size,
-                  uint8_t *head);
+void frame_encode(const struct frame *frame, const struct frame_size *size, uint8_t *head);
 
 /* --- Receiving ---------------------------------------------------------- */
 
@@ -133,14 +126,13 @@ static inline size_t frame_body_bytes(const struct frame_header *header)
 }
 
 /* Errors: ERR_CORRUPT, ERR_VERSION, ERR_TOO_LARGE. */
-int frame_header_decode(const uint8_t bytes[FRAME_HEADER],
-                        struct frame_header *ret, struct error *error);
+int frame_header_decode(const uint8_t bytes[FRAME_HEADER], struct frame_header *ret,
+                        struct error *error);
 
 /* `body` holds fields and payload, and `from` is the sender's Raft id. `entries` has room for
- * BOUND_APPEND_ENTRIES. The frame borrows everything: call entry_ref() on each entry that is
- * kept or given to replica_receive(). Errors: ERR_CORRUPT. */
-int frame_decode(const struct frame_header *header, struct buffer *body,
-                 uint64_t from, struct entry *entries, struct frame *ret,
-                 struct error *error);
+ * BOUND_APPEND_ENTRIES. The frame borrows everything: call entry_ref() on each entry that is kept
+ * or given to replica_receive(). Errors: ERR_CORRUPT. */
+int frame_decode(const struct frame_header *header, struct buffer *body, uint64_t from,
+                 struct entry *entries, struct frame *ret, struct error *error);
 
 #endif

@@ -28,8 +28,7 @@ static void serialize_raft(struct serializer *s, unsigned long long *number)
 /* --- AppendEntries --- */
 
 /* Reading takes the entry's payload from `payloads`. */
-static void serialize_entry(struct serializer *s, struct entry *entry,
-                            struct decoder *payloads)
+static void serialize_entry(struct serializer *s, struct entry *entry, struct decoder *payloads)
 {
     uint32_t length = (uint32_t)entry->payload.length;
     serialize_u64(s, &entry->term);
@@ -48,14 +47,13 @@ static const char *read_entries(struct serializer *s, struct frame *frame)
     append->n_entries = (unsigned)(decoder_left(s->in) / ENTRY_FIELDS);
     for (unsigned i = 0; i < append->n_entries; i++) {
         struct entry *entry = &frame->entries[i];
-        *entry = (struct entry){.index = append->prev_log_index + 1 + i,
-                                .buffer = frame->buffer};
+        *entry = (struct entry){.index = append->prev_log_index + 1 + i, .buffer = frame->buffer};
         serialize_entry(s, entry, &payloads);
         if (payloads.failed)
             return "an entry exceeds the payload";
         /* Terms never fall along a log, nor rise above that of its leader. */
-        if (entry->term == 0 || entry->term < term ||
-            entry->term > append->term || entry->type < ENTRY_COMMAND)
+        if (entry->term == 0 || entry->term < term || entry->term > append->term ||
+            entry->type < ENTRY_COMMAND)
             return "an entry's term or type is not possible";
         if (entry_checksum(entry->payload) != entry->checksum)
             return "an entry's payload is damaged";
@@ -80,11 +78,9 @@ static const char *append_fields(struct serializer *s, struct frame *frame)
     return s->in != NULL ? read_entries(s, frame) : NULL;
 }
 
-static const char *append_result_fields(struct serializer *s,
-                                        struct frame *frame)
+static const char *append_result_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_append_entries_result *result =
-        &frame->message.append_entries_result;
+    struct raft_append_entries_result *result = &frame->message.append_entries_result;
     serialize_raft(s, &result->term);
     serialize_raft(s, &result->rejected);
     serialize_raft(s, &result->last_log_index);
@@ -107,14 +103,12 @@ static const char *vote_fields(struct serializer *s, struct frame *frame)
     SERIALIZE_FLAGS(s, &vote->disrupt_leader, &vote->pre_vote);
     if (vote->candidate_id != frame->message.server_id)
         return "the candidate is not the sender";
-    return vote->term != 0 && vote->last_log_term <= vote->term ? NULL
-                                                                : impossible;
+    return vote->term != 0 && vote->last_log_term <= vote->term ? NULL : impossible;
 }
 
 static const char *vote_result_fields(struct serializer *s, struct frame *frame)
 {
-    struct raft_request_vote_result *result =
-        &frame->message.request_vote_result;
+    struct raft_request_vote_result *result = &frame->message.request_vote_result;
     serialize_raft(s, &result->term);
     serialize_u16(s, &result->features);
     serialize_u16(s, &result->capacity);
@@ -148,9 +142,7 @@ static const char *timeout_fields(struct serializer *s, struct frame *frame)
     serialize_raft(s, &timeout->last_log_index);
     serialize_raft(s, &timeout->last_log_term);
     serialize_u8(s, &timeout->version);
-    return timeout->term != 0 && timeout->last_log_term <= timeout->term
-               ? NULL
-               : impossible;
+    return timeout->term != 0 && timeout->last_log_term <= timeout->term ? NULL : impossible;
 }
 
 /* --- Calls and pings --- */
@@ -175,23 +167,20 @@ static const char *no_fields(struct serializer *s, struct frame *frame)
 
 const struct frame_format frame_formats[FRAME_TYPES] = {
     [FRAME_APPEND_ENTRIES] = {"AppendEntries", APPEND_FIELDS, APPEND_FIELDS_MAX,
-                              BOUND_ENTRY_BYTES_MAX, CHANNEL_ENTRIES,
-                              append_fields},
-    [FRAME_APPEND_ENTRIES_RESULT] = {"AppendEntries result", 29, 29, 0,
-                                     CHANNEL_CONTROL, append_result_fields},
-    [FRAME_REQUEST_VOTE] = {"RequestVote", 34, 34, 0, CHANNEL_CONTROL,
-                            vote_fields},
-    [FRAME_REQUEST_VOTE_RESULT] = {"RequestVote result", 14, 14, 0,
-                                   CHANNEL_CONTROL, vote_result_fields},
+                              BOUND_ENTRY_BYTES_MAX, CHANNEL_ENTRIES, append_fields},
+    [FRAME_APPEND_ENTRIES_RESULT] = {"AppendEntries result", 29, 29, 0, CHANNEL_CONTROL,
+                                     append_result_fields},
+    [FRAME_REQUEST_VOTE] = {"RequestVote", 34, 34, 0, CHANNEL_CONTROL, vote_fields},
+    [FRAME_REQUEST_VOTE_RESULT] = {"RequestVote result", 14, 14, 0, CHANNEL_CONTROL,
+                                   vote_result_fields},
     [FRAME_INSTALL_SNAPSHOT] = {"InstallSnapshot", INSTALL_FIELDS,
-                                BOUND_SMALL_FRAME_BYTES - FRAME_HEADER, 0,
-                                CHANNEL_CONTROL, install_fields},
-    [FRAME_TIMEOUT_NOW] = {"TimeoutNow", 25, 25, 0, CHANNEL_CONTROL,
-                           timeout_fields},
-    [FRAME_REQUEST] = {"request", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES,
-                       CHANNEL_CALLS, call_fields},
-    [FRAME_ANSWER] = {"answer", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES,
-                      CHANNEL_CALLS, call_fields},
+                                BOUND_SMALL_FRAME_BYTES - FRAME_HEADER, 0, CHANNEL_CONTROL,
+                                install_fields},
+    [FRAME_TIMEOUT_NOW] = {"TimeoutNow", 25, 25, 0, CHANNEL_CONTROL, timeout_fields},
+    [FRAME_REQUEST] = {"request", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES, CHANNEL_CALLS,
+                       call_fields},
+    [FRAME_ANSWER] = {"answer", CALL_FIELDS, CALL_FIELDS, BOUND_CALL_BYTES, CHANNEL_CALLS,
+                      call_fields},
     /* A ping may use any channel. */
     [FRAME_PING] = {"ping", 0, 0, 0, CHANNEL_CONTROL, no_fields},
 };

@@ -44,11 +44,9 @@ bool guard_needs_barrier(uint64_t current_term, uint64_t last_term)
     return last_term != current_term;
 }
 
-bool guard_may_change(uint64_t barrier_index, uint64_t commit_index,
-                      uint64_t pending_change_index)
+bool guard_may_change(uint64_t barrier_index, uint64_t commit_index, uint64_t pending_change_index)
 {
-    return barrier_index != 0 && commit_index >= barrier_index &&
-           pending_change_index == 0;
+    return barrier_index != 0 && commit_index >= barrier_index && pending_change_index == 0;
 }
 
 unsigned guard_split(const struct raft_entry *entries, unsigned count)
@@ -66,8 +64,7 @@ bool guard_settles_change(uint64_t pending_index, uint64_t change_index)
     return pending_index != 0 && pending_index < change_index;
 }
 
-bool guard_is_sole_voter(const struct raft_configuration *configuration,
-                         uint64_t id)
+bool guard_is_sole_voter(const struct raft_configuration *configuration, uint64_t id)
 {
     unsigned voters = 0;
     bool own = false;
@@ -104,9 +101,8 @@ bool guard_counts_vote(bool is_candidate, bool in_pre_vote,
     return is_candidate && result->pre_vote == in_pre_vote;
 }
 
-bool guard_may_promote(uint64_t match_index, uint64_t last_index,
-                       uint64_t last_answer_ms, uint64_t now_ms,
-                       uint64_t election_timeout_ms)
+bool guard_may_promote(uint64_t match_index, uint64_t last_index, uint64_t last_answer_ms,
+                       uint64_t now_ms, uint64_t election_timeout_ms)
 {
     return match_index == last_index && last_answer_ms != 0 &&
            now_ms - last_answer_ms < election_timeout_ms;
@@ -124,18 +120,16 @@ bool guard_takes_rejection(uint64_t current_term, uint64_t match_index,
         return true;
     if (result->rejected <= match_index)
         return false;
-    /* The follower has installed a snapshot since, so what matched still does. Dropping the
-     * result would lose the fast retry. */
+    /* The follower has installed a snapshot since, so what matched still does. Dropping the result
+     * would lose the fast retry. */
     if (result->last_log_index < match_index)
         result->last_log_index = match_index;
     return true;
 }
 
-uint64_t guard_deadline(uint64_t core_deadline_ms, uint64_t last_fired_ms,
-                        uint64_t heartbeat_ms)
+uint64_t guard_deadline(uint64_t core_deadline_ms, uint64_t last_fired_ms, uint64_t heartbeat_ms)
 {
-    return core_deadline_ms > last_fired_ms ? core_deadline_ms
-                                            : last_fired_ms + heartbeat_ms;
+    return core_deadline_ms > last_fired_ms ? core_deadline_ms : last_fired_ms + heartbeat_ms;
 }
 
 bool guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
@@ -143,18 +137,16 @@ bool guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
 {
     bool entries = message->type == RAFT_APPEND_ENTRIES;
     bool snapshot = message->type == RAFT_INSTALL_SNAPSHOT;
-    if (is_leader && (entries || snapshot) &&
-        message_term(message) == current_term)
+    if (is_leader && (entries || snapshot) && message_term(message) == current_term)
         return false;
     return !(installing && snapshot);
 }
 
-uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index,
-                            uint64_t last_index)
+uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index, uint64_t last_index)
 {
     assert(first_index <= last_index);
-    writes->items = memory_grow(writes->items, &writes->capacity, writes->count,
-                                sizeof *writes->items);
+    writes->items =
+        memory_grow(writes->items, &writes->capacity, writes->count, sizeof *writes->items);
     writes->items[writes->count++] = (struct guard_write){
         .generation = ++writes->last_generation,
         .first_index = first_index,
@@ -169,8 +161,7 @@ uint64_t guard_writes_end(struct guard_writes *writes, uint64_t generation)
     struct guard_write ended = writes->items[0];
     assert(ended.generation == generation);
     writes->count--;
-    memmove(writes->items, writes->items + 1,
-            writes->count * sizeof *writes->items);
+    memmove(writes->items, writes->items + 1, writes->count * sizeof *writes->items);
     /* A later write truncates the log at its first index. */
     uint64_t durable = ended.last_index;
     for (size_t i = 0; i < writes->count; i++)

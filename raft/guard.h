@@ -1,12 +1,12 @@
 /* guard.h - the rules that stand between the outside and raft_step().
  *
- * libraft's step core (0.22.1) is correct only if it is driven by certain rules, and it has
- * defects that lose committed entries, crash, or leave a cluster without a leader. Simulation
- * and review found B1 to B15. Each rule here avoids one of them and carries its number.
- * `replica` applies them; nothing else calls raft_step().
+ * libraft's step core (0.22.1) is correct only if it is driven by certain rules, and it has defects
+ * that lose committed entries, crash, or leave a cluster without a leader. Simulation and review
+ * found B1 to B15. Each rule here avoids one of them and carries its number. `replica` applies
+ * them; nothing else calls raft_step().
  *
- * All are pure: state in, verdict out. The Raft paper is Ongaro and
- * Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014).
+ * All are pure: state in, verdict out. The Raft paper is Ongaro and Ousterhout, "In Search of an
+ * Understandable Consensus Algorithm" (2014).
  * Thread: any. */
 #ifndef POSTOFFICE_RAFT_GUARD_H
 #define POSTOFFICE_RAFT_GUARD_H
@@ -17,57 +17,53 @@
  * success. If this returns true, do not step the message; answer an AppendEntries or
  * InstallSnapshot with guard_stale_answer(). */
 bool guard_is_stale(uint64_t current_term, const struct raft_message *message);
-/* Returns a result that is neither success nor rejection: the sender only learns the newer
- * term. */
+/* Returns a result that is neither success nor rejection: the sender only learns the newer term. */
 struct raft_append_entries_result guard_stale_answer(uint64_t current_term);
 
 /* B2: a leader must have committed an entry of its own term before it changes the membership
  * (Ongaro's note to the raft-dev list, 2015), and the core does not always write one. Returns
  * whether to submit a barrier now. */
 bool guard_needs_barrier(uint64_t current_term, uint64_t last_term);
-/* Returns whether a CHANGE may be submitted: this leader's barrier (0: none yet) is committed,
- * and no other CHANGE is pending. B15: submit it alone. */
-bool guard_may_change(uint64_t barrier_index, uint64_t commit_index,
-                      uint64_t pending_change_index);
+/* Returns whether a CHANGE may be submitted: this leader's barrier (0: none yet) is committed, and
+ * no other CHANGE is pending. B15: submit it alone. */
+bool guard_may_change(uint64_t barrier_index, uint64_t commit_index, uint64_t pending_change_index);
 
-/* B3: the core assumes that a CHANGE is the first entry of its message. Returns how many
- * entries to step next, so that this holds: at least 1 unless count is 0. */
+/* B3: the core assumes that a CHANGE is the first entry of its message. Returns how many entries to
+ * step next, so that this holds: at least 1 unless count is 0. */
 unsigned guard_split(const struct raft_entry *entries, unsigned count);
-/* B3, second half: before a new CHANGE is stepped, a pending earlier one must become the
- * committed configuration. The leader would not have sent the second before the first was
- * committed. Returns whether to fire RAFT_CONFIGURATION for pending_index first. */
+/* B3, second half: before a new CHANGE is stepped, a pending earlier one must become the committed
+ * configuration. The leader would not have sent the second before the first was committed. Returns
+ * whether to fire RAFT_CONFIGURATION for pending_index first. */
 bool guard_settles_change(uint64_t pending_index, uint64_t change_index);
 
-/* B4: a sole voter elects itself without a new term. If this returns true, increment the term
- * and vote for this node, durably, before RAFT_START. */
-bool guard_is_sole_voter(const struct raft_configuration *configuration,
-                         uint64_t id);
+/* B4: a sole voter elects itself without a new term. If this returns true, increment the term and
+ * vote for this node, durably, before RAFT_START. */
+bool guard_is_sole_voter(const struct raft_configuration *configuration, uint64_t id);
 
-/* B5: the core appends a late message that begins in the compacted prefix at a wrong index.
- * Returns how many of the `count` entries after prev_index to skip, so that the rest begins
- * after commit_index. */
+/* B5: the core appends a late message that begins in the compacted prefix at a wrong index. Returns
+ * how many of the `count` entries after prev_index to skip, so that the rest begins after
+ * commit_index. */
 unsigned guard_trim(uint64_t prev_index, unsigned count, uint64_t commit_index);
 
 /* B6: the core's commit index may go back; ours never does. */
 uint64_t guard_commit(uint64_t own, uint64_t core);
 
-/* B7: in a refused vote the core echoes the candidate's term, so a candidate that is behind
- * learns nothing. Returns the term to send. */
+/* B7: in a refused vote the core echoes the candidate's term, so a candidate that is behind learns
+ * nothing. Returns the term to send. */
 uint64_t guard_refusal_term(uint64_t answer_term, uint64_t current_term);
 
 /* B8: a vote result counts only for a candidate, and only in the phase that it belongs to. */
 bool guard_counts_vote(bool is_candidate, bool in_pre_vote,
                        const struct raft_request_vote_result *result);
 
-/* B10: a new voter refuses to vote until its own log says that it is one. So a learner is
- * promoted only if it has the whole log and has answered within an election timeout. */
-bool guard_may_promote(uint64_t match_index, uint64_t last_index,
-                       uint64_t last_answer_ms, uint64_t now_ms,
-                       uint64_t election_timeout_ms);
+/* B10: a new voter refuses to vote until its own log says that it is one. So a learner is promoted
+ * only if it has the whole log and has answered within an election timeout. */
+bool guard_may_promote(uint64_t match_index, uint64_t last_index, uint64_t last_answer_ms,
+                       uint64_t now_ms, uint64_t election_timeout_ms);
 
-/* B10, second half: the leader may still die before the new voter has that entry, and the next
- * one may need its vote. A candidate asks only the voters of its own log. Returns whether to
- * answer as a voter that has no leader. */
+/* B10, second half: the leader may still die before the new voter has that entry, and the next one
+ * may need its vote. A candidate asks only the voters of its own log. Returns whether to answer as
+ * a voter that has no leader. */
 bool guard_lends_vote(int own_role);
 
 /* B12: a stale rejection must not move the leader's view of a follower below its match index.
@@ -75,19 +71,18 @@ bool guard_lends_vote(int own_role);
 bool guard_takes_rejection(uint64_t current_term, uint64_t match_index,
                            struct raft_append_entries_result *result);
 
-/* B13: while a member receives nothing, the core's deadline stays in the past. Returns when to
- * fire next. */
-uint64_t guard_deadline(uint64_t core_deadline_ms, uint64_t last_fired_ms,
-                        uint64_t heartbeat_ms);
+/* B13: while a member receives nothing, the core's deadline stays in the past. Returns when to fire
+ * next. */
+uint64_t guard_deadline(uint64_t core_deadline_ms, uint64_t last_fired_ms, uint64_t heartbeat_ms);
 
-/* B15: returns whether the message may be stepped in this role. A leader accepts no entries of
- * its own term, and nobody accepts a second snapshot while installing one. */
+/* B15: returns whether the message may be stepped in this role. A leader accepts no entries of its
+ * own term, and nobody accepts a second snapshot while installing one. */
 bool guard_fits_role(uint64_t current_term, bool is_leader, bool installing,
                      const struct raft_message *message);
 
 /* B14: the core must never be told that entries are durable which it has truncated since. Every
- * write gets a generation, and later writes show which of its entries are still current. A
- * zeroed struct is empty. */
+ * write gets a generation, and later writes show which of its entries are still current. A zeroed
+ * struct is empty. */
 struct guard_writes {
     struct guard_write {
         uint64_t generation;
@@ -100,10 +95,9 @@ struct guard_writes {
 };
 
 /* Records the start of a write, and returns its generation. */
-uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index,
-                            uint64_t last_index);
-/* Records that the oldest write is durable; writes finish in order. Returns the index up to
- * which the log is durable and current, or 0 if none of this write's entries is current. */
+uint64_t guard_writes_begin(struct guard_writes *writes, uint64_t first_index, uint64_t last_index);
+/* Records that the oldest write is durable; writes finish in order. Returns the index up to which
+ * the log is durable and current, or 0 if none of this write's entries is current. */
 uint64_t guard_writes_end(struct guard_writes *writes, uint64_t generation);
 void guard_writes_close(struct guard_writes *writes);
 

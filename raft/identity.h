@@ -1,17 +1,17 @@
 /* identity.h - makes sure that only one process speaks for a member.
  *
- * A copied data directory, a cloned machine or a pod that was deleted by force leaves two
- * processes with one identity. Both would vote, and each would take the other's connections.
- * So every process has an instance, a random number that it sends in each handshake
- * (handshake.h). For each member a node remembers two instances:
+ * A copied data directory, a cloned machine or a pod that was deleted by force leaves two processes
+ * with one identity. Both would vote, and each would take the other's connections. So every process
+ * has an instance, a random number that it sends in each handshake (handshake.h). For each member a
+ * node remembers two instances:
  *
  *     listed   the process that answers at the member's address
  *     speaker  the process that has dialed this node
  *
  * The listed process is the member. Another one is refused, but only while the known one shows
- * signs of life. So a member that returns after a power cut, or at another address, waits
- * alive_ms at most; and a paused process that was replaced finds its place taken when it wakes
- * up. If the listed process is silent, its address is redialed to see who is there.
+ * signs of life. So a member that returns after a power cut, or at another address, waits alive_ms
+ * at most; and a paused process that was replaced finds its place taken when it wakes up. If the
+ * listed process is silent, its address is redialed to see who is there.
  *
  * Older versions send instance 0, and are always accepted. No I/O. Thread: one at a time. */
 #ifndef POSTOFFICE_RAFT_IDENTITY_H
@@ -32,40 +32,36 @@ struct identity {
     struct identity_claim speaker;
 };
 
-/* Judges a process that dials this node. Returns the instance that holds the identity instead,
- * or 0 if it may connect. */
-uint64_t identity_holder(const struct identity *identity, uint64_t instance,
-                         uint64_t now_ms, uint64_t alive_ms);
+/* Judges a process that dials this node. Returns the instance that holds the identity instead, or 0
+ * if it may connect. */
+uint64_t identity_holder(const struct identity *identity, uint64_t instance, uint64_t now_ms,
+                         uint64_t alive_ms);
 /* These record that the process has connected, has sent something, or has disconnected. */
-void identity_connected(struct identity *identity, uint64_t instance,
-                        uint64_t now_ms);
-void identity_heard(struct identity *identity, uint64_t instance,
-                    uint64_t now_ms);
+void identity_connected(struct identity *identity, uint64_t instance, uint64_t now_ms);
+void identity_heard(struct identity *identity, uint64_t instance, uint64_t now_ms);
 void identity_disconnected(struct identity *identity, uint64_t instance);
 
 /* Returns whether this instance is the speaker and was heard recently. */
-bool identity_is_speaking(const struct identity *identity, uint64_t instance,
-                          uint64_t now_ms, uint64_t alive_ms);
+bool identity_is_speaking(const struct identity *identity, uint64_t instance, uint64_t now_ms,
+                          uint64_t alive_ms);
 
 /* Records the instance that answers at the address. Returns false if another live one answers
  * there, too: do not use this connection. */
-bool identity_found(struct identity *identity, uint64_t instance,
-                    uint64_t now_ms, uint64_t alive_ms);
+bool identity_found(struct identity *identity, uint64_t instance, uint64_t now_ms,
+                    uint64_t alive_ms);
 void identity_lost(struct identity *identity, uint64_t instance);
-/* Returns whether the speaker is not the listed process, so that the address should be
- * redialed. */
+/* Returns whether the speaker is not the listed process, so that the address should be redialed. */
 bool identity_needs_redial(const struct identity *identity);
 
-/* A series of refusals. The first ones prove nothing: the old process may just have ended. A
- * zeroed one has none. */
+/* A series of refusals. The first ones prove nothing: the old process may just have ended. A zeroed
+ * one has none. */
 struct identity_refusals {
     uint64_t first_ms;
     uint64_t last_ms;
 };
-void identity_refused(struct identity_refusals *refusals, uint64_t now_ms,
-                      uint64_t alive_ms);
+void identity_refused(struct identity_refusals *refusals, uint64_t now_ms, uint64_t alive_ms);
 /* Returns whether two processes were recently seen alive. */
-bool identity_is_duplicate(const struct identity_refusals *refusals,
-                           uint64_t now_ms, uint64_t alive_ms);
+bool identity_is_duplicate(const struct identity_refusals *refusals, uint64_t now_ms,
+                           uint64_t alive_ms);
 
 #endif

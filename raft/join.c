@@ -22,12 +22,11 @@ enum {
 /* ---- Request ---- */
 
 /* Newer versions may add flags, and fields at the end. */
-static void request_serialize(struct serializer *s,
-                              struct join_request *request)
+static void request_serialize(struct serializer *s, struct join_request *request)
 {
     uint8_t version = VERSION;
-    uint8_t flags = (uint8_t)((request->empty ? FLAG_EMPTY : 0) |
-                              (request->damaged ? FLAG_DAMAGED : 0));
+    uint8_t flags =
+        (uint8_t)((request->empty ? FLAG_EMPTY : 0) | (request->damaged ? FLAG_DAMAGED : 0));
     struct slice address = slice_text(request->address);
     serialize_u8(s, &version);
     serialize_enum(s, &request->type, JOIN_PROBE);
@@ -54,17 +53,15 @@ bool join_request_decode(struct slice bytes, struct join_request *ret)
     *ret = (struct join_request){0};
     request_serialize(&s, ret);
     return serializer_result(&s) == 0 && ret->type >= JOIN_ADMIT &&
-           handshake_node(ret->raft_id) != 0 &&
-           endpoint_parse(ret->address, &endpoint, NULL) == 0;
+           handshake_node(ret->raft_id) != 0 && endpoint_parse(ret->address, &endpoint, NULL) == 0;
 }
 
 /* ---- Frames on a wire ---- */
 
-static int send_frame(struct wire *wire, enum frame_type type, uint32_t kind,
-                      struct slice body, struct error *error)
+static int send_frame(struct wire *wire, enum frame_type type, uint32_t kind, struct slice body,
+                      struct error *error)
 {
-    const struct frame frame = {
-        .type = type, .call = {.kind = kind}, .payload = body};
+    const struct frame frame = {.type = type, .call = {.kind = kind}, .payload = body};
     struct frame_size size;
     int rc = frame_measure(&frame, &size);
     if (rc != 0)
@@ -78,8 +75,7 @@ static int send_frame(struct wire *wire, enum frame_type type, uint32_t kind,
     return rc;
 }
 
-int join_reply(struct wire *wire, enum join_verdict verdict, const char *text,
-               struct error *error)
+int join_reply(struct wire *wire, enum join_verdict verdict, const char *text, struct error *error)
 {
     return send_frame(wire, FRAME_ANSWER, verdict, slice_text(text), error);
 }
@@ -97,16 +93,14 @@ static int take_answer(const struct frame_header *header, struct buffer *body,
     return 0;
 }
 
-static int read_answer(struct wire *wire, struct join_answer *ret,
-                       struct error *error)
+static int read_answer(struct wire *wire, struct join_answer *ret, struct error *error)
 {
     uint8_t head[FRAME_HEADER];
     struct frame_header header;
     int rc = wire_read(wire, head, sizeof head, error);
     if (rc == 0)
         rc = frame_header_decode(head, &header, error);
-    if (rc == 0 && (header.type != FRAME_ANSWER ||
-                    frame_body_bytes(&header) > ANSWER_BYTES_MAX))
+    if (rc == 0 && (header.type != FRAME_ANSWER || frame_body_bytes(&header) > ANSWER_BYTES_MAX))
         rc = error_set(error, ERR_CORRUPT, "its answer is malformed");
     if (rc != 0)
         return rc;
@@ -123,10 +117,8 @@ static int read_answer(struct wire *wire, struct join_answer *ret,
 
 /* ---- Asking ---- */
 
-static int begin_handshake(const struct join_client *client,
-                           const struct join_request *request,
-                           const struct wire *wire, struct handshake *ret,
-                           struct error *error)
+static int begin_handshake(const struct join_client *client, const struct join_request *request,
+                           const struct wire *wire, struct handshake *ret, struct error *error)
 {
     struct handshake_options options = {
         .role = HANDSHAKE_DIALER,
@@ -138,21 +130,18 @@ static int begin_handshake(const struct join_client *client,
         .level = client->level,
     };
     memcpy(options.cluster_id, client->cluster_id, sizeof options.cluster_id);
-    if (getrandom(options.nonce, sizeof options.nonce, 0) !=
-        (ssize_t)sizeof options.nonce)
+    if (getrandom(options.nonce, sizeof options.nonce, 0) != (ssize_t)sizeof options.nonce)
         return error_set(error, ERR_IO, "no random bytes");
     return handshake_init(ret, &options, error);
 }
 
-static int run_handshake(struct wire *wire, struct handshake *handshake,
-                         struct error *error)
+static int run_handshake(struct wire *wire, struct handshake *handshake, struct error *error)
 {
     int rc = wire_write(wire, handshake_output(handshake), error);
     while (rc == 0 && !handshake_done(handshake)) {
         uint8_t bytes[HANDSHAKE_HELLO];
-        size_t wanted = handshake->state == HANDSHAKE_AWAITS_HELLO
-                            ? HANDSHAKE_HELLO
-                            : HANDSHAKE_PROOF;
+        size_t wanted =
+            handshake->state == HANDSHAKE_AWAITS_HELLO ? HANDSHAKE_HELLO : HANDSHAKE_PROOF;
         size_t length = 0;
         size_t used = 0;
         wanted -= handshake->input_length;
@@ -160,8 +149,7 @@ static int run_handshake(struct wire *wire, struct handshake *handshake,
         if (rc == 0 && length == 0)
             return handshake_interrupted(handshake, error);
         if (rc == 0)
-            rc = handshake_receive(handshake, slice_of(bytes, length), &used,
-                                   error);
+            rc = handshake_receive(handshake, slice_of(bytes, length), &used, error);
         struct slice output = handshake_output(handshake);
         if (rc == 0 && output.length > 0)
             rc = wire_write(wire, output, error);
@@ -169,10 +157,9 @@ static int run_handshake(struct wire *wire, struct handshake *handshake,
     return rc;
 }
 
-static int ask(const struct join_client *client, const char *address,
-               bool with_tls, const struct join_request *request,
-               struct wire *wire, struct join_answer *ret_answer,
-               struct error *error)
+static int ask(const struct join_client *client, const char *address, bool with_tls,
+               const struct join_request *request, struct wire *wire,
+               struct join_answer *ret_answer, struct error *error)
 {
     struct handshake handshake;
     struct endpoint endpoint;
@@ -186,8 +173,7 @@ static int ask(const struct join_client *client, const char *address,
         rc = run_handshake(wire, &handshake, error);
     join_request_encode(&body, request);
     if (rc == 0)
-        rc = send_frame(wire, FRAME_REQUEST, KIND_REQUEST, encoder_slice(&body),
-                        error);
+        rc = send_frame(wire, FRAME_REQUEST, KIND_REQUEST, encoder_slice(&body), error);
     encoder_close(&body);
     return rc == 0 ? read_answer(wire, ret_answer, error) : rc;
 }
@@ -197,8 +183,7 @@ int join_ask(const struct join_client *client, const char *address,
              struct join_answer *ret_answer, struct error *error)
 {
     struct wire wire = {0};
-    int rc = ask(client, address, client->tls >= SECURE_PREFER, request, &wire,
-                 ret_answer, error);
+    int rc = ask(client, address, client->tls >= SECURE_PREFER, request, &wire, ret_answer, error);
     if (rc != 0 && client->tls == SECURE_PREFER && wire.file != 0) {
         wire_close(&wire);
         rc = ask(client, address, false, request, &wire, ret_answer, error);

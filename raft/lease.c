@@ -1,8 +1,8 @@
 #include "raft/lease.h"
 
 enum {
-    /* The margin is a tenth. Clocks drift far less; it also covers the moment between checking
-     * the lease and acting on it. */
+    /* The margin is a tenth. Clocks drift far less; it also covers the moment between checking the
+     * lease and acting on it. */
     MARGIN_PART = 10,
 };
 
@@ -32,8 +32,7 @@ static unsigned place_for(struct lease *lease, uint64_t id)
     return at;
 }
 
-void lease_answered(struct lease *lease, uint64_t id, uint64_t sent_ms,
-                    uint64_t promise_ms)
+void lease_answered(struct lease *lease, uint64_t id, uint64_t sent_ms, uint64_t promise_ms)
 {
     unsigned at = place_for(lease, id);
     if (sent_ms <= lease->answers[at].sent_ms)
@@ -70,39 +69,33 @@ static uint64_t majority_time(const struct times *times)
     return times->count == 0 ? 0 : times->items[times->count / 2];
 }
 
-static bool is_counted(const struct raft_server *server,
-                       const struct times *times)
+static bool is_counted(const struct raft_server *server, const struct times *times)
 {
     return server->role == RAFT_VOTER && times->count < BOUND_PEERS;
 }
 
-uint64_t lease_until_ms(const struct lease *lease,
-                        const struct raft_configuration *configuration,
-                        uint64_t self, uint64_t now_ms,
-                        uint64_t election_timeout_ms)
+uint64_t lease_until_ms(const struct lease *lease, const struct raft_configuration *configuration,
+                        uint64_t self, uint64_t now_ms, uint64_t election_timeout_ms)
 {
     struct times times = {0};
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         if (is_counted(server, &times))
-            add_time(&times, server->id == self
-                                 ? end_of(now_ms, election_timeout_ms)
-                                 : answer_of(lease, server->id).until_ms);
+            add_time(&times, server->id == self ? end_of(now_ms, election_timeout_ms)
+                                                : answer_of(lease, server->id).until_ms);
     }
     return majority_time(&times);
 }
 
-uint64_t lease_since_ms(const struct lease *lease,
-                        const struct raft_configuration *configuration,
+uint64_t lease_since_ms(const struct lease *lease, const struct raft_configuration *configuration,
                         uint64_t self)
 {
     struct times times = {0};
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         if (is_counted(server, &times))
-            add_time(&times, server->id == self
-                                 ? UINT64_MAX
-                                 : answer_of(lease, server->id).sent_ms);
+            add_time(&times,
+                     server->id == self ? UINT64_MAX : answer_of(lease, server->id).sent_ms);
     }
     return majority_time(&times);
 }

@@ -51,16 +51,15 @@ static int write_first(struct log_writer *writer, const struct log_base *base,
 }
 
 static int create(int directory, uint64_t log_id, uint64_t segment_bytes,
-                  const struct log_base *base, struct entry *entries,
-                  size_t count, struct error *error)
+                  const struct log_base *base, struct entry *entries, size_t count,
+                  struct error *error)
 {
     struct preparer *preparer = NULL;
     struct log_writer *writer = NULL;
     int rc = log_remove(directory, error);
     if (rc != 0)
         return rc;
-    struct segment_header header = {
-        .number = 1, .log_id = log_id, .bytes = segment_bytes};
+    struct segment_header header = {.number = 1, .log_id = log_id, .bytes = segment_bytes};
     rc = segment_file_create(directory, &header, 0, NULL, error);
     if (rc != 0)
         return rc;
@@ -92,12 +91,11 @@ static int create(int directory, uint64_t log_id, uint64_t segment_bytes,
     return rc;
 }
 
-int log_create(int directory, uint64_t log_id, uint64_t segment_bytes,
-               struct entry *entries, size_t count, struct error *error)
+int log_create(int directory, uint64_t log_id, uint64_t segment_bytes, struct entry *entries,
+               size_t count, struct error *error)
 {
     const struct log_base none = {0};
-    return create(directory, log_id, segment_bytes, &none, entries, count,
-                  error);
+    return create(directory, log_id, segment_bytes, &none, entries, count, error);
 }
 
 int log_create_after(int directory, uint64_t log_id, uint64_t segment_bytes,
@@ -108,13 +106,12 @@ int log_create_after(int directory, uint64_t log_id, uint64_t segment_bytes,
 
 /* --- Opening and closing ------------------------------------------------ */
 
-int log_open(const struct log_options *options, struct log **ret,
-             struct log_found *ret_found, struct error *error)
+int log_open(const struct log_options *options, struct log **ret, struct log_found *ret_found,
+             struct error *error)
 {
     struct log_recovery recovery = {0};
     assert(options->segment_bytes % SEGMENT_BLOCK == 0 &&
-           options->segment_bytes >= SEGMENT_BYTES_MIN &&
-           options->segment_bytes <= UINT32_MAX);
+           options->segment_bytes >= SEGMENT_BYTES_MIN && options->segment_bytes <= UINT32_MAX);
     int rc = log_recover(options, &recovery, error);
     if (rc != 0)
         return rc;
@@ -173,8 +170,8 @@ int log_start(struct log *log, struct error *error)
     if (rc == 0)
         rc = start_writer(log, error);
     if (rc == 0 && !log->options.threadless)
-        rc = log_reader_open(log->options.directory, log->options.wake,
-                             log->options.context, &log->reader, error);
+        rc = log_reader_open(log->options.directory, log->options.wake, log->options.context,
+                             &log->reader, error);
     log_recovery_close(&log->recovery);
     return rc;
 }
@@ -232,8 +229,7 @@ static void note_places(struct log *log, const struct log_write *write)
     for (size_t i = 0; i < write->count; i++) {
         const struct entry *entry = &write->entries[i];
         uint64_t segment = write->places[i].segment;
-        uint64_t newest =
-            positions->segments[positions->segments_count - 1].number;
+        uint64_t newest = positions->segments[positions->segments_count - 1].number;
         if (segment != newest) {
             if (base.configuration != NULL)
                 buffer_ref(base.configuration);
@@ -251,15 +247,13 @@ static void note_places(struct log *log, const struct log_write *write)
     }
 }
 
-void log_read(struct log *log, uint64_t first_index, uint64_t last_index,
-              size_t bytes_max)
+void log_read(struct log *log, uint64_t first_index, uint64_t last_index, size_t bytes_max)
 {
     size_t bytes = 0;
     size_t count = 0;
     assert(log->reading_first == 0);
     for (uint64_t index = first_index; index <= last_index; index++) {
-        const struct position *position =
-            positions_find(&log->positions, index);
+        const struct position *position = positions_find(&log->positions, index);
         assert(position != NULL);
         bytes += position->length;
         if (count > 0 && bytes > bytes_max)
@@ -285,8 +279,7 @@ static void return_finished(struct log *log)
             note_places(log, write);
         log->options.written(log->options.context, write);
     }
-    struct log_read *read =
-        log->reader == NULL ? NULL : log_reader_take(log->reader);
+    struct log_read *read = log->reader == NULL ? NULL : log_reader_take(log->reader);
     if (read != NULL) {
         log->reading_first = 0;
         log->options.read(log->options.context, read);
@@ -341,9 +334,8 @@ void log_trim(struct log *log, uint64_t number)
 struct log_statistics log_statistics(struct log *log)
 {
     return (struct log_statistics){
-        .bytes =
-            (log->positions.segments_count + preparer_extra(log->preparer)) *
-            log->options.segment_bytes,
+        .bytes = (log->positions.segments_count + preparer_extra(log->preparer)) *
+                 log->options.segment_bytes,
         .writer = log_writer_statistics(log->writer),
     };
 }

@@ -6,11 +6,10 @@
  *     log_read()   --> reader thread --> log_poll() --> read()
  *     log_trim()   --> preparer thread: old segments become new ones
  *
- * Opening reads every segment and checks every record. It truncates a torn write at the end,
- * and repairs a single wrong byte. Other damage is harmless where the store holds the entries.
- * Anything else is reported and refused: a node with a shorter log than it has acknowledged
- * could vote for a leader that lacks committed entries. Thread: the loop; opening and closing
- * wait for the disk. */
+ * Opening reads every segment and checks every record. It truncates a torn write at the end, and
+ * repairs a single wrong byte. Other damage is harmless where the store holds the entries. Anything
+ * else is reported and refused: a node with a shorter log than it has acknowledged could vote for a
+ * leader that lacks committed entries. Thread: the loop; opening and closing wait for the disk. */
 #ifndef POSTOFFICE_RAFT_LOG_H
 #define POSTOFFICE_RAFT_LOG_H
 
@@ -55,8 +54,8 @@ int log_exists(int directory, bool *ret, struct error *error);
 
 /* Creates a log of one segment with these entries, durably. Removes the remains of an earlier
  * attempt first. Errors: ERR_IO, ERR_NO_SPACE. */
-int log_create(int directory, uint64_t log_id, uint64_t segment_bytes,
-               struct entry *entries, size_t count, struct error *error);
+int log_create(int directory, uint64_t log_id, uint64_t segment_bytes, struct entry *entries,
+               size_t count, struct error *error);
 
 /* Creates an empty log that continues after `base`. Errors: as above. */
 int log_create_after(int directory, uint64_t log_id, uint64_t segment_bytes,
@@ -64,32 +63,30 @@ int log_create_after(int directory, uint64_t log_id, uint64_t segment_bytes,
 
 /* Recovers the log. Errors: ERR_CORRUPT (damaged, foreign or missing segments), ERR_VERSION,
  * ERR_IO. */
-int log_open(const struct log_options *options, struct log **ret,
-             struct log_found *ret_found, struct error *error);
+int log_open(const struct log_options *options, struct log **ret, struct log_found *ret_found,
+             struct error *error);
 /* Starts the threads; wake() is not called earlier. On success all that was found is durable.
  * Errors: ERR_IO, after which only log_close() may follow. */
 int log_start(struct log *log, struct error *error);
 
-/* Does the threads' work for a threadless log. `waits`: an append waits for the next segment,
- * so only that is prepared. */
+/* Does the threads' work for a threadless log. `waits`: an append waits for the next segment, so
+ * only that is prepared. */
 void log_work(struct log *log, bool waits);
 
-/* Writes the pending appends and a MARK, and joins the threads; wake() is not called
- * afterwards. Waits for the disk. Any one thread may call it. */
+/* Writes the pending appends and a MARK, and joins the threads; wake() is not called afterwards.
+ * Waits for the disk. Any one thread may call it. */
 void log_end(struct log *log);
-/* Calls log_end() if needed, then written() and read() for the remaining requests. NULL is
- * fine. */
+/* Calls log_end() if needed, then written() and read() for the remaining requests. NULL is fine. */
 void log_close(struct log *log);
 
 /* Owns the request until written(). */
 void log_append(struct log *log, struct log_write *write);
 /* Reads entries from first_index on: at least one, and at most about bytes_max. They must be in
  * log_positions(). Only one read runs at a time, and log_trim() spares its entries. */
-void log_read(struct log *log, uint64_t first_index, uint64_t last_index,
-              size_t bytes_max);
+void log_read(struct log *log, uint64_t first_index, uint64_t last_index, size_t bytes_max);
 
-/* Calls written() and read() for finished requests. Returns the error that has stopped a
- * thread, if any. */
+/* Calls written() and read() for finished requests. Returns the error that has stopped a thread, if
+ * any. */
 int log_poll(struct log *log, struct error *error);
 
 const struct positions *log_positions(const struct log *log);
@@ -98,10 +95,9 @@ bool log_has_room(struct log *log, size_t payload_length, size_t reserve);
 bool log_no_space(struct log *log);
 /* Returns the largest payload that fits in a segment. */
 size_t log_entry_bytes_max(const struct log *log);
-/* Returns positions_plan(), sparing the entries of a running read. The plan is tight while
- * there is no space for the next segment. */
-const struct position_segment *log_plan(struct log *log,
-                                        uint64_t durable_index);
+/* Returns positions_plan(), sparing the entries of a running read. The plan is tight while there is
+ * no space for the next segment. */
+const struct position_segment *log_plan(struct log *log, uint64_t durable_index);
 /* Gives the segments before `number` to the preparer. */
 void log_trim(struct log *log, uint64_t number);
 

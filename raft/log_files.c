@@ -12,8 +12,8 @@
 
 void log_numbers_add(struct log_numbers *numbers, uint64_t number)
 {
-    numbers->items = memory_grow(numbers->items, &numbers->capacity,
-                                 numbers->count, sizeof *numbers->items);
+    numbers->items =
+        memory_grow(numbers->items, &numbers->capacity, numbers->count, sizeof *numbers->items);
     numbers->items[numbers->count++] = number;
 }
 
@@ -24,8 +24,8 @@ static int compare_numbers(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-int log_list(int directory, struct log_numbers *segments,
-             struct log_numbers *spares, struct error *error)
+int log_list(int directory, struct log_numbers *segments, struct log_numbers *spares,
+             struct error *error)
 {
     int again = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *stream = again < 0 ? NULL : fdopendir(again);
@@ -57,8 +57,7 @@ int log_list(int directory, struct log_numbers *segments,
         rc = error_system(error, errno, "list the directory of the log");
     closedir(stream);
     if (segments->count > 0)
-        qsort(segments->items, segments->count, sizeof *segments->items,
-              compare_numbers);
+        qsort(segments->items, segments->count, sizeof *segments->items, compare_numbers);
     return rc;
 }
 

@@ -18,8 +18,8 @@ struct log_numbers {
 void log_numbers_add(struct log_numbers *numbers, uint64_t number);
 
 /* Fills two empty lists, and sorts the segments. Errors: ERR_IO. */
-int log_list(int directory, struct log_numbers *segments,
-             struct log_numbers *spares, struct error *error);
+int log_list(int directory, struct log_numbers *segments, struct log_numbers *spares,
+             struct error *error);
 
 /* Removes all files of the log. */
 int log_remove(int directory, struct error *error);

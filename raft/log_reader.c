@@ -64,8 +64,7 @@ static void opened_close(struct opened *opened)
     opened->segment = 0;
 }
 
-static int open_segment(int directory, uint64_t segment, struct opened *opened,
-                        struct error *error)
+static int open_segment(int directory, uint64_t segment, struct opened *opened, struct error *error)
 {
     uint8_t block[SEGMENT_BLOCK];
     size_t length;
@@ -77,8 +76,7 @@ static int open_segment(int directory, uint64_t segment, struct opened *opened,
     if (opened->file < 0)
         return error_system(error, errno, "open %s", opened->name);
     opened->segment = segment;
-    int rc = disk_read(opened->file, block, sizeof block, 0, opened->name,
-                       &length, error);
+    int rc = disk_read(opened->file, block, sizeof block, 0, opened->name, &length, error);
     if (rc != 0)
         return rc;
     if (length != sizeof block)
@@ -87,17 +85,14 @@ static int open_segment(int directory, uint64_t segment, struct opened *opened,
     return error_wrap(error, rc, "%s", opened->name);
 }
 
-static bool fits(const struct record *record, const struct position *position,
-                 uint64_t index)
+static bool fits(const struct record *record, const struct position *position, uint64_t index)
 {
     return record->index == index && record->term == position->term &&
-           record->length == position->length &&
-           (int)record->type == (int)position->type;
+           record->length == position->length && (int)record->type == (int)position->type;
 }
 
-static int read_entry(const struct opened *opened, uint64_t index,
-                      const struct position *position, struct entry *ret,
-                      struct error *error)
+static int read_entry(const struct opened *opened, uint64_t index, const struct position *position,
+                      struct entry *ret, struct error *error)
 {
     struct record record;
     uint64_t chain;
@@ -107,21 +102,18 @@ static int read_entry(const struct opened *opened, uint64_t index,
     struct buffer *buffer = buffer_new(length);
     if (buffer == NULL)
         return error_set(error, ERR_NO_MEMORY, "read entry %" PRIu64, index);
-    int rc = disk_read(opened->file, buffer->data, length, position->offset,
-                       opened->name, &got, error);
+    int rc =
+        disk_read(opened->file, buffer->data, length, position->offset, opened->name, &got, error);
     if (rc != 0)
         goto out;
     buffer->length = length;
-    struct slice payload =
-        slice_of(buffer->data + RECORD_HEADER, position->length);
+    struct slice payload = slice_of(buffer->data + RECORD_HEADER, position->length);
     if (got != length ||
-        !record_decode(opened->header.seed, buffer->data, &record, &chain,
-                       &checksum) ||
-        !fits(&record, position, index) ||
-        entry_checksum(payload) != record.payload_checksum) {
+        !record_decode(opened->header.seed, buffer->data, &record, &chain, &checksum) ||
+        !fits(&record, position, index) || entry_checksum(payload) != record.payload_checksum) {
         rc = error_set(error, ERR_CORRUPT,
-                       "entry %" PRIu64 " at offset %u of %s is damaged: it "
-                       "was good when it was written",
+                       "entry %" PRIu64
+                       " at offset %u of %s is damaged: it was good when it was written",
                        index, position->offset, opened->name);
         goto out;
     }
@@ -145,11 +137,10 @@ void log_read_now(int directory, struct log_read *read)
     struct opened opened = {0};
     for (size_t i = 0; i < read->count && read->error.code == 0; i++) {
         const struct position *position = &read->positions[i];
-        int rc =
-            open_segment(directory, position->segment, &opened, &read->error);
+        int rc = open_segment(directory, position->segment, &opened, &read->error);
         if (rc == 0)
-            rc = read_entry(&opened, read->first_index + i, position,
-                            &read->entries[i], &read->error);
+            rc = read_entry(&opened, read->first_index + i, position, &read->entries[i],
+                            &read->error);
         read->error.code = rc;
     }
     /* The file may be recycled as soon as this request is returned. */

@@ -27,39 +27,32 @@ struct walk {
     size_t changes_capacity;
     uint64_t torn_segment; /* Where a torn write was found; 0: none. */
     uint64_t torn_offset;
-    bool
-        skipping; /* The segment's base is obsolete: skip to the next segment. */
-    bool strict;  /* All damage is an error. */
-    size_t damaged; /* Damaged records that were repaired or skipped. */
-    struct error
-        lost; /* Why all that was read so far is unusable; code 0: it is usable. */
+    bool skipping;     /* The segment's base is obsolete: skip to the next segment. */
+    bool strict;       /* All damage is an error. */
+    size_t damaged;    /* Damaged records that were repaired or skipped. */
+    struct error lost; /* Why all that was read so far is unusable; code 0: it is usable. */
 };
 
-static const char torn_earlier[] =
-    "a segment before this one ends in a damaged record";
+static const char torn_earlier[] = "a segment before this one ends in a damaged record";
 
-static int corrupt(const struct walk *walk, struct error *error,
-                   const char *reason)
+static int corrupt(const struct walk *walk, struct error *error, const char *reason)
 {
     return error_set(error, ERR_CORRUPT,
-                     "%s at offset %" PRIu64 ", after entry %" PRIu64
-                     ": %s; rebuild this node",
-                     walk->name, walk->cursor.offset,
-                     positions_last(&walk->recovery->positions), reason);
+                     "%s at offset %" PRIu64 ", after entry %" PRIu64 ": %s; rebuild this node",
+                     walk->name, walk->cursor.offset, positions_last(&walk->recovery->positions),
+                     reason);
 }
 
 static void drop_changes(struct walk *walk, uint64_t index)
 {
-    while (walk->changes_count > 0 &&
-           walk->changes[walk->changes_count - 1].index >= index)
+    while (walk->changes_count > 0 && walk->changes[walk->changes_count - 1].index >= index)
         entry_unref(&walk->changes[--walk->changes_count]);
 }
 
-static int keep_change(struct walk *walk, const struct record *record,
-                       struct slice payload)
+static int keep_change(struct walk *walk, const struct record *record, struct slice payload)
 {
-    walk->changes = memory_grow(walk->changes, &walk->changes_capacity,
-                                walk->changes_count, sizeof *walk->changes);
+    walk->changes = memory_grow(walk->changes, &walk->changes_capacity, walk->changes_count,
+                                sizeof *walk->changes);
     struct buffer *copy = entry_copy(payload);
     if (copy == NULL)
         return ERR_NO_MEMORY;
@@ -86,15 +79,14 @@ static void begin_at(struct walk *walk, uint64_t number)
 
 /* Returns why a segment with this base does not continue the log, or NULL. This detects entries
  * that were lost from the end of the previous segment. */
-static const char *find_mismatch(const struct walk *walk,
-                                 const struct record *record)
+static const char *find_mismatch(const struct walk *walk, const struct record *record)
 {
     const struct positions *positions = &walk->recovery->positions;
     if (positions->segments_count == 0)
         return NULL;
     if (positions_term(positions, record->index) != record->term)
-        return "the segment continues another log than the one before it "
-               "holds: entries are missing";
+        return "the segment continues another log than the one before it holds: entries are "
+               "missing";
     if (record->index < positions->base_index)
         return "the segment begins before the log";
     if (walk->torn_segment != 0)
@@ -102,10 +94,9 @@ static const char *find_mismatch(const struct walk *walk,
     return NULL;
 }
 
-/* The log is not needed up to the store's applied index, so it may begin at any earlier
- * segment, also after damage. */
-static bool begins_here(const struct walk *walk, const struct record *record,
-                        const char *mismatch)
+/* The log is not needed up to the store's applied index, so it may begin at any earlier segment,
+ * also after damage. */
+static bool begins_here(const struct walk *walk, const struct record *record, const char *mismatch)
 {
     return !walk->strict && record->index <= walk->options->applied_index &&
            (mismatch != NULL || walk->lost.code != 0);
@@ -120,24 +111,22 @@ static void shorten(struct walk *walk)
     if (most == 0 || positions->count <= most)
         return;
     uint64_t unneeded = positions_last(positions) - most;
-    const struct position_segment *first = positions_plan(
-        positions, unneeded < applied ? unneeded : applied, true);
+    const struct position_segment *first =
+        positions_plan(positions, unneeded < applied ? unneeded : applied, true);
     if (first == NULL)
         return;
     walk->recovery->obsolete_segment = first->number - 1;
     positions_drop(positions, first->number);
     size_t gone = 0;
-    while (gone < walk->changes_count &&
-           walk->changes[gone].index <= positions->base_index)
+    while (gone < walk->changes_count && walk->changes[gone].index <= positions->base_index)
         entry_unref(&walk->changes[gone++]);
     walk->changes_count -= gone;
     if (gone > 0)
-        memmove(walk->changes, walk->changes + gone,
-                walk->changes_count * sizeof *walk->changes);
+        memmove(walk->changes, walk->changes + gone, walk->changes_count * sizeof *walk->changes);
 }
 
-static int walk_base(struct walk *walk, const struct record *record,
-                     struct slice payload, struct error *error)
+static int walk_base(struct walk *walk, const struct record *record, struct slice payload,
+                     struct error *error)
 {
     struct log_base base;
     if (record->type != RECORD_BASE)
@@ -147,8 +136,7 @@ static int walk_base(struct walk *walk, const struct record *record,
         begin_at(walk, walk->number);
     else if (mismatch != NULL)
         return corrupt(walk, error, mismatch);
-    else if (walk->lost.code != 0 &&
-             walk->recovery->positions.segments_count == 0)
+    else if (walk->lost.code != 0 && walk->recovery->positions.segments_count == 0)
         return error_set(error, walk->lost.code, "%s", walk->lost.text);
     int rc = base_decode(record, payload, &base);
     if (rc == ERR_CORRUPT)
@@ -162,16 +150,15 @@ static int walk_base(struct walk *walk, const struct record *record,
     return 0;
 }
 
-static int walk_entry(struct walk *walk, const struct record *record,
-                      struct slice payload, uint64_t offset,
-                      struct error *error)
+static int walk_entry(struct walk *walk, const struct record *record, struct slice payload,
+                      uint64_t offset, struct error *error)
 {
     struct positions *positions = &walk->recovery->positions;
     uint64_t last = positions_last(positions);
     if (record->index > last + 1)
         return corrupt(walk, error, "an entry is out of order");
-    /* This record truncates the first segment's base, so the log must begin in a later segment:
-     * a crash came while old segments were being retired. */
+    /* This record truncates the first segment's base, so the log must begin in a later segment: a
+     * crash came while old segments were being retired. */
     if (record->index <= positions->base_index) {
         begin_at(walk, walk->number + 1);
         walk->skipping = true;
@@ -189,14 +176,12 @@ static int walk_entry(struct walk *walk, const struct record *record,
     positions_put(positions, record->index, &position);
     drop_changes(walk, record->index);
     if (record->type == RECORD_CHANGE && keep_change(walk, record, payload))
-        return error_set(error, ERR_NO_MEMORY, "no memory to read %s",
-                         walk->name);
+        return error_set(error, ERR_NO_MEMORY, "no memory to read %s", walk->name);
     return 0;
 }
 
-static int walk_record(struct walk *walk, const struct record *record,
-                       struct slice payload, uint64_t offset,
-                       struct error *error)
+static int walk_record(struct walk *walk, const struct record *record, struct slice payload,
+                       uint64_t offset, struct error *error)
 {
     if (walk->skipping)
         return 0;
@@ -213,8 +198,7 @@ static int walk_record(struct walk *walk, const struct record *record,
         return corrupt(walk, error, "a base in the middle of a segment");
     }
     return error_set(error, ERR_VERSION,
-                     "%s at offset %" PRIu64 ": a record of a kind that this "
-                     "program does not know",
+                     "%s at offset %" PRIu64 ": a record of a kind that this program does not know",
                      walk->name, offset);
 }
 
@@ -226,16 +210,14 @@ static bool repair(struct walk *walk)
     if (length > RECORD_HEADER + SEGMENT_REPAIR_BYTES)
         length = RECORD_HEADER + SEGMENT_REPAIR_BYTES;
     return segment_repair(cursor, walk->content.bytes) &&
-           segment_file_repair(
-               walk->options->directory, walk->number,
-               slice_of(walk->content.bytes + cursor->offset, length),
-               cursor->offset, NULL) == 0;
+           segment_file_repair(walk->options->directory, walk->number,
+                               slice_of(walk->content.bytes + cursor->offset, length),
+                               cursor->offset, NULL) == 0;
 }
 
-/* Handles a record that was once durable and is damaged. Returns whether the walk can continue:
- * the record is repaired, or only its payload is lost and the store has that. */
-static bool tolerate_damage(struct walk *walk, struct slice bytes,
-                            struct error *error)
+/* Handles a record that was once durable and is damaged. Returns whether the walk can continue: the
+ * record is repaired, or only its payload is lost and the store has that. */
+static bool tolerate_damage(struct walk *walk, struct slice bytes, struct error *error)
 {
     struct record record;
     struct segment_cursor behind = walk->cursor;
@@ -246,8 +228,7 @@ static bool tolerate_damage(struct walk *walk, struct slice bytes,
         walk->damaged++;
         return true;
     }
-    if (!segment_skip(&behind, bytes, &record) ||
-        record.type != RECORD_COMMAND ||
+    if (!segment_skip(&behind, bytes, &record) || record.type != RECORD_COMMAND ||
         record.index > walk->options->applied_index ||
         walk_record(walk, &record, slice_of(NULL, 0), offset, error) != 0)
         return false;
@@ -267,14 +248,13 @@ static int walk_segment(struct walk *walk, struct error *error)
         struct record record;
         struct slice payload;
         uint64_t offset = walk->cursor.offset;
-        enum segment_verdict verdict =
-            segment_next(&walk->cursor, bytes, &record, &payload);
+        enum segment_verdict verdict = segment_next(&walk->cursor, bytes, &record, &payload);
         if (verdict == SEGMENT_DAMAGED && tolerate_damage(walk, bytes, error))
             continue;
         if (verdict == SEGMENT_DAMAGED)
             return corrupt(walk, error,
-                           "this record is damaged, since later ones were "
-                           "written: flipped bits or lost writes");
+                           "this record is damaged, since later ones were written: flipped bits or "
+                           "lost writes");
         /* A segment is synced before anything goes to the next one. */
         if (verdict == SEGMENT_TORN && walk->torn_segment != 0)
             return corrupt(walk, error, torn_earlier);
@@ -313,16 +293,16 @@ static void collect(struct walk *walk)
             assert(walk->changes[change].index == index);
             found->entries[i] = walk->changes[change++];
         } else {
-            found->entries[i] = (struct entry){
-                .index = index, .term = position->term, .type = position->type};
+            found->entries[i] =
+                (struct entry){.index = index, .term = position->term, .type = position->type};
         }
     }
     assert(change == walk->changes_count);
     walk->changes_count = 0;
 }
 
-/* Writing continues in the newest segment with records. Two empty ones may follow: the one that
- * the writer had just taken, and the one prepared next. */
+/* Writing continues in the newest segment with records. Two empty ones may follow: the one that the
+ * writer had just taken, and the one prepared next. */
 static int note_segment(struct walk *walk, struct error *error)
 {
     struct log_recovery *recovery = walk->recovery;
@@ -336,8 +316,7 @@ static int note_segment(struct walk *walk, struct error *error)
         recovery->extra_segment = walk->number;
     } else {
         return error_set(error, ERR_CORRUPT,
-                         "segment %" PRIu64 " of the log has lost its "
-                         "records; rebuild this node",
+                         "segment %" PRIu64 " of the log has lost its records; rebuild this node",
                          recovery->next.number);
     }
     return 0;
@@ -347,11 +326,10 @@ static int walk_next(struct walk *walk, uint64_t before, struct error *error)
 {
     if (before != 0 && walk->number != before + 1)
         return error_set(error, ERR_CORRUPT,
-                         "segment %" PRIu64 " of the log is missing; "
-                         "rebuild this node",
+                         "segment %" PRIu64 " of the log is missing; rebuild this node",
                          before + 1);
-    int rc = segment_file_read(walk->options->directory, walk->number,
-                               walk->options->log_id, &walk->content, error);
+    int rc = segment_file_read(walk->options->directory, walk->number, walk->options->log_id,
+                               &walk->content, error);
     if (rc != 0)
         return rc;
     rc = walk_segment(walk, error);
@@ -377,9 +355,9 @@ static int walk_all(struct walk *walk, struct error *error)
     if (walk->lost.code != 0)
         return error_set(error, walk->lost.code, "%s", walk->lost.text);
     if (recovery->positions.segments_count == 0)
-        return error_set(error, ERR_CORRUPT,
-                         "the log has no readable segment although this node "
-                         "has served before; rebuild it");
+        return error_set(
+            error, ERR_CORRUPT,
+            "the log has no readable segment although this node has served before; rebuild it");
     return 0;
 }
 
@@ -395,8 +373,7 @@ static int drop_empty(struct walk *walk, struct error *error)
     bool fits = recovery->next.bytes == walk->options->segment_bytes;
     int rc = 0;
     if (recovery->extra_segment != 0)
-        rc = segment_file_retire(directory, recovery->extra_segment, false,
-                                 error);
+        rc = segment_file_retire(directory, recovery->extra_segment, false, error);
     if (rc == 0 && next != 0 && (!fits || next == walk->torn_segment)) {
         rc = segment_file_retire(directory, next, fits, error);
         recovery->next = (struct segment_header){0};
@@ -411,11 +388,10 @@ static int retire_obsolete(const struct walk *walk, struct error *error)
 {
     const struct log_numbers *segments = &walk->segments;
     int rc = 0;
-    for (size_t i = 0; i < segments->count && rc == 0 &&
-                       segments->items[i] <= walk->recovery->obsolete_segment;
+    for (size_t i = 0;
+         i < segments->count && rc == 0 && segments->items[i] <= walk->recovery->obsolete_segment;
          i++)
-        rc = segment_file_retire(walk->options->directory, segments->items[i],
-                                 false, error);
+        rc = segment_file_retire(walk->options->directory, segments->items[i], false, error);
     return rc;
 }
 
@@ -425,21 +401,19 @@ static void log_damage(const struct walk *walk)
     const struct log_recovery *recovery = walk->recovery;
     if (walk->torn_segment != 0)
         LOG_WARN("raft", "cut an unfinished write off the end of the log",
-                 FIELD_U64("segment", walk->torn_segment),
-                 FIELD_U64("offset", walk->torn_offset),
+                 FIELD_U64("segment", walk->torn_segment), FIELD_U64("offset", walk->torn_offset),
                  FIELD_U64("last_index", positions_last(&recovery->positions)));
     if (walk->damaged != 0)
         LOG_WARN("raft",
-                 "records of the log were damaged: they were repaired, or are "
-                 "not needed because the store has them; check this disk",
+                 "records of the log were damaged: they were repaired, or are not needed because "
+                 "the store has them; check this disk",
                  FIELD_U64("records", walk->damaged),
                  FIELD_U64("applied", walk->options->applied_index));
 }
 
 static int walk_directory(struct walk *walk, struct error *error)
 {
-    int rc = log_list(walk->options->directory, &walk->segments, &walk->spares,
-                      error);
+    int rc = log_list(walk->options->directory, &walk->segments, &walk->spares, error);
     return rc == 0 ? walk_all(walk, error) : rc;
 }
 
@@ -451,8 +425,7 @@ static void walk_close(struct walk *walk)
     free(walk->spares.items);
 }
 
-int log_recover(const struct log_options *options, struct log_recovery *ret,
-                struct error *error)
+int log_recover(const struct log_options *options, struct log_recovery *ret, struct error *error)
 {
     struct log_recovery recovery = {0};
     struct walk walk = {.recovery = &recovery, .options = options};
@@ -477,16 +450,15 @@ int log_recover(const struct log_options *options, struct log_recovery *ret,
 }
 
 /* Reads the log without retiring anything. Unless `strict`, a partial log is a success. */
-static int read_only(int directory, uint64_t log_id, uint64_t applied_index,
-                     bool strict, struct log_recovery *ret, struct error *error)
+static int read_only(int directory, uint64_t log_id, uint64_t applied_index, bool strict,
+                     struct log_recovery *ret, struct error *error)
 {
     const struct log_options options = {.directory = directory,
                                         .log_id = log_id,
                                         .applied_index = applied_index,
                                         .entries_max = BOUND_KEPT_ENTRIES};
     struct log_recovery recovery = {0};
-    struct walk walk = {
-        .recovery = &recovery, .options = &options, .strict = strict};
+    struct walk walk = {.recovery = &recovery, .options = &options, .strict = strict};
     int rc = walk_directory(&walk, error);
     if (!strict && recovery.positions.segments_count > 0)
         rc = 0;
@@ -500,18 +472,17 @@ static int read_only(int directory, uint64_t log_id, uint64_t applied_index,
     return rc;
 }
 
-int log_salvage(int directory, uint64_t log_id, uint64_t applied_index,
-                struct log_recovery *ret, struct error *ret_fault)
+int log_salvage(int directory, uint64_t log_id, uint64_t applied_index, struct log_recovery *ret,
+                struct error *ret_fault)
 {
     return read_only(directory, log_id, applied_index, false, ret, ret_fault);
 }
 
-int log_inspect(int directory, uint64_t log_id, uint64_t applied_index,
-                struct log_found *ret, struct error *error)
+int log_inspect(int directory, uint64_t log_id, uint64_t applied_index, struct log_found *ret,
+                struct error *error)
 {
     struct log_recovery recovery;
-    int rc =
-        read_only(directory, log_id, applied_index, true, &recovery, error);
+    int rc = read_only(directory, log_id, applied_index, true, &recovery, error);
     if (rc != 0)
         return rc;
     *ret = recovery.found;

@@ -24,19 +24,18 @@ struct log_recovery {
 };
 
 /* Errors: as log_open(). On failure nothing is left to close. */
-int log_recover(const struct log_options *options, struct log_recovery *ret,
-                struct error *error);
+int log_recover(const struct log_options *options, struct log_recovery *ret, struct error *error);
 void log_recovery_close(struct log_recovery *recovery);
 
-/* Reads the last copy of a log up to the first lost entry. Changes no file, except to repair
- * single wrong bytes. *ret_fault says why the log is incomplete; its code is 0 if it is
- * complete. Returns an error if nothing is readable. log_id 0 accepts any log. */
-int log_salvage(int directory, uint64_t log_id, uint64_t applied_index,
-                struct log_recovery *ret, struct error *ret_fault);
+/* Reads the last copy of a log up to the first lost entry. Changes no file, except to repair single
+ * wrong bytes. *ret_fault says why the log is incomplete; its code is 0 if it is complete. Returns
+ * an error if nothing is readable. log_id 0 accepts any log. */
+int log_salvage(int directory, uint64_t log_id, uint64_t applied_index, struct log_recovery *ret,
+                struct error *ret_fault);
 
-/* Reads and checks like log_recover(), but reports all damage and changes nothing. Of a log
- * with more than BOUND_KEPT_ENTRIES it returns the newest, and all after applied_index. */
-int log_inspect(int directory, uint64_t log_id, uint64_t applied_index,
-                struct log_found *ret, struct error *error);
+/* Reads and checks like log_recover(), but reports all damage and changes nothing. Of a log with
+ * more than BOUND_KEPT_ENTRIES it returns the newest, and all after applied_index. */
+int log_inspect(int directory, uint64_t log_id, uint64_t applied_index, struct log_found *ret,
+                struct error *error);
 
 #endif

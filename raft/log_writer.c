@@ -46,8 +46,8 @@ static int flush(struct log_writer *writer, struct error *error)
     size_t whole = writer->staged - part;
     size_t length = whole + (part == 0 ? 0 : SEGMENT_BLOCK);
     memset(writer->staging + writer->staged, 0, length - writer->staged);
-    int rc = disk_write(writer->file, writer->staging, length,
-                        writer->staged_offset, writer->name, error);
+    int rc = disk_write(writer->file, writer->staging, length, writer->staged_offset, writer->name,
+                        error);
     if (rc != 0)
         return rc;
     memmove(writer->staging, writer->staging + whole, part);
@@ -60,8 +60,7 @@ static int flush(struct log_writer *writer, struct error *error)
     return 0;
 }
 
-static int stage(struct log_writer *writer, struct slice bytes,
-                 struct error *error)
+static int stage(struct log_writer *writer, struct slice bytes, struct error *error)
 {
     writer->unsynced = true;
     while (bytes.length > 0) {
@@ -102,13 +101,12 @@ static int sync_batch(struct log_writer *writer, struct error *error)
 
 /* --- Records ------------------------------------------------------------ */
 
-static int put_record(struct log_writer *writer, struct record *record,
-                      struct slice payload, struct error *error)
+static int put_record(struct log_writer *writer, struct record *record, struct slice payload,
+                      struct error *error)
 {
     static const uint8_t zeros[RECORD_ALIGNMENT];
     uint8_t header[RECORD_HEADER];
-    size_t padding =
-        record_size(payload.length) - RECORD_HEADER - payload.length;
+    size_t padding = record_size(payload.length) - RECORD_HEADER - payload.length;
     record->length = (uint32_t)payload.length;
     record_encode(&writer->cursor, record, header);
     int rc = stage(writer, slice_of(header, sizeof header), error);
@@ -137,8 +135,7 @@ static int put_mark(struct log_writer *writer, struct error *error)
     return rc == 0 ? sync_batch(writer, error) : rc;
 }
 
-static int put_base(struct log_writer *writer, const struct log_base *base,
-                    struct error *error)
+static int put_base(struct log_writer *writer, const struct log_base *base, struct error *error)
 {
     struct encoder encoder = {0};
     base_encode(base, &encoder);
@@ -155,10 +152,10 @@ static int put_base(struct log_writer *writer, const struct log_base *base,
     return rc;
 }
 
-/* Continues in the next segment. Syncs the previous one first, because any record here counts
- * as proof of that. */
-static int change_segment(struct log_writer *writer,
-                          const struct log_base *base, struct error *error)
+/* Continues in the next segment. Syncs the previous one first, because any record here counts as
+ * proof of that. */
+static int change_segment(struct log_writer *writer, const struct log_base *base,
+                          struct error *error)
 {
     struct segment_header header;
     int rc = sync_batch(writer, error);
@@ -169,8 +166,8 @@ static int change_segment(struct log_writer *writer,
     if (writer->file >= 0)
         close(writer->file);
     writer->file = -1;
-    rc = segment_file_open(writer->options.directory, header.number,
-                           &writer->file, &writer->direct, error);
+    rc = segment_file_open(writer->options.directory, header.number, &writer->file, &writer->direct,
+                           error);
     if (rc != 0)
         return rc;
     writer->segment = header.number;
@@ -183,8 +180,8 @@ static int change_segment(struct log_writer *writer,
 
 /* Returns whether this entry ends its batch: nothing follows, or the next entry goes to another
  * segment. */
-static bool ends_batch(const struct log_writer *writer,
-                       const struct entry *entry, const struct entry *next)
+static bool ends_batch(const struct log_writer *writer, const struct entry *entry,
+                       const struct entry *next)
 {
     struct segment_cursor behind = writer->cursor;
     behind.offset += record_size(entry->payload.length);
@@ -195,14 +192,12 @@ static int put_entry(struct log_writer *writer, const struct log_base *base,
                      const struct entry *entry, const struct entry *next,
                      struct log_place *ret_place, struct error *error)
 {
-    if (writer->file < 0 ||
-        !segment_fits(&writer->cursor, entry->payload.length)) {
+    if (writer->file < 0 || !segment_fits(&writer->cursor, entry->payload.length)) {
         int rc = change_segment(writer, base, error);
         if (rc != 0)
             return rc;
         if (!segment_fits(&writer->cursor, entry->payload.length))
-            return error_set(error, ERR_TOO_LARGE,
-                             "an entry of %zu bytes exceeds a segment",
+            return error_set(error, ERR_TOO_LARGE, "an entry of %zu bytes exceeds a segment",
                              entry->payload.length);
     }
     struct record record = {
@@ -212,8 +207,7 @@ static int put_entry(struct log_writer *writer, const struct log_base *base,
         .type = (enum record_type)entry->type,
         .ends_batch = ends_batch(writer, entry, next),
     };
-    *ret_place = (struct log_place){.segment = writer->segment,
-                                    .offset = writer->cursor.offset};
+    *ret_place = (struct log_place){.segment = writer->segment, .offset = writer->cursor.offset};
     writer->unmarked = true;
     writer->last_index = entry->index;
     writer->last_term = entry->term;
@@ -227,8 +221,7 @@ static const struct entry *next_entry(const struct log_write *write, size_t i)
 {
     if (i + 1 < write->count)
         return &write->entries[i + 1];
-    const struct log_write *next =
-        (const struct log_write *)STAILQ_NEXT(&write->item, next);
+    const struct log_write *next = (const struct log_write *)STAILQ_NEXT(&write->item, next);
     return next == NULL || next->count == 0 ? NULL : &next->entries[0];
 }
 
@@ -243,15 +236,14 @@ static int put_beginning(struct log_writer *writer, const struct log_base *base,
     return change_segment(writer, base, error);
 }
 
-static int put_write(struct log_writer *writer, struct log_write *write,
-                     struct error *error)
+static int put_write(struct log_writer *writer, struct log_write *write, struct error *error)
 {
     struct log_base base = write->base;
     if (write->count == 0)
         return put_beginning(writer, &base, error);
     for (size_t i = 0; i < write->count; i++) {
-        int rc = put_entry(writer, &base, &write->entries[i],
-                           next_entry(write, i), &write->places[i], error);
+        int rc = put_entry(writer, &base, &write->entries[i], next_entry(write, i),
+                           &write->places[i], error);
         if (rc != 0)
             return rc;
         base = log_base_after(&base, &write->entries[i]);
@@ -259,8 +251,7 @@ static int put_write(struct log_writer *writer, struct log_write *write,
     return 0;
 }
 
-static int write_all(struct log_writer *writer, struct queue_items *batch,
-                     struct error *error)
+static int write_all(struct log_writer *writer, struct queue_items *batch, struct error *error)
 {
     struct queue_item *item;
     STAILQ_FOREACH(item, batch, next)
@@ -288,8 +279,7 @@ static void note_failure(struct log_writer *writer, const struct error *error)
 }
 
 /* Returns the requests, all with the batch's result. */
-static void return_batch(struct log_writer *writer, struct queue_items *batch,
-                         int result)
+static void return_batch(struct log_writer *writer, struct queue_items *batch, int result)
 {
     struct queue_item *item;
     while ((item = queue_items_pop(batch)) != NULL) {
@@ -323,8 +313,7 @@ static void *writer_main(void *argument)
     bool running = true;
     while (running) {
         bool marks = writer->unmarked && writer->result == 0;
-        uint64_t deadline =
-            marks ? clock_wait_ns() + LOG_MARK_MS * UINT64_C(1000000) : 0;
+        uint64_t deadline = marks ? clock_wait_ns() + LOG_MARK_MS * UINT64_C(1000000) : 0;
         running = queue_wait(&writer->pending, deadline);
         log_writer_work(writer);
     }
@@ -341,15 +330,13 @@ void log_writer_take(struct log_writer *writer, struct queue_items *to)
     queue_take(&writer->done, to);
 }
 
-bool log_writer_has_room(struct log_writer *writer, size_t payload_length,
-                         size_t reserve)
+bool log_writer_has_room(struct log_writer *writer, size_t payload_length, size_t reserve)
 {
     pthread_mutex_lock(&writer->mutex);
     struct segment_cursor cursor = writer->shown;
     pthread_mutex_unlock(&writer->mutex);
     /* A MARK may slip in before the entry. */
-    return segment_fits(&cursor,
-                        payload_length + SEGMENT_MARK_ROOM + reserve) ||
+    return segment_fits(&cursor, payload_length + SEGMENT_MARK_ROOM + reserve) ||
            preparer_ready(writer->options.preparer);
 }
 
@@ -373,15 +360,15 @@ struct log_writer_statistics log_writer_statistics(struct log_writer *writer)
 
 /* --- Starting and stopping --- */
 
-/* Loads the block in which the next record begins, so that its start is rewritten unchanged.
- * Syncs the file first: its contents may be only in the page cache, and are relied on from now. */
+/* Loads the block in which the next record begins, so that its start is rewritten unchanged. Syncs
+ * the file first: its contents may be only in the page cache, and are relied on from now. */
 static int resume_segment(struct log_writer *writer, struct error *error)
 {
     size_t length;
     size_t part = (size_t)(writer->cursor.offset % SEGMENT_BLOCK);
     segment_name(writer->segment, writer->name);
-    int rc = segment_file_open(writer->options.directory, writer->segment,
-                               &writer->file, &writer->direct, error);
+    int rc = segment_file_open(writer->options.directory, writer->segment, &writer->file,
+                               &writer->direct, error);
     if (rc != 0)
         return rc;
     rc = disk_sync(writer->file, writer->name, error);
@@ -390,18 +377,18 @@ static int resume_segment(struct log_writer *writer, struct error *error)
     writer->staged_offset = writer->cursor.offset - part;
     if (writer->staged_offset == writer->cursor.bytes)
         return 0;
-    rc = disk_read(writer->file, writer->staging, SEGMENT_BLOCK,
-                   writer->staged_offset, writer->name, &length, error);
+    rc = disk_read(writer->file, writer->staging, SEGMENT_BLOCK, writer->staged_offset,
+                   writer->name, &length, error);
     if (rc == 0 && length != SEGMENT_BLOCK)
         rc = error_set(error, ERR_CORRUPT, "%s is cut short", writer->name);
     writer->staged = part;
-    /* A crash may have left the last batch unmarked, and the remains of a torn write after it.
-     * The MARK takes that write's batch number before the log can continue in another segment. */
+    /* A crash may have left the last batch unmarked, and the remains of a torn write after it. The
+     * MARK takes that write's batch number before the log can continue in another segment. */
     return rc == 0 ? put_mark(writer, error) : rc;
 }
 
-int log_writer_open(const struct log_writer_options *options,
-                    struct log_writer **ret, struct error *error)
+int log_writer_open(const struct log_writer_options *options, struct log_writer **ret,
+                    struct error *error)
 {
     int rc = 0;
     struct log_writer *writer = memory_new_zeroed(1, sizeof *writer);
@@ -411,8 +398,7 @@ int log_writer_open(const struct log_writer_options *options,
     writer->cursor = writer->shown = options->cursor;
     writer->last_index = options->last_index;
     writer->last_term = options->last_term;
-    writer->staging =
-        aligned_alloc(SEGMENT_BLOCK, LOG_STAGING_BYTES + SEGMENT_BLOCK);
+    writer->staging = aligned_alloc(SEGMENT_BLOCK, LOG_STAGING_BYTES + SEGMENT_BLOCK);
     pthread_mutex_init(&writer->mutex, NULL);
     queue_init(&writer->pending);
     queue_init(&writer->done);

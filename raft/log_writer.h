@@ -1,16 +1,15 @@
-/* log_writer.h - the one thread that appends to segments and writes the vote
- * file.
+/* log_writer.h - the one thread that appends to segments and writes the vote file.
  *
  *     log_writer_push() --> all that waits becomes one batch: written, synced
  *                            --> log_writer_take(), in the order of pushing
  *
- * Segments are written with O_DIRECT and O_DSYNC from an aligned staging buffer. A partly
- * filled last block is written again later, with the same bytes at its start. If the file
- * system refuses O_DIRECT, plain writes and fdatasync() are used.
+ * Segments are written with O_DIRECT and O_DSYNC from an aligned staging buffer. A partly filled
+ * last block is written again later, with the same bytes at its start. If the file system refuses
+ * O_DIRECT, plain writes and fdatasync() are used.
  *
- * A MARK is written at the start, after a pause and at the end. It proves that the last batch
- * was not torn. A failed write or sync is final: the disk's contents are unknown, so this and
- * every later request fails. Thread: the loop, except where noted. */
+ * A MARK is written at the start, after a pause and at the end. It proves that the last batch was
+ * not torn. A failed write or sync is final: the disk's contents are unknown, so this and every
+ * later request fails. Thread: the loop, except where noted. */
 #ifndef POSTOFFICE_RAFT_LOG_WRITER_H
 #define POSTOFFICE_RAFT_LOG_WRITER_H
 
@@ -62,8 +61,8 @@ struct log_writer_options {
     void *context;
 };
 
-int log_writer_open(const struct log_writer_options *options,
-                    struct log_writer **ret, struct error *error);
+int log_writer_open(const struct log_writer_options *options, struct log_writer **ret,
+                    struct error *error);
 
 void log_writer_push(struct log_writer *writer, struct log_write *write);
 /* Does one round of the thread: writes the pushed requests, or a MARK if there are none. */
@@ -73,8 +72,7 @@ void log_writer_take(struct log_writer *writer, struct queue_items *to);
 
 /* Returns whether an entry of this size can be written now. While there is no next segment,
  * `reserve` bytes must remain for small entries. */
-bool log_writer_has_room(struct log_writer *writer, size_t payload_length,
-                         size_t reserve);
+bool log_writer_has_room(struct log_writer *writer, size_t payload_length, size_t reserve);
 
 /* Returns 0, or why the writer has failed. */
 int log_writer_failure(struct log_writer *writer, struct error *error);

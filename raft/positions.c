@@ -27,8 +27,7 @@ static void cut(struct positions *positions, uint64_t index)
     positions->count = (size_t)(index - positions->base_index - 1);
 }
 
-void positions_add_segment(struct positions *positions, uint64_t number,
-                           struct log_base base)
+void positions_add_segment(struct positions *positions, uint64_t number, struct log_base base)
 {
     if (positions->segments_count == 0) {
         positions->base_index = base.index;
@@ -36,12 +35,10 @@ void positions_add_segment(struct positions *positions, uint64_t number,
     } else {
         cut(positions, base.index + 1);
     }
-    positions->segments =
-        memory_grow(positions->segments, &positions->segments_capacity,
-                    positions->segments_count, sizeof *positions->segments);
+    positions->segments = memory_grow(positions->segments, &positions->segments_capacity,
+                                      positions->segments_count, sizeof *positions->segments);
     positions->segments[positions->segments_count++] =
-        (struct position_segment){
-            .number = number, .base = base, .least_index = UINT64_MAX};
+        (struct position_segment){.number = number, .base = base, .least_index = UINT64_MAX};
 }
 
 /* Makes room for one more position. Reuses the dropped front once that is half of the array. */
@@ -55,17 +52,14 @@ static void make_room(struct positions *positions)
         positions->start = 0;
         return;
     }
-    positions->items =
-        memory_grow(positions->items, &positions->capacity, positions->capacity,
-                    sizeof *positions->items);
+    positions->items = memory_grow(positions->items, &positions->capacity, positions->capacity,
+                                   sizeof *positions->items);
 }
 
-void positions_put(struct positions *positions, uint64_t index,
-                   const struct position *position)
+void positions_put(struct positions *positions, uint64_t index, const struct position *position)
 {
     assert(positions->segments_count > 0);
-    struct position_segment *segment =
-        &positions->segments[positions->segments_count - 1];
+    struct position_segment *segment = &positions->segments[positions->segments_count - 1];
     assert(position->segment == segment->number);
     if (index < segment->least_index)
         segment->least_index = index;
@@ -74,13 +68,11 @@ void positions_put(struct positions *positions, uint64_t index,
     positions->items[positions->start + positions->count++] = *position;
 }
 
-const struct position *positions_find(const struct positions *positions,
-                                      uint64_t index)
+const struct position *positions_find(const struct positions *positions, uint64_t index)
 {
     if (index <= positions->base_index || index > positions_last(positions))
         return NULL;
-    return &positions->items[positions->start +
-                             (size_t)(index - positions->base_index - 1)];
+    return &positions->items[positions->start + (size_t)(index - positions->base_index - 1)];
 }
 
 uint64_t positions_term(const struct positions *positions, uint64_t index)
@@ -92,8 +84,7 @@ uint64_t positions_term(const struct positions *positions, uint64_t index)
 }
 
 const struct position_segment *positions_plan(const struct positions *positions,
-                                              uint64_t durable_index,
-                                              bool tight)
+                                              uint64_t durable_index, bool tight)
 {
     const struct position *durable = positions_find(positions, durable_index);
     if (durable == NULL)
@@ -103,8 +94,8 @@ const struct position_segment *positions_plan(const struct positions *positions,
         const struct position_segment *segment = &positions->segments[i];
         if (segment->least_index < least)
             least = segment->least_index;
-        if (segment->number < durable->segment + tight &&
-            segment->base.index <= durable_index && segment->base.index < least)
+        if (segment->number < durable->segment + tight && segment->base.index <= durable_index &&
+            segment->base.index < least)
             return segment;
     }
     return NULL;

@@ -21,8 +21,8 @@ struct position {
 struct position_segment {
     uint64_t number;
     struct log_base base; /* Holds a reference to the configuration. */
-    /* The least index of its records. If that is not above the base of a segment from here on,
-     * that base was truncated and is obsolete. */
+    /* The least index of its records. If that is not above the base of a segment from here on, that
+     * base was truncated and is obsolete. */
     uint64_t least_index;
 };
 
@@ -41,30 +41,26 @@ struct positions {
 /* A zeroed struct is an empty log without segments. */
 void positions_close(struct positions *positions);
 
-/* Adds a segment, and takes the base's reference. The first segment sets the log's base; a
- * later one truncates the log after its base. */
-void positions_add_segment(struct positions *positions, uint64_t number,
-                           struct log_base base);
+/* Adds a segment, and takes the base's reference. The first segment sets the log's base; a later
+ * one truncates the log after its base. */
+void positions_add_segment(struct positions *positions, uint64_t number, struct log_base base);
 
 /* Adds an entry to the newest segment. `index` is at most one above the last, and replaces
  * everything from there on. */
-void positions_put(struct positions *positions, uint64_t index,
-                   const struct position *position);
+void positions_put(struct positions *positions, uint64_t index, const struct position *position);
 
 uint64_t positions_last(const struct positions *positions);
 /* Returns NULL if the entry is not in the log. The result is valid until the next change. */
-const struct position *positions_find(const struct positions *positions,
-                                      uint64_t index);
+const struct position *positions_find(const struct positions *positions, uint64_t index);
 /* Returns the term of an entry or of the base; 0: not in the log. */
 uint64_t positions_term(const struct positions *positions, uint64_t index);
 
-/* Returns the newest segment that may become the first, or NULL if none can be dropped. Its
- * base is at or below durable_index and still part of the log. Only with `tight` may that be
- * the segment that holds durable_index; otherwise one more is kept, to spare a slightly lagging
- * member a snapshot. */
+/* Returns the newest segment that may become the first, or NULL if none can be dropped. Its base is
+ * at or below durable_index and still part of the log. Only with `tight` may that be the segment
+ * that holds durable_index; otherwise one more is kept, to spare a slightly lagging member a
+ * snapshot. */
 const struct position_segment *positions_plan(const struct positions *positions,
-                                              uint64_t durable_index,
-                                              bool tight);
+                                              uint64_t durable_index, bool tight);
 
 /* Forgets the segments before `number`, which positions_plan() has returned. */
 void positions_drop(struct positions *positions, uint64_t number);

@@ -31,7 +31,7 @@ struct preparer {
     bool ready;
     bool stopped;
     bool no_space;
-    bool wanted; /* The log cannot continue without the next segment. */
+    bool wanted;          /* The log cannot continue without the next segment. */
     struct error failure; /* Code 0: none. */
     uint64_t spares[SPARES_MAX];
     size_t spares_count;
@@ -56,8 +56,7 @@ static bool has_room(const struct preparer *preparer)
 }
 
 /* On a nearly full disk the store needs the space, so only the next segment is kept. */
-static bool keeps_spare(const struct preparer *preparer, bool ready,
-                        size_t spares_count)
+static bool keeps_spare(const struct preparer *preparer, bool ready, size_t spares_count)
 {
     if (spares_count == 0 && !ready)
         return true;
@@ -73,8 +72,7 @@ static void retire_one(struct preparer *preparer)
     size_t spares_count = preparer->spares_count;
     pthread_mutex_unlock(&preparer->mutex);
     bool keep = keeps_spare(preparer, ready, spares_count);
-    int rc =
-        segment_file_retire(preparer->options.directory, number, keep, &error);
+    int rc = segment_file_retire(preparer->options.directory, number, keep, &error);
     pthread_mutex_lock(&preparer->mutex);
     preparer->retired_count--;
     memmove(preparer->retired, preparer->retired + 1,
@@ -88,8 +86,8 @@ static void retire_one(struct preparer *preparer)
 static void note_space(struct preparer *preparer, bool no_space)
 {
     if (no_space && !preparer->no_space)
-        LOG_ERROR("raft", "no space for the next log segment: nothing can be "
-                          "accepted once this one is full; trying again");
+        LOG_ERROR("raft", "no space for the next log segment: nothing can be accepted once this "
+                          "one is full; trying again");
     if (!no_space && preparer->no_space)
         LOG_INFO("raft", "there is space for the next log segment again");
     preparer->no_space = no_space;
@@ -98,22 +96,20 @@ static void note_space(struct preparer *preparer, bool no_space)
 static void make_next(struct preparer *preparer)
 {
     struct error error = {0};
-    uint64_t spare = preparer->spares_count == 0
-                         ? 0
-                         : preparer->spares[--preparer->spares_count];
+    uint64_t spare = preparer->spares_count == 0 ? 0 : preparer->spares[--preparer->spares_count];
     struct segment_header header = {
         .number = preparer->next_number,
         .log_id = preparer->options.log_id,
         .bytes = preparer->options.segment_bytes,
     };
-    /* A leader accepts nothing without the segment. A follower must write what it is sent, or
-     * it is missing when the others need its vote. */
+    /* A leader accepts nothing without the segment. A follower must write what it is sent, or it is
+     * missing when the others need its vote. */
     bool wanted = preparer->wanted;
     pthread_mutex_unlock(&preparer->mutex);
     int rc = ERR_NO_SPACE;
     if (spare != 0 || wanted || has_room(preparer))
-        rc = segment_file_create(preparer->options.directory, &header, spare,
-                                 &preparer->used, &error);
+        rc = segment_file_create(preparer->options.directory, &header, spare, &preparer->used,
+                                 &error);
     pthread_mutex_lock(&preparer->mutex);
     if (rc == 0) {
         preparer->next = header;
@@ -210,9 +206,8 @@ int preparer_open(const struct preparer_options *options, struct preparer **ret,
     pthread_mutex_init(&preparer->mutex, NULL);
     pthread_cond_init(&preparer->changed, &attributes);
     pthread_condattr_destroy(&attributes);
-    int number = options->threadless ? 0
-                                     : pthread_create(&preparer->thread, NULL,
-                                                      preparer_main, preparer);
+    int number =
+        options->threadless ? 0 : pthread_create(&preparer->thread, NULL, preparer_main, preparer);
     if (number != 0) {
         pthread_cond_destroy(&preparer->changed);
         pthread_mutex_destroy(&preparer->mutex);
@@ -251,13 +246,12 @@ void preparer_note_used(struct preparer *preparer, uint64_t bytes)
     atomic_store(&preparer->used, bytes);
 }
 
-int preparer_take(struct preparer *preparer, struct segment_header *ret,
-                  struct error *error)
+int preparer_take(struct preparer *preparer, struct segment_header *ret, struct error *error)
 {
     int rc = 0;
     pthread_mutex_lock(&preparer->mutex);
-    while (!preparer->ready && !preparer->options.threadless &&
-           !preparer->stopped && preparer->failure.code == 0) {
+    while (!preparer->ready && !preparer->options.threadless && !preparer->stopped &&
+           preparer->failure.code == 0) {
         preparer_note_used(preparer, preparer->options.segment_bytes);
         if (!preparer->wanted)
             pthread_cond_broadcast(&preparer->changed);
@@ -274,8 +268,7 @@ int preparer_take(struct preparer *preparer, struct segment_header *ret,
         rc = preparer->failure.code;
         *error = preparer->failure;
     } else {
-        rc = error_set(error, ERR_CANCELLED,
-                       "the log was stopped while it waited for a segment");
+        rc = error_set(error, ERR_CANCELLED, "the log was stopped while it waited for a segment");
     }
     pthread_mutex_unlock(&preparer->mutex);
     return rc;
@@ -284,9 +277,8 @@ int preparer_take(struct preparer *preparer, struct segment_header *ret,
 void preparer_retire(struct preparer *preparer, uint64_t number)
 {
     pthread_mutex_lock(&preparer->mutex);
-    preparer->retired =
-        memory_grow(preparer->retired, &preparer->retired_capacity,
-                    preparer->retired_count, sizeof *preparer->retired);
+    preparer->retired = memory_grow(preparer->retired, &preparer->retired_capacity,
+                                    preparer->retired_count, sizeof *preparer->retired);
     preparer->retired[preparer->retired_count++] = number;
     pthread_cond_broadcast(&preparer->changed);
     pthread_mutex_unlock(&preparer->mutex);
@@ -321,8 +313,7 @@ int preparer_failure(struct preparer *preparer, struct error *error)
 size_t preparer_extra(struct preparer *preparer)
 {
     pthread_mutex_lock(&preparer->mutex);
-    size_t extra = preparer->spares_count + preparer->retired_count +
-                   (preparer->ready ? 1 : 0);
+    size_t extra = preparer->spares_count + preparer->retired_count + (preparer->ready ? 1 : 0);
     pthread_mutex_unlock(&preparer->mutex);
     return extra;
 }

@@ -1,14 +1,13 @@
-/* preparer.h - a thread that keeps the next segment ready, so that the log
- * writer changes segments by taking a number.
+/* preparer.h - a thread that keeps the next segment ready, so that the log writer changes segments
+ * by taking a number.
  *
  *     retired segments --> a few spares --> the next one, headed --> log writer
  *            |                              and synced
  *            +-----------> the others are removed
  *
- * A full disk is not a failure: the preparer retries every second and whenever a segment
- * retires, and preparer_no_space() says so meanwhile. BOUND_DISK_ROOM_BYTES stay free for the
- * store, unless the log writer waits for the segment. Thread: any; `wake` is called on the
- * preparer's thread. */
+ * A full disk is not a failure: the preparer retries every second and whenever a segment retires,
+ * and preparer_no_space() says so meanwhile. BOUND_DISK_ROOM_BYTES stay free for the store, unless
+ * the log writer waits for the segment. Thread: any; `wake` is called on the preparer's thread. */
 #ifndef POSTOFFICE_RAFT_PREPARER_H
 #define POSTOFFICE_RAFT_PREPARER_H
 
@@ -39,16 +38,15 @@ int preparer_open(const struct preparer_options *options, struct preparer **ret,
  * preparer_take(). NULL is fine. */
 void preparer_close(struct preparer *preparer);
 
-/* Does the pending work, without waiting for space. `wanted`: the log cannot continue without
- * the next segment. */
+/* Does the pending work, without waiting for space. `wanted`: the log cannot continue without the
+ * next segment. */
 void preparer_work(struct preparer *preparer, bool wanted);
 
-/* Takes the next segment, and waits for it unless the preparer is threadless. Errors:
- * ERR_CANCELLED (after preparer_stop()), or the preparer's failure. */
-int preparer_take(struct preparer *preparer, struct segment_header *ret,
-                  struct error *error);
-/* Reports how much of the current segment is written, so that the next one is ready in time
- * with the least disturbance. */
+/* Takes the next segment, and waits for it unless the preparer is threadless. Errors: ERR_CANCELLED
+ * (after preparer_stop()), or the preparer's failure. */
+int preparer_take(struct preparer *preparer, struct segment_header *ret, struct error *error);
+/* Reports how much of the current segment is written, so that the next one is ready in time with
+ * the least disturbance. */
 void preparer_note_used(struct preparer *preparer, uint64_t bytes);
 /* Ends the waiting in preparer_take(). Retired segments are still processed. */
 void preparer_stop(struct preparer *preparer);

@@ -5,13 +5,11 @@
 
 #include <assert.h>
 
-_Static_assert((int)ENTRY_COMMAND == (int)RAFT_COMMAND &&
-                   (int)ENTRY_BARRIER == (int)RAFT_BARRIER &&
+_Static_assert((int)ENTRY_COMMAND == (int)RAFT_COMMAND && (int)ENTRY_BARRIER == (int)RAFT_BARRIER &&
                    (int)ENTRY_CHANGE == (int)RAFT_CHANGE,
                "entry types pass between the core and the log unchanged");
 
-struct raft_entry *replica_core_entries(const struct entry *entries,
-                                        size_t count)
+struct raft_entry *replica_core_entries(const struct entry *entries, size_t count)
 {
     struct raft_entry *raw = memory_new_zeroed(count, sizeof *raw);
     for (size_t i = 0; i < count; i++) {
@@ -28,8 +26,8 @@ struct raft_entry *replica_core_entries(const struct entry *entries,
 void replica_fail(struct replica *replica, int code, const char *event)
 {
     if (replica->failure.code == 0)
-        error_set(&replica->failure, ERR_IO, "the Raft core refused %s: %s",
-                  event, raft_strerror(code));
+        error_set(&replica->failure, ERR_IO, "the Raft core refused %s: %s", event,
+                  raft_strerror(code));
 }
 
 /* A new leader first commits an entry of its own term. The core's barrier serves, if it wrote
@@ -59,8 +57,7 @@ static void note_leadership(struct replica *replica)
     replica->barrier_index = last;
 }
 
-int replica_step(struct replica *replica, uint64_t now_ms,
-                 struct raft_event *event)
+int replica_step(struct replica *replica, uint64_t now_ms, struct raft_event *event)
 {
     struct raft_update update = {0};
     if (now_ms > replica->now_ms)
@@ -77,8 +74,8 @@ int replica_step(struct replica *replica, uint64_t now_ms,
 
 /* --- Events ------------------------------------------------------------- */
 
-int replica_submit_entry(struct replica *replica, enum entry_type type,
-                         struct buffer *payload, uint64_t *ret_index)
+int replica_submit_entry(struct replica *replica, enum entry_type type, struct buffer *payload,
+                         uint64_t *ret_index)
 {
     struct slice bytes = buffer_slice(payload);
     uint64_t index = replica->tail.last_index + 1;
@@ -115,17 +112,16 @@ int replica_submit_entry(struct replica *replica, enum entry_type type,
 void replica_submit_barrier(struct replica *replica, uint64_t *ret_index)
 {
     struct buffer *empty = entry_copy(slice_of(NULL, 0));
-    int rc = empty == NULL ? RAFT_NOMEM
-                           : replica_submit_entry(replica, ENTRY_BARRIER, empty,
-                                                  ret_index);
+    int rc =
+        empty == NULL ? RAFT_NOMEM : replica_submit_entry(replica, ENTRY_BARRIER, empty, ret_index);
     if (rc == 0)
         return;
     buffer_unref(empty);
     replica_fail(replica, rc, "a barrier");
 }
 
-int replica_submit(struct replica *replica, uint64_t now_ms,
-                   struct buffer *command, uint64_t *ret_index)
+int replica_submit(struct replica *replica, uint64_t now_ms, struct buffer *command,
+                   uint64_t *ret_index)
 {
     if (now_ms > replica->now_ms)
         replica->now_ms = now_ms;
@@ -150,8 +146,7 @@ static uint64_t core_deadline_ms(const struct replica *replica)
 static void begin_term_alone(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
-    if (raft_state(raft) != RAFT_FOLLOWER ||
-        raft->last_stored < replica->tail.last_index ||
+    if (raft_state(raft) != RAFT_FOLLOWER || raft->last_stored < replica->tail.last_index ||
         !guard_is_sole_voter(&raft->configuration, raft->id))
         return;
     raft->current_term++;
@@ -167,10 +162,9 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
     if (now_ms < core_deadline_ms(replica))
         return;
     replica->last_fired_ms = now_ms;
-    /* The promise also forbids a vote for itself. Its timeout may be shorter than what it
-     * promised before a restart. */
-    if (raft_state(&replica->raft) == RAFT_FOLLOWER &&
-        now_ms < replica->promise_until_ms)
+    /* The promise also forbids a vote for itself. Its timeout may be shorter than what it promised
+     * before a restart. */
+    if (raft_state(&replica->raft) == RAFT_FOLLOWER && now_ms < replica->promise_until_ms)
         return;
     begin_term_alone(replica);
     int rc = replica_step(replica, now_ms, &event);
@@ -194,8 +188,7 @@ void replica_vote_persisted(struct replica *replica, uint64_t now_ms)
         replica->now_ms = now_ms;
 }
 
-void replica_persisted(struct replica *replica, uint64_t now_ms,
-                       uint64_t generation)
+void replica_persisted(struct replica *replica, uint64_t now_ms, uint64_t generation)
 {
     struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES};
     uint64_t durable = guard_writes_end(&replica->writes, generation);
@@ -209,24 +202,21 @@ void replica_persisted(struct replica *replica, uint64_t now_ms,
 }
 
 /* Returns the index up to which both the store and the log are durable. */
-static uint64_t stored_index(const struct replica *replica,
-                             uint64_t durable_index)
+static uint64_t stored_index(const struct replica *replica, uint64_t durable_index)
 {
-    uint64_t index = durable_index < replica->raft.last_stored
-                         ? durable_index
-                         : replica->raft.last_stored;
+    uint64_t index =
+        durable_index < replica->raft.last_stored ? durable_index : replica->raft.last_stored;
     return index < replica->handed_index ? index : replica->handed_index;
 }
 
 /* Tells the core that there is a snapshot at `index`, and that the log begins after base_index. */
-static bool take_snapshot(struct replica *replica, uint64_t now_ms,
-                          uint64_t index, uint64_t base_index)
+static bool take_snapshot(struct replica *replica, uint64_t now_ms, uint64_t index,
+                          uint64_t base_index)
 {
     struct raft_event event = {.type = RAFT_SNAPSHOT};
     struct raft_snapshot_metadata *metadata = &event.snapshot.metadata;
     const struct replica_change *change = replica_change_at(replica, index);
-    if (index <= replica->tail.base_index || change == NULL ||
-        replica->raft.snapshot.installing)
+    if (index <= replica->tail.base_index || change == NULL || replica->raft.snapshot.installing)
         return false;
     /* The core asserts that its previous snapshot has another index. */
     if (replica->raft.trail.snapshot.index == index)
@@ -247,32 +237,28 @@ static bool take_snapshot(struct replica *replica, uint64_t now_ms,
     return true;
 }
 
-bool replica_compact(struct replica *replica, uint64_t now_ms,
-                     uint64_t durable_index, uint64_t base_index)
+bool replica_compact(struct replica *replica, uint64_t now_ms, uint64_t durable_index,
+                     uint64_t base_index)
 {
     uint64_t index = stored_index(replica, durable_index);
-    return base_index < index &&
-           take_snapshot(replica, now_ms, index, base_index);
+    return base_index < index && take_snapshot(replica, now_ms, index, base_index);
 }
 
-bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms,
-                             uint64_t durable_index, uint64_t unreadable_index)
+bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms, uint64_t durable_index,
+                             uint64_t unreadable_index)
 {
     uint64_t index = stored_index(replica, durable_index);
-    return unreadable_index <= index &&
-           take_snapshot(replica, now_ms, index, unreadable_index);
+    return unreadable_index <= index && take_snapshot(replica, now_ms, index, unreadable_index);
 }
 
 /* --- Committed entries -------------------------------------------------- */
 
-enum replica_offer replica_peek(struct replica *replica,
-                                struct entry *ret_entry)
+enum replica_offer replica_peek(struct replica *replica, struct entry *ret_entry)
 {
     /* Others may commit what is not yet durable here. The store must not get ahead of the local
      * log, or after a crash the log would seem to have lost entries. */
-    uint64_t limit = replica->commit_index < replica->raft.last_stored
-                         ? replica->commit_index
-                         : replica->raft.last_stored;
+    uint64_t limit = replica->commit_index < replica->raft.last_stored ? replica->commit_index
+                                                                       : replica->raft.last_stored;
     while (!replica->holding && replica->handed_index < limit) {
         uint64_t index = replica->handed_index + 1;
         const struct entry *entry = tail_find(&replica->tail, index);

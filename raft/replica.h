@@ -1,5 +1,5 @@
-/* replica.h - one member of the cluster: libraft's step core, driven through the guard. No
- * I/O, no clock.
+/* replica.h - one member of the cluster: libraft's step core, driven through the guard. No I/O, no
+ * clock.
  *
  *      events                                    effects, in order
  *      tick, submit, receive,    +---------+    PERSIST_VOTE  (holds the rest)
@@ -8,14 +8,14 @@
  *                                     |
  *                                     +-------> committed entries, in order
  *
- * After an event, take the effects and perform them in order. A PERSIST_VOTE holds back all
- * later effects until the vote is reported durable. No message of a term is sent, and no entry
- * of it is written, before the term is on disk, so a crash never forgets a vote that others
- * saw. The core itself continues meanwhile.
+ * After an event, take the effects and perform them in order. A PERSIST_VOTE holds back all later
+ * effects until the vote is reported durable. No message of a term is sent, and no entry of it is
+ * written, before the term is on disk, so a crash never forgets a vote that others saw. The core
+ * itself continues meanwhile.
  *
- * An entry counts towards the commit only once it is reported durable. replica_peek() offers
- * the committed entries: from memory, or by index if they must be read from disk. Thread: the
- * loop. Times are clock_ms() and never go back. */
+ * An entry counts towards the commit only once it is reported durable. replica_peek() offers the
+ * committed entries: from memory, or by index if they must be read from disk. Thread: the loop.
+ * Times are clock_ms() and never go back. */
 #ifndef POSTOFFICE_RAFT_REPLICA_H
 #define POSTOFFICE_RAFT_REPLICA_H
 
@@ -40,21 +40,18 @@ struct replica_start {
     uint64_t now_ms;
     uint64_t term;
     uint64_t vote;
-    uint32_t
-        promise_ms; /* From vote.h. It matters only if it exceeds the election timeout. */
-    struct log_base base; /* Before the oldest entry; borrowed. */
-    struct entry *
-        entries; /* All after the base; borrowed. Only CHANGEs need payloads. */
+    uint32_t promise_ms;   /* From vote.h. It matters only if it exceeds the election timeout. */
+    struct log_base base;  /* Before the oldest entry; borrowed. */
+    struct entry *entries; /* All after the base; borrowed. Only CHANGEs need payloads. */
     size_t count;
     /* The store has the entries up to here. They are not offered again. */
     uint64_t applied_index;
 };
 
-/* The log must reach applied_index. Errors: ERR_CORRUPT (a configuration that
- * cannot be read), ERR_NO_MEMORY. */
-int replica_new(const struct replica_options *options,
-                const struct replica_start *start, struct replica **ret,
-                struct error *error);
+/* The log must reach applied_index. Errors: ERR_CORRUPT (a configuration that cannot be read),
+ * ERR_NO_MEMORY. */
+int replica_new(const struct replica_options *options, const struct replica_start *start,
+                struct replica **ret, struct error *error);
 void replica_free(struct replica *replica); /* NULL is fine. */
 
 /* --- Effects ------------------------------------------------------------ */
@@ -83,8 +80,8 @@ struct replica_effect {
             size_t count;
         } append;
         /* A message, which may be lost. The sender loads the entries of an AppendEntries: the
-         * pointers in here are not valid. An AppendEntries is stamped with its own time, a
-         * result with that of the leader's newest request. */
+         * pointers in here are not valid. An AppendEntries is stamped with its own time, a result
+         * with that of the leader's newest request. */
         struct {
             uint64_t to;
             struct raft_message message;
@@ -104,26 +101,25 @@ void replica_tick(struct replica *replica, uint64_t now_ms);
 uint64_t replica_deadline_ms(const struct replica *replica);
 
 /* Takes the reference when it returns 0. Errors: ERR_NOT_LEADER. */
-int replica_submit(struct replica *replica, uint64_t now_ms,
-                   struct buffer *command, uint64_t *ret_index);
+int replica_submit(struct replica *replica, uint64_t now_ms, struct buffer *command,
+                   uint64_t *ret_index);
 
 /* Reports that the last PERSIST_VOTE is durable. */
 void replica_vote_persisted(struct replica *replica, uint64_t now_ms);
 /* Reports that the oldest outstanding APPEND is durable. */
-void replica_persisted(struct replica *replica, uint64_t now_ms,
-                       uint64_t generation);
+void replica_persisted(struct replica *replica, uint64_t now_ms, uint64_t generation);
 
-/* Takes a well-formed message of another member. `entries` belong to an AppendEntries, whose
- * own pointers are ignored; their references are taken. InstallSnapshot is ignored: snapshots
- * come through join.h. */
+/* Takes a well-formed message of another member. `entries` belong to an AppendEntries, whose own
+ * pointers are ignored; their references are taken. InstallSnapshot is ignored: snapshots come
+ * through join.h. */
 void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
-                     const struct raft_message *message,
-                     const struct frame_stamp *stamp, struct entry *entries);
+                     const struct raft_message *message, const struct frame_stamp *stamp,
+                     struct entry *entries);
 
 /* Asks this voter, which must have the whole log, to take over at once. From now on this leader
  * accepts no commands and has no lease. If it still leads after an election timeout it accepts
- * commands again, and regains the lease once a later entry is committed. Errors:
- * ERR_NOT_LEADER, ERR_BUSY (the voter lacks entries), ERR_NOT_FOUND (no such voter). */
+ * commands again, and regains the lease once a later entry is committed. Errors: ERR_NOT_LEADER,
+ * ERR_BUSY (the voter lacks entries), ERR_NOT_FOUND (no such voter). */
 int replica_transfer(struct replica *replica, uint64_t now_ms, uint64_t to);
 
 /* --- Members ------------------------------------------------------------ */
@@ -139,10 +135,10 @@ struct replica_newcomer {
 /* Says whether all members support membership changes. False at first. */
 void replica_allow_changes(struct replica *replica, bool allowed);
 
-/* Handles a node that asks to be a member at this address. Returns 0 once a committed
- * configuration says so. A new member is a learner, and becomes a voter when it has caught up.
- * A member that is not empty gets 0 even while nothing can be committed, not even its new
- * address: the others may need it to get a snapshot first. Errors:
+/* Handles a node that asks to be a member at this address. Returns 0 once a committed configuration
+ * says so. A new member is a learner, and becomes a voter when it has caught up. A member that is
+ * not empty gets 0 even while nothing can be committed, not even its new address: the others may
+ * need it to get a snapshot first. Errors:
  *     ERR_BUSY       ask again: a change is in progress, the former incarnation may still be
  *                    alive, or this node may no longer lead
  *     ERR_NOT_FOUND  this incarnation was removed or replaced, or has lost its data; a majority
@@ -150,30 +146,28 @@ void replica_allow_changes(struct replica *replica, bool allowed);
  *     ERR_CONFLICT   the node is refused
  *     ERR_VERSION    changes are not allowed
  *     ERR_NOT_LEADER, ERR_INVALID */
-int replica_admit(struct replica *replica, uint64_t now_ms,
-                  const struct replica_newcomer *newcomer, struct error *error);
+int replica_admit(struct replica *replica, uint64_t now_ms, const struct replica_newcomer *newcomer,
+                  struct error *error);
 
-/* Removes a node. Returns 0 once that is committed. Errors: ERR_NOT_LEADER; ERR_BUSY (ask
- * again); ERR_NOT_FOUND (no such member; after ERR_BUSY it means success); ERR_CONFLICT (it
- * leads, is the last voter, or too few voters would be up without it); ERR_VERSION. */
-int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id,
-                   struct error *error);
+/* Removes a node. Returns 0 once that is committed. Errors: ERR_NOT_LEADER; ERR_BUSY (ask again);
+ * ERR_NOT_FOUND (no such member; after ERR_BUSY it means success); ERR_CONFLICT (it leads, is the
+ * last voter, or too few voters would be up without it); ERR_VERSION. */
+int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id, struct error *error);
 
 /* Gets the log's base for a snapshot at `index`, with a reference to the configuration. Returns
  * false if the log does not have that entry, or it is not committed. */
-bool replica_base_at(const struct replica *replica, uint64_t index,
-                     struct log_base *ret);
+bool replica_base_at(const struct replica *replica, uint64_t index, struct log_base *ret);
 
 /* --- Compaction --- */
 
-/* Forgets the entries up to base_index, given that the store has those up to durable_index.
- * Returns false if the log must still keep them. */
-bool replica_compact(struct replica *replica, uint64_t now_ms,
-                     uint64_t durable_index, uint64_t base_index);
-/* Does the same for an unreadable entry. That may be the store's last one, because a leader
- * that needs the member which lacks it cannot commit another. */
-bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms,
-                             uint64_t durable_index, uint64_t unreadable_index);
+/* Forgets the entries up to base_index, given that the store has those up to durable_index. Returns
+ * false if the log must still keep them. */
+bool replica_compact(struct replica *replica, uint64_t now_ms, uint64_t durable_index,
+                     uint64_t base_index);
+/* Does the same for an unreadable entry. That may be the store's last one, because a leader that
+ * needs the member which lacks it cannot commit another. */
+bool replica_skip_unreadable(struct replica *replica, uint64_t now_ms, uint64_t durable_index,
+                             uint64_t unreadable_index);
 /* Returns the index after which entries can be sent. */
 uint64_t replica_base_index(const struct replica *replica);
 /* Returns the index after which some member still needs the log, as this leader knows it.
@@ -188,31 +182,29 @@ enum replica_offer {
     REPLICA_ABSENT, /* ret_entry->index must be read from the log. */
 };
 
-/* Offers the entry after the last one that was handed over, if it is committed and durable
- * here. Skips barriers and CHANGEs in memory; the caller skips those that it reads from disk. */
-enum replica_offer replica_peek(struct replica *replica,
-                                struct entry *ret_entry);
+/* Offers the entry after the last one that was handed over, if it is committed and durable here.
+ * Skips barriers and CHANGEs in memory; the caller skips those that it reads from disk. */
+enum replica_offer replica_peek(struct replica *replica, struct entry *ret_entry);
 /* Advances past the offered entry. */
 void replica_handed(struct replica *replica);
 
 /* --- State -------------------------------------------------------------- */
 
-/* Returns the term in which this node leads, once its barrier is committed and handed over;
- * else 0. */
+/* Returns the term in which this node leads, once its barrier is committed and handed over; else
+ * 0. */
 uint64_t replica_leading(const struct replica *replica);
 
 /* Returns until when no other member can be elected. That is 0 unless replica_leading(), and
  * UINT64_MAX for a sole voter. */
 uint64_t replica_lease_until_ms(const struct replica *replica, uint64_t now_ms);
 
-/* Returns whether a majority has answered requests that this leader sent after that time. Then
- * its configuration was the current one at that time. */
+/* Returns whether a majority has answered requests that this leader sent after that time. Then its
+ * configuration was the current one at that time. */
 bool replica_led_at(const struct replica *replica, uint64_t time_ms);
 
 /* Returns an entry from memory, borrowed until the next event, or NULL if it must be read from
  * disk. */
-const struct entry *replica_entry(const struct replica *replica,
-                                  uint64_t index);
+const struct entry *replica_entry(const struct replica *replica, uint64_t index);
 /* Returns whether the log still has this entry, which was read from it earlier. */
 bool replica_has(const struct replica *replica, const struct entry *entry);
 /* Returns 0 if the term is unknown. */
@@ -223,14 +215,13 @@ struct replica_member {
     const char *address; /* Borrowed until the next event. */
     bool voter;
     uint64_t match_index; /* As the leader knows it; 0 on a follower. */
-    /* When its last Raft message came; 0: none since the start. For this node, the time of the
-     * last event. */
+    /* When its last Raft message came; 0: none since the start. For this node, the time of the last
+     * event. */
     uint64_t heard_ms;
 };
 /* Return the number of members in the newest configuration, and one of them. */
 unsigned replica_members(const struct replica *replica);
-struct replica_member replica_member(const struct replica *replica,
-                                     unsigned number);
+struct replica_member replica_member(const struct replica *replica, unsigned number);
 /* Returns the index of that configuration; 0: none. */
 uint64_t replica_configuration(const struct replica *replica);
 

@@ -1,17 +1,14 @@
-/* The configurations of the log, and which of them the core knows to be
- * committed. */
+/* The configurations of the log, and which of them the core knows to be committed. */
 #include "raft/replica_core.h"
 
 #include "base/memory.h"
 
 #include <assert.h>
 
-void replica_add_change(struct replica *replica, uint64_t index,
-                        struct buffer *bytes)
+void replica_add_change(struct replica *replica, uint64_t index, struct buffer *bytes)
 {
-    replica->changes =
-        memory_grow(replica->changes, &replica->changes_capacity,
-                    replica->changes_count, sizeof *replica->changes);
+    replica->changes = memory_grow(replica->changes, &replica->changes_capacity,
+                                   replica->changes_count, sizeof *replica->changes);
     replica->changes[replica->changes_count++] =
         (struct replica_change){.index = index, .bytes = buffer_ref(bytes)};
 }
@@ -23,8 +20,7 @@ void replica_cut_changes(struct replica *replica, uint64_t index)
         buffer_unref(replica->changes[--replica->changes_count].bytes);
 }
 
-const struct replica_change *replica_change_at(const struct replica *replica,
-                                               uint64_t index)
+const struct replica_change *replica_change_at(const struct replica *replica, uint64_t index)
 {
     size_t i = replica->changes_count;
     while (i > 0 && replica->changes[i - 1].index > index)
@@ -35,8 +31,7 @@ const struct replica_change *replica_change_at(const struct replica *replica,
 void replica_forget_changes(struct replica *replica, uint64_t index)
 {
     size_t gone = 0;
-    while (gone + 1 < replica->changes_count &&
-           replica->changes[gone + 1].index <= index)
+    while (gone + 1 < replica->changes_count && replica->changes[gone + 1].index <= index)
         buffer_unref(replica->changes[gone++].bytes);
     replica->changes_count -= gone;
     if (gone > 0)
@@ -44,11 +39,9 @@ void replica_forget_changes(struct replica *replica, uint64_t index)
                 replica->changes_count * sizeof *replica->changes);
 }
 
-int replica_decode_change(const struct replica_change *change,
-                          struct raft_configuration *ret)
+int replica_decode_change(const struct replica_change *change, struct raft_configuration *ret)
 {
-    struct raft_buffer bytes = {.base = change->bytes->data,
-                                .len = change->bytes->length};
+    struct raft_buffer bytes = {.base = change->bytes->data, .len = change->bytes->length};
     return raft_configuration_decode(&bytes, ret);
 }
 

@@ -41,8 +41,8 @@ struct replica {
     uint64_t barrier_index;
     uint64_t led_since_ms;
     struct lease lease; /* Of leader_term. */
-    /* The last index at the time of a transfer. The target can be elected despite the lease,
-     * until a later entry is committed. */
+    /* The last index at the time of a transfer. The target can be elected despite the lease, until
+     * a later entry is committed. */
     uint64_t transfer_index;
     bool transferring;
     /* Membership changes. */
@@ -51,8 +51,7 @@ struct replica {
     unsigned contacts_count;
     /* No commands are accepted until then, so that a learner can catch up. */
     uint64_t pause_until_ms;
-    uint64_t
-        pause_ms; /* Length of the last pause if it did not help; else 0. */
+    uint64_t pause_ms; /* Length of the last pause if it did not help; else 0. */
     uint64_t no_pause_until_ms;
     /* A follower's state: the newest request of its leader. */
     uint64_t followed_id;
@@ -77,16 +76,14 @@ struct replica {
 };
 
 /* Converts entries for the core. Returns a heap array that borrows the payloads. */
-struct raft_entry *replica_core_entries(const struct entry *entries,
-                                        size_t count);
+struct raft_entry *replica_core_entries(const struct entry *entries, size_t count);
 /* Steps the core and turns its update into effects. Returns 0 or libraft's code. */
-int replica_step(struct replica *replica, uint64_t now_ms,
-                 struct raft_event *event);
+int replica_step(struct replica *replica, uint64_t now_ms, struct raft_event *event);
 /* Records that the core has refused an event that it must accept. */
 void replica_fail(struct replica *replica, int code, const char *event);
 /* Submits an entry of any type. Returns 0 and takes the reference, or returns libraft's code. */
-int replica_submit_entry(struct replica *replica, enum entry_type type,
-                         struct buffer *payload, uint64_t *ret_index);
+int replica_submit_entry(struct replica *replica, enum entry_type type, struct buffer *payload,
+                         uint64_t *ret_index);
 /* Submits an empty entry, which commits all earlier ones in this term. */
 void replica_submit_barrier(struct replica *replica, uint64_t *ret_index);
 /* Resumes normal work if the core has given up a transfer. */
@@ -99,8 +96,7 @@ void replica_push_vote(struct replica *replica);
 /* Frees the effects that were not taken. */
 void replica_drop_effects(struct replica *replica);
 /* Turns the core's update into effects. */
-void replica_take_update(struct replica *replica,
-                         const struct raft_update *update);
+void replica_take_update(struct replica *replica, const struct raft_update *update);
 
 /* Records a message from this member. `answers`: it answers this leader's entries. */
 void replica_note_contact(struct replica *replica, uint64_t id, bool answers);
@@ -113,18 +109,15 @@ uint64_t replica_heard_ms(const struct replica *replica, uint64_t id);
 void replica_promote(struct replica *replica, uint64_t id);
 
 /* Takes its own reference. */
-void replica_add_change(struct replica *replica, uint64_t index,
-                        struct buffer *bytes);
+void replica_add_change(struct replica *replica, uint64_t index, struct buffer *bytes);
 /* Drops the configurations from this index on, after a truncation. */
 void replica_cut_changes(struct replica *replica, uint64_t index);
 /* Drops the configurations that are only needed before this index. */
 void replica_forget_changes(struct replica *replica, uint64_t index);
 /* Returns the configuration in force at an index, or NULL. */
-const struct replica_change *replica_change_at(const struct replica *replica,
-                                               uint64_t index);
+const struct replica_change *replica_change_at(const struct replica *replica, uint64_t index);
 /* Returns 0 or libraft's code. */
-int replica_decode_change(const struct replica_change *change,
-                          struct raft_configuration *ret);
+int replica_decode_change(const struct replica_change *change, struct raft_configuration *ret);
 /* Reports the CHANGE at this index to the core as committed. */
 void replica_settle(struct replica *replica, uint64_t index);
 /* Reports all newly committed CHANGEs. The core must learn of them at once. */

@@ -10,15 +10,13 @@
 
 static struct replica_effect *effect_at(const struct replica *replica, size_t i)
 {
-    return &replica->effects[(replica->effects_start + i) &
-                             (replica->effects_capacity - 1)];
+    return &replica->effects[(replica->effects_start + i) & (replica->effects_capacity - 1)];
 }
 
 struct replica_effect *replica_push_effect(struct replica *replica)
 {
     if (replica->effects_count == replica->effects_capacity) {
-        size_t capacity =
-            replica->effects_capacity == 0 ? 16 : replica->effects_capacity * 2;
+        size_t capacity = replica->effects_capacity == 0 ? 16 : replica->effects_capacity * 2;
         struct replica_effect *effects = memory_new(capacity * sizeof *effects);
         for (size_t i = 0; i < replica->effects_count; i++)
             effects[i] = *effect_at(replica, i);
@@ -27,8 +25,7 @@ struct replica_effect *replica_push_effect(struct replica *replica)
         replica->effects_start = 0;
         replica->effects_capacity = capacity;
     }
-    struct replica_effect *effect =
-        effect_at(replica, replica->effects_count++);
+    struct replica_effect *effect = effect_at(replica, replica->effects_count++);
     memset(effect, 0, sizeof *effect);
     return effect;
 }
@@ -56,8 +53,7 @@ bool replica_next_effect(struct replica *replica, struct replica_effect *ret)
     if (replica->effects_count == 0 || replica->holding)
         return false;
     *ret = *effect_at(replica, 0);
-    replica->effects_start =
-        (replica->effects_start + 1) & (replica->effects_capacity - 1);
+    replica->effects_start = (replica->effects_start + 1) & (replica->effects_capacity - 1);
     replica->effects_count--;
     replica->holding = ret->type == REPLICA_PERSIST_VOTE;
     return true;
@@ -85,10 +81,9 @@ void replica_drop_effects(struct replica *replica)
 
 /* --- The core's update -------------------------------------------------- */
 
-/* Joins the core's entry with the payload that came with the event. Copies entries that the
- * core has made itself (its barrier). */
-static struct entry own_entry(struct replica *replica, uint64_t index,
-                              const struct raft_entry *raw)
+/* Joins the core's entry with the payload that came with the event. Copies entries that the core
+ * has made itself (its barrier). */
+static struct entry own_entry(struct replica *replica, uint64_t index, const struct raft_entry *raw)
 {
     struct entry entry = {
         .index = index,
@@ -97,12 +92,11 @@ static struct entry own_entry(struct replica *replica, uint64_t index,
     };
     struct slice bytes = slice_of(raw->buf.base, raw->buf.len);
     const struct raft_entry *first = replica->incoming_raw;
-    bool brought =
-        first != NULL && raw >= first && raw < first + replica->incoming_count;
+    bool brought = first != NULL && raw >= first && raw < first + replica->incoming_count;
     struct entry *source = brought ? &replica->incoming[raw - first] : NULL;
     /* A CHANGE needs a buffer of its own, because it outlives its neighbours. */
-    if (brought && (entry.type != ENTRY_CHANGE ||
-                    source->buffer->length == source->payload.length)) {
+    if (brought &&
+        (entry.type != ENTRY_CHANGE || source->buffer->length == source->payload.length)) {
         entry.buffer = source->buffer;
         entry.payload = source->payload;
         entry.checksum = source->checksum;
@@ -117,8 +111,7 @@ static struct entry own_entry(struct replica *replica, uint64_t index,
     return entry;
 }
 
-static void take_entries(struct replica *replica,
-                         const struct raft_update *update)
+static void take_entries(struct replica *replica, const struct raft_update *update)
 {
     uint64_t first = update->entries.index;
     size_t count = update->entries.n;
@@ -129,8 +122,7 @@ static void take_entries(struct replica *replica,
     }
     struct replica_effect *effect = replica_push_effect(replica);
     effect->type = REPLICA_APPEND;
-    effect->append.generation =
-        guard_writes_begin(&replica->writes, first, first + count - 1);
+    effect->append.generation = guard_writes_begin(&replica->writes, first, first + count - 1);
     effect->append.base.index = first - 1;
     effect->append.base.term = tail_term(&replica->tail, first - 1);
     if (change != NULL) {
@@ -138,11 +130,9 @@ static void take_entries(struct replica *replica,
         effect->append.base.configuration = buffer_ref(change->bytes);
     }
     effect->append.count = count;
-    effect->append.entries =
-        memory_new_zeroed(count, sizeof *effect->append.entries);
+    effect->append.entries = memory_new_zeroed(count, sizeof *effect->append.entries);
     for (size_t i = 0; i < count; i++) {
-        struct entry entry =
-            own_entry(replica, first + i, &update->entries.batch[i]);
+        struct entry entry = own_entry(replica, first + i, &update->entries.batch[i]);
         entry_ref(&entry);
         effect->append.entries[i] = entry;
         if (entry.type == ENTRY_CHANGE)
@@ -152,11 +142,9 @@ static void take_entries(struct replica *replica,
     raft_free(update->entries.batch[0].batch);
 }
 
-static void stamp_result(const struct replica *replica,
-                         struct replica_effect *effect)
+static void stamp_result(const struct replica *replica, struct replica_effect *effect)
 {
-    if (effect->send.message.append_entries_result.term ==
-            replica->followed_term &&
+    if (effect->send.message.append_entries_result.term == replica->followed_term &&
         effect->send.to == replica->followed_id)
         effect->send.stamp = (struct frame_stamp){
             .promise_ms = replica->options.election_timeout_ms,
@@ -164,11 +152,9 @@ static void stamp_result(const struct replica *replica,
         };
 }
 
-static void take_message(struct replica *replica,
-                         const struct raft_message *message)
+static void take_message(struct replica *replica, const struct raft_message *message)
 {
-    struct replica_effect *effect =
-        replica_push_send(replica, message->server_id);
+    struct replica_effect *effect = replica_push_send(replica, message->server_id);
     if (effect == NULL)
         return;
     struct raft_message *copy = &effect->send.message;
@@ -187,16 +173,15 @@ static void take_message(struct replica *replica,
         stamp_result(replica, effect);
         break;
     case RAFT_REQUEST_VOTE:
-        /* The core would also disrupt in later terms, which may have a leader that has not
-         * allowed it. */
+        /* The core would also disrupt in later terms, which may have a leader that has not allowed
+         * it. */
         if (copy->request_vote.term != replica->disrupt_term)
             copy->request_vote.disrupt_leader = false;
         break;
     case RAFT_REQUEST_VOTE_RESULT:
         if (!copy->request_vote_result.vote_granted)
-            copy->request_vote_result.term =
-                guard_refusal_term(copy->request_vote_result.term,
-                                   raft_current_term(&replica->raft));
+            copy->request_vote_result.term = guard_refusal_term(copy->request_vote_result.term,
+                                                                raft_current_term(&replica->raft));
         break;
     case RAFT_INSTALL_SNAPSHOT:
     case RAFT_TIMEOUT_NOW:
@@ -204,15 +189,13 @@ static void take_message(struct replica *replica,
     }
 }
 
-static void take_messages(struct replica *replica,
-                          const struct raft_update *update)
+static void take_messages(struct replica *replica, const struct raft_update *update)
 {
     for (unsigned i = 0; i < update->messages.n; i++)
         take_message(replica, &update->messages.batch[i]);
 }
 
-void replica_take_update(struct replica *replica,
-                         const struct raft_update *update)
+void replica_take_update(struct replica *replica, const struct raft_update *update)
 {
     /* The core never gets an InstallSnapshot. */
     assert((update->flags & (RAFT_UPDATE_SNAPSHOT)) == 0);
@@ -222,6 +205,5 @@ void replica_take_update(struct replica *replica,
         take_entries(replica, update);
     if (update->flags & (RAFT_UPDATE_MESSAGES))
         take_messages(replica, update);
-    replica->commit_index =
-        guard_commit(replica->commit_index, raft_commit_index(&replica->raft));
+    replica->commit_index = guard_commit(replica->commit_index, raft_commit_index(&replica->raft));
 }

@@ -12,8 +12,8 @@
 
 enum {
     /* The first pause is this part of an election timeout: clients hardly notice, and a learner
-     * that has nearly caught up gets the entries in flight. If that fails, as on a slow disk,
-     * the next pause is twice as long, up to an election timeout. */
+     * that has nearly caught up gets the entries in flight. If that fails, as on a slow disk, the
+     * next pause is twice as long, up to an election timeout. */
     PAUSE_PART = 8,
     /* Election timeouts between pauses. */
     PAUSE_EVERY = 5,
@@ -21,19 +21,16 @@ enum {
 
 /* --- Contacts --- */
 
-static const struct raft_server *server_of(const struct replica *replica,
-                                           uint64_t id)
+static const struct raft_server *server_of(const struct replica *replica, uint64_t id)
 {
-    const struct raft_configuration *configuration =
-        &replica->raft.configuration;
+    const struct raft_configuration *configuration = &replica->raft.configuration;
     for (unsigned i = 0; i < configuration->n; i++)
         if (configuration->servers[i].id == id)
             return &configuration->servers[i];
     return NULL;
 }
 
-static struct replica_contact *find_contact(const struct replica *replica,
-                                            uint64_t id)
+static struct replica_contact *find_contact(const struct replica *replica, uint64_t id)
 {
     for (unsigned i = 0; i < replica->contacts_count; i++)
         if (replica->contacts[i].id == id)
@@ -47,9 +44,8 @@ static struct replica_contact *new_contact(struct replica *replica)
     for (unsigned i = 0; i < replica->contacts_count; i++)
         if (server_of(replica, replica->contacts[i].id) == NULL)
             return &replica->contacts[i];
-    return replica->contacts_count == BOUND_PEERS
-               ? NULL
-               : &replica->contacts[replica->contacts_count++];
+    return replica->contacts_count == BOUND_PEERS ? NULL
+                                                  : &replica->contacts[replica->contacts_count++];
 }
 
 void replica_note_contact(struct replica *replica, uint64_t id, bool answers)
@@ -104,15 +100,14 @@ static struct buffer *encode(const struct raft_configuration *configuration)
     return payload;
 }
 
-static int submit(struct replica *replica,
-                  const struct membership_change *change, struct error *error)
+static int submit(struct replica *replica, const struct membership_change *change,
+                  struct error *error)
 {
     struct raft_configuration after;
     uint64_t index;
     int rc = membership_apply(&replica->raft.configuration, change, &after);
     if (rc != 0)
-        return error_set(error, ERR_CONFLICT, "the members cannot change: %s",
-                         raft_strerror(rc));
+        return error_set(error, ERR_CONFLICT, "the members cannot change: %s", raft_strerror(rc));
     struct buffer *payload = encode(&after);
     raft_configuration_close(&after);
     rc = replica_submit_entry(replica, ENTRY_CHANGE, payload, &index);
@@ -146,8 +141,7 @@ static struct membership leader_view(const struct replica *replica)
     };
 }
 
-static int check_leader(struct replica *replica, uint64_t now_ms,
-                        struct error *error)
+static int check_leader(struct replica *replica, uint64_t now_ms, struct error *error)
 {
     if (now_ms > replica->now_ms)
         replica->now_ms = now_ms;
@@ -158,27 +152,23 @@ static int check_leader(struct replica *replica, uint64_t now_ms,
 
 static int check_no_change(const struct replica *replica, struct error *error)
 {
-    return may_change(replica)
-               ? 0
-               : error_set(error, ERR_BUSY,
-                           "a membership change is in progress");
+    return may_change(replica) ? 0
+                               : error_set(error, ERR_BUSY, "a membership change is in progress");
 }
 
-static int carry_out(struct replica *replica,
-                     const struct membership_change *change,
+static int carry_out(struct replica *replica, const struct membership_change *change,
                      struct error *error)
 {
     if (change->kind == MEMBERSHIP_KEEP)
         return 0;
     if (!replica->changes_allowed)
         return error_set(error, ERR_VERSION,
-                         "members cannot change while one of them runs an "
-                         "older version");
+                         "members cannot change while one of them runs an older version");
     return submit(replica, change, error);
 }
 
-int replica_admit(struct replica *replica, uint64_t now_ms,
-                  const struct replica_newcomer *newcomer, struct error *error)
+int replica_admit(struct replica *replica, uint64_t now_ms, const struct replica_newcomer *newcomer,
+                  struct error *error)
 {
     struct membership_change change;
     int rc = check_leader(replica, now_ms, error);
@@ -195,11 +185,10 @@ int replica_admit(struct replica *replica, uint64_t now_ms,
     int quiet = check_no_change(replica, error);
     if (quiet != 0)
         return quiet;
-    /* A node that is told that it was removed gives up its data. So a leader that was paused
-     * must not answer from a stale log. */
+    /* A node that is told that it was removed gives up its data. So a leader that was paused must
+     * not answer from a stale log. */
     if (rc == ERR_NOT_FOUND && !replica_led_at(replica, newcomer->asked_ms))
-        return error_set(error, ERR_BUSY,
-                         "it is not known yet whether this node still leads");
+        return error_set(error, ERR_BUSY, "it is not known yet whether this node still leads");
     return rc == 0 ? carry_out(replica, &change, error) : rc;
 }
 
@@ -218,8 +207,7 @@ static bool was_member(const struct replica *replica, uint32_t node_id)
     return found;
 }
 
-int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id,
-                   struct error *error)
+int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id, struct error *error)
 {
     struct membership_change change;
     int rc = check_leader(replica, now_ms, error);
@@ -246,8 +234,7 @@ static void pause_for(struct replica *replica, uint64_t match_index)
     if (replica->tail.last_index - match_index > REPLICA_WINDOW_ENTRIES ||
         replica->now_ms < replica->no_pause_until_ms)
         return;
-    uint64_t pause_ms =
-        replica->pause_ms == 0 ? timeout / PAUSE_PART : replica->pause_ms * 2;
+    uint64_t pause_ms = replica->pause_ms == 0 ? timeout / PAUSE_PART : replica->pause_ms * 2;
     replica->pause_ms = pause_ms < timeout ? pause_ms : timeout;
     replica->pause_until_ms = replica->now_ms + replica->pause_ms;
     replica->no_pause_until_ms = replica->now_ms + timeout * PAUSE_EVERY;
@@ -257,16 +244,14 @@ void replica_promote(struct replica *replica, uint64_t id)
 {
     const struct raft_server *server = server_of(replica, id);
     const struct replica_contact *contact = find_contact(replica, id);
-    const struct membership_change change = {.kind = MEMBERSHIP_PROMOTE,
-                                             .id = id};
+    const struct membership_change change = {.kind = MEMBERSHIP_PROMOTE, .id = id};
     struct error error = {0};
     raft_index match = 0;
     if (!replica->changes_allowed || !may_change(replica) || server == NULL ||
         server->role == RAFT_VOTER || contact == NULL ||
         raft_match_index(&replica->raft, id, &match) != 0 || match == 0)
         return;
-    if (!guard_may_promote(match, replica->tail.last_index,
-                           contact->answered_ms, replica->now_ms,
+    if (!guard_may_promote(match, replica->tail.last_index, contact->answered_ms, replica->now_ms,
                            replica->options.election_timeout_ms)) {
         pause_for(replica, match);
         return;
@@ -278,13 +263,11 @@ void replica_promote(struct replica *replica, uint64_t id)
 
 /* --- For snapshots --- */
 
-bool replica_base_at(const struct replica *replica, uint64_t index,
-                     struct log_base *ret)
+bool replica_base_at(const struct replica *replica, uint64_t index, struct log_base *ret)
 {
     const struct replica_change *change = replica_change_at(replica, index);
     uint64_t term = tail_term(&replica->tail, index);
-    if (index == 0 || index > replica->commit_index || term == 0 ||
-        change == NULL)
+    if (index == 0 || index > replica->commit_index || term == 0 || change == NULL)
         return false;
     *ret = (struct log_base){
         .index = index,

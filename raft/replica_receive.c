@@ -5,20 +5,18 @@
 
 #include <stdlib.h>
 
-/* Returns a copy, because a CHANGE in the message may free the configuration while the core
- * uses the address. */
+/* Returns a copy, because a CHANGE in the message may free the configuration while the core uses
+ * the address. */
 static char *address_of(const struct replica *replica, uint64_t id)
 {
-    const struct raft_configuration *configuration =
-        &replica->raft.configuration;
+    const struct raft_configuration *configuration = &replica->raft.configuration;
     for (unsigned i = 0; i < configuration->n; i++)
         if (configuration->servers[i].id == id)
             return memory_text(configuration->servers[i].address);
     return memory_text("");
 }
 
-static void step_message(struct replica *replica, uint64_t now_ms,
-                         struct raft_message *message)
+static void step_message(struct replica *replica, uint64_t now_ms, struct raft_message *message)
 {
     struct raft_event event = {.type = RAFT_RECEIVE};
     event.receive.message = message;
@@ -38,10 +36,9 @@ static void answer_stale(struct replica *replica, uint64_t to)
         guard_stale_answer(raft_current_term(&replica->raft));
 }
 
-/* A leader sends a second CHANGE only when the first is committed; the core
- * must know that before it takes the second. */
-static void settle_before(struct replica *replica,
-                          const struct raft_append_entries *piece,
+/* A leader sends a second CHANGE only when the first is committed; the core must know that before
+ * it takes the second. */
+static void settle_before(struct replica *replica, const struct raft_append_entries *piece,
                           const struct raft_entry *change)
 {
     uint64_t pending = replica->raft.configuration_uncommitted_index;
@@ -55,10 +52,8 @@ static void settle_before(struct replica *replica,
 }
 
 /* Steps the entries of `piece`, at least one, together. */
-static void step_piece(struct replica *replica, uint64_t now_ms,
-                       const struct raft_message *message,
-                       const struct raft_append_entries *piece,
-                       struct entry *entries)
+static void step_piece(struct replica *replica, uint64_t now_ms, const struct raft_message *message,
+                       const struct raft_append_entries *piece, struct entry *entries)
 {
     struct raft_message part = *message;
     part.append_entries = *piece;
@@ -89,13 +84,11 @@ static void step_heartbeat(struct replica *replica, uint64_t now_ms,
 }
 
 static void receive_entries(struct replica *replica, uint64_t now_ms,
-                            const struct raft_message *message,
-                            struct entry *entries)
+                            const struct raft_message *message, struct entry *entries)
 {
     struct raft_append_entries all = message->append_entries;
     unsigned count = all.n_entries;
-    unsigned skip =
-        guard_trim(all.prev_log_index, count, replica->commit_index);
+    unsigned skip = guard_trim(all.prev_log_index, count, replica->commit_index);
     if (all.prev_log_index < replica->commit_index) {
         all.prev_log_index = replica->commit_index;
         all.prev_log_term = tail_term(&replica->tail, replica->commit_index);
@@ -118,11 +111,10 @@ static void receive_entries(struct replica *replica, uint64_t now_ms,
     free(raw);
 }
 
-/* Extends the lease. Ignores a time in the future, and caps the follower's promise at this
- * node's own. */
+/* Extends the lease. Ignores a time in the future, and caps the follower's promise at this node's
+ * own. */
 static void note_answer(struct replica *replica, uint64_t now_ms,
-                        const struct raft_message *message,
-                        const struct frame_stamp *stamp)
+                        const struct raft_message *message, const struct frame_stamp *stamp)
 {
     uint64_t own_ms = replica->options.election_timeout_ms;
     if (replica->leader_term != 0 && stamp->time_ms <= now_ms &&
@@ -131,38 +123,32 @@ static void note_answer(struct replica *replica, uint64_t now_ms,
                        stamp->promise_ms < own_ms ? stamp->promise_ms : own_ms);
 }
 
-static void receive_result(struct replica *replica, uint64_t now_ms,
-                           struct raft_message *message)
+static void receive_result(struct replica *replica, uint64_t now_ms, struct raft_message *message)
 {
     raft_index match = 0;
-    bool known =
-        raft_match_index(&replica->raft, message->server_id, &match) == 0;
-    if (known && !guard_takes_rejection(raft_current_term(&replica->raft),
-                                        match, &message->append_entries_result))
+    bool known = raft_match_index(&replica->raft, message->server_id, &match) == 0;
+    if (known && !guard_takes_rejection(raft_current_term(&replica->raft), match,
+                                        &message->append_entries_result))
         return;
     step_message(replica, now_ms, message);
 }
 
-static void receive_vote(struct replica *replica, uint64_t now_ms,
-                         struct raft_message *message)
+static void receive_vote(struct replica *replica, uint64_t now_ms, struct raft_message *message)
 {
     const struct raft *raft = &replica->raft;
     bool candidate = raft_state(&replica->raft) == RAFT_CANDIDATE;
-    if (guard_counts_vote(candidate,
-                          candidate && raft->candidate_state.in_pre_vote,
+    if (guard_counts_vote(candidate, candidate && raft->candidate_state.in_pre_vote,
                           &message->request_vote_result))
         step_message(replica, now_ms, message);
 }
 
 /* Only the newest request counts, because channels overtake each other. */
 static void note_request(struct replica *replica, uint64_t now_ms,
-                         const struct raft_message *message,
-                         const struct frame_stamp *stamp)
+                         const struct raft_message *message, const struct frame_stamp *stamp)
 {
     uint64_t term = message->append_entries.term;
     replica->promise_until_ms = now_ms + replica->options.election_timeout_ms;
-    if (term == replica->followed_term &&
-        message->server_id == replica->followed_id &&
+    if (term == replica->followed_term && message->server_id == replica->followed_id &&
         stamp->time_ms <= replica->followed_stamp.time_ms)
         return;
     replica->followed_term = term;
@@ -170,13 +156,12 @@ static void note_request(struct replica *replica, uint64_t now_ms,
     replica->followed_stamp = *stamp;
 }
 
-/* A follower of a live leader votes for nobody, unless that leader asked for the election. The
- * core forgets this at a restart. */
+/* A follower of a live leader votes for nobody, unless that leader asked for the election. The core
+ * forgets this at a restart. */
 static bool may_vote(const struct replica *replica, uint64_t now_ms,
                      const struct raft_message *message)
 {
-    return message->request_vote.disrupt_leader ||
-           now_ms >= replica->promise_until_ms;
+    return message->request_vote.disrupt_leader || now_ms >= replica->promise_until_ms;
 }
 
 static struct raft_server *own_server(struct raft *raft)
@@ -217,8 +202,7 @@ static void receive_timeout_now(struct replica *replica, uint64_t now_ms,
     step_message(replica, now_ms, message);
 }
 
-static void drop_entries(const struct raft_message *message,
-                         struct entry *entries)
+static void drop_entries(const struct raft_message *message, struct entry *entries)
 {
     if (message->type != RAFT_APPEND_ENTRIES)
         return;
@@ -227,8 +211,8 @@ static void drop_entries(const struct raft_message *message,
 }
 
 void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
-                     const struct raft_message *message,
-                     const struct frame_stamp *stamp, struct entry *entries)
+                     const struct raft_message *message, const struct frame_stamp *stamp,
+                     struct entry *entries)
 {
     uint64_t term = raft_current_term(&replica->raft);
     struct raft_message copy = *message;
@@ -244,8 +228,7 @@ void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
     if (guard_is_stale(term, message)) {
         if (message->type != RAFT_TIMEOUT_NOW)
             answer_stale(replica, from);
-    } else if (guard_fits_role(term, leads, replica->raft.snapshot.installing,
-                               message)) {
+    } else if (guard_fits_role(term, leads, replica->raft.snapshot.installing, message)) {
         switch (message->type) {
         case RAFT_APPEND_ENTRIES:
             note_request(replica, now_ms, &copy, stamp);

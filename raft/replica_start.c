@@ -9,11 +9,9 @@
 /* Loads the log's terms and configurations. */
 static void load_log(struct replica *replica, const struct replica_start *start)
 {
-    tail_init(&replica->tail, start->base.index, start->base.term,
-              replica->options.tail_bytes);
+    tail_init(&replica->tail, start->base.index, start->base.term, replica->options.tail_bytes);
     if (start->base.configuration != NULL)
-        replica_add_change(replica, start->base.configuration_index,
-                           start->base.configuration);
+        replica_add_change(replica, start->base.configuration_index, start->base.configuration);
     for (size_t i = 0; i < start->count; i++) {
         const struct entry *entry = &start->entries[i];
         assert(entry->index == start->base.index + 1 + i);
@@ -23,11 +21,10 @@ static void load_log(struct replica *replica, const struct replica_start *start)
     }
 }
 
-/* A sole voter starts in a new term and votes for itself. A snapshot may have a later term than
- * the vote file. */
-static int start_term(struct replica *replica,
-                      const struct replica_start *start, uint64_t *ret_term,
-                      uint64_t *ret_vote)
+/* A sole voter starts in a new term and votes for itself. A snapshot may have a later term than the
+ * vote file. */
+static int start_term(struct replica *replica, const struct replica_start *start,
+                      uint64_t *ret_term, uint64_t *ret_vote)
 {
     struct raft_configuration configuration;
     uint64_t last = replica->tail.last_index;
@@ -56,8 +53,7 @@ static int start_term(struct replica *replica,
 }
 
 /* The core sees the store as a snapshot, and the entries up to there as its trail. */
-static int start_core(struct replica *replica,
-                      const struct replica_start *start)
+static int start_core(struct replica *replica, const struct replica_start *start)
 {
     struct raft_event event = {.type = RAFT_START};
     struct raft_snapshot_metadata metadata = {0};
@@ -72,8 +68,7 @@ static int start_core(struct replica *replica,
     event.start.n_entries = (unsigned)start->count;
     uint64_t snapshot = replica->handed_index;
     if (snapshot > 0) {
-        const struct replica_change *change =
-            replica_change_at(replica, snapshot);
+        const struct replica_change *change = replica_change_at(replica, snapshot);
         if (change == NULL)
             return RAFT_CORRUPT;
         metadata.index = snapshot;
@@ -85,32 +80,27 @@ static int start_core(struct replica *replica,
         event.start.metadata = &metadata;
         replica->settled_index = change->index;
     }
-    struct raft_entry *entries =
-        replica_core_entries(start->entries, start->count);
+    struct raft_entry *entries = replica_core_entries(start->entries, start->count);
     event.start.entries = entries;
     rc = replica_step(replica, start->now_ms, &event);
     free(entries);
     return rc;
 }
 
-int replica_new(const struct replica_options *options,
-                const struct replica_start *start, struct replica **ret,
-                struct error *error)
+int replica_new(const struct replica_options *options, const struct replica_start *start,
+                struct replica **ret, struct error *error)
 {
     struct replica *replica = memory_new_zeroed(1, sizeof *replica);
     replica->options = *options;
     replica->now_ms = start->now_ms;
-    replica->handed_index = start->applied_index > start->base.index
-                                ? start->applied_index
-                                : start->base.index;
+    replica->handed_index =
+        start->applied_index > start->base.index ? start->applied_index : start->base.index;
     replica->commit_index = replica->handed_index;
     assert(replica->handed_index <= start->base.index + start->count);
-    int rc =
-        raft_init(&replica->raft, NULL, NULL, options->id, options->address);
+    int rc = raft_init(&replica->raft, NULL, NULL, options->id, options->address);
     if (rc != 0) {
         free(replica);
-        return error_set(error, ERR_NO_MEMORY, "start the Raft core: %s",
-                         raft_strerror(rc));
+        return error_set(error, ERR_NO_MEMORY, "start the Raft core: %s", raft_strerror(rc));
     }
     /* With a tracer the core formats a text for every event. */
     replica->raft.tracer = NULL;
@@ -119,26 +109,22 @@ int replica_new(const struct replica_options *options,
     raft_set_election_timeout(&replica->raft, options->election_timeout_ms);
     raft_set_heartbeat_timeout(&replica->raft, options->heartbeat_ms);
     raft_set_pre_vote(&replica->raft, true);
-    /* The core thinks that a member which is too far behind installs a snapshot. That member
-     * may return with one at any time, so the core must keep probing it. */
-    raft_set_install_snapshot_timeout(&replica->raft,
-                                      options->election_timeout_ms);
+    /* The core thinks that a member which is too far behind installs a snapshot. That member may
+     * return with one at any time, so the core must keep probing it. */
+    raft_set_install_snapshot_timeout(&replica->raft, options->election_timeout_ms);
     raft_set_max_inflight_entries(&replica->raft, REPLICA_WINDOW_ENTRIES);
-    /* B9: at the threshold the core refuses its own barrier. Space is checked
-     * before submitting. */
+    /* B9: at the threshold the core refuses its own barrier. Space is checked before submitting. */
     raft_set_capacity_threshold(&replica->raft, 0);
     load_log(replica, start);
     /* It may have followed a leader until just now. */
-    replica->promise_until_ms =
-        start->now_ms + (start->promise_ms > options->election_timeout_ms
-                             ? start->promise_ms
-                             : options->election_timeout_ms);
+    replica->promise_until_ms = start->now_ms + (start->promise_ms > options->election_timeout_ms
+                                                     ? start->promise_ms
+                                                     : options->election_timeout_ms);
     rc = start_core(replica, start);
     if (rc != 0) {
         replica_free(replica);
         return error_set(error, rc == RAFT_NOMEM ? ERR_NO_MEMORY : ERR_CORRUPT,
-                         "the Raft core refused the log: %s",
-                         raft_strerror(rc));
+                         "the Raft core refused the log: %s", raft_strerror(rc));
     }
     *ret = replica;
     return 0;

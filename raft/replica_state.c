@@ -15,22 +15,21 @@ uint64_t replica_leading(const struct replica *replica)
  * committed that the target lacked: the log it was chosen with can no longer win. */
 uint64_t replica_lease_until_ms(const struct replica *replica, uint64_t now_ms)
 {
-    const struct raft_configuration *configuration =
-        &replica->raft.configuration;
+    const struct raft_configuration *configuration = &replica->raft.configuration;
     if (replica_leading(replica) == 0 || replica->transferring ||
         replica->commit_index <= replica->transfer_index)
         return 0;
     if (guard_is_sole_voter(configuration, replica->raft.id))
         return UINT64_MAX;
-    return lease_until_ms(&replica->lease, configuration, replica->raft.id,
-                          now_ms, replica->options.election_timeout_ms);
+    return lease_until_ms(&replica->lease, configuration, replica->raft.id, now_ms,
+                          replica->options.election_timeout_ms);
 }
 
 bool replica_led_at(const struct replica *replica, uint64_t time_ms)
 {
     return replica->leader_term != 0 &&
-           lease_since_ms(&replica->lease, &replica->raft.configuration,
-                          replica->raft.id) > time_ms;
+           lease_since_ms(&replica->lease, &replica->raft.configuration, replica->raft.id) >
+               time_ms;
 }
 
 /* --- Leadership transfer --- */
@@ -57,8 +56,7 @@ int replica_transfer(struct replica *replica, uint64_t now_ms, uint64_t to)
 void replica_end_transfer(struct replica *replica)
 {
     uint64_t index;
-    if (!replica->transferring || replica->leader_term == 0 ||
-        raft_transferee(&replica->raft) != 0)
+    if (!replica->transferring || replica->leader_term == 0 || raft_transferee(&replica->raft) != 0)
         return;
     replica->transferring = false;
     replica_submit_barrier(replica, &index);
@@ -86,12 +84,10 @@ unsigned replica_members(const struct replica *replica)
     return replica->raft.configuration.n;
 }
 
-struct replica_member replica_member(const struct replica *replica,
-                                     unsigned number)
+struct replica_member replica_member(const struct replica *replica, unsigned number)
 {
     assert(number < replica->raft.configuration.n);
-    const struct raft_server *server =
-        &replica->raft.configuration.servers[number];
+    const struct raft_server *server = &replica->raft.configuration.servers[number];
     raft_index match = 0;
     if (server->id == replica->raft.id)
         match = replica->raft.last_stored;
@@ -106,9 +102,9 @@ struct replica_member replica_member(const struct replica *replica,
     };
 }
 
-/* This node counts, too: the others may commit what its own disk lacks, and after a crash it
- * needs that from them. Subtracts one, because the core sends only entries whose predecessor it
- * still has. */
+/* This node counts, too: the others may commit what its own disk lacks, and after a crash it needs
+ * that from them. Subtracts one, because the core sends only entries whose predecessor it still
+ * has. */
 uint64_t replica_keep_index(const struct replica *replica)
 {
     uint64_t least = UINT64_MAX;
@@ -149,8 +145,7 @@ struct replica_status replica_status(const struct replica *replica)
         .last_index = replica->tail.last_index,
         .persisted_index = replica->raft.last_stored,
         .handed_index = replica->handed_index,
-        .sole_voter =
-            guard_is_sole_voter(&replica->raft.configuration, raft->id),
+        .sole_voter = guard_is_sole_voter(&replica->raft.configuration, raft->id),
         .transferring = replica->transferring,
         .pausing = replica->pause_until_ms != 0,
     };

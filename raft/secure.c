@@ -17,21 +17,19 @@
 
 enum {
     NAMES = 100, /* Space for a certificate's names in an error. */
-    /* Records under one key. AES-GCM is safe for some 2^24 (RFC 8446, section
-     * 5.5), and a connection may live for years. */
+    /* Records under one key. AES-GCM is safe for some 2^24 (RFC 8446, section 5.5), and a
+     * connection may live for years. */
     RECORDS_PER_KEY = 256 * 1024,
 };
 
 struct secure {
     SSL *ssl;
-    char host
-        [ENDPOINT_HOST];    /* The dialed host; empty on the listener's side. */
-    struct tls_bytes bytes; /* Its input is what secure_feed() has lent. */
+    char host[ENDPOINT_HOST]; /* The dialed host; empty on the listener's side. */
+    struct tls_bytes bytes;   /* Its input is what secure_feed() has lent. */
     uint8_t early[SECURE_EARLY];
     size_t early_length;
-    unsigned records; /* Written with the current key. */
-    struct error
-        certificate; /* Why the other side's certificate was refused. */
+    unsigned records;         /* Written with the current key. */
+    struct error certificate; /* Why the other side's certificate was refused. */
 };
 
 /* --- Certificates ------------------------------------------------------- */
@@ -39,8 +37,7 @@ struct secure {
 static void add_name(char *names, const char *name, size_t length)
 {
     size_t there = strlen(names);
-    snprintf(names + there, NAMES - there, "%s%.*s", there > 0 ? ", " : "",
-             (int)length, name);
+    snprintf(names + there, NAMES - there, "%s%.*s", there > 0 ? ", " : "", (int)length, name);
 }
 
 static void add_general_name(char *names, const GENERAL_NAME *name)
@@ -51,31 +48,27 @@ static void add_general_name(char *names, const GENERAL_NAME *name)
                  (size_t)ASN1_STRING_length(name->d.dNSName));
     if (name->type != GEN_IPADD)
         return;
-    int family =
-        ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
-    if (inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), text,
-                  sizeof text) != NULL)
+    int family = ASN1_STRING_length(name->d.iPAddress) == 4 ? AF_INET : AF_INET6;
+    if (inet_ntop(family, ASN1_STRING_get0_data(name->d.iPAddress), text, sizeof text) != NULL)
         add_name(names, text, strlen(text));
 }
 
 /* Lists the certificate's names for an error text. */
 static void list_names(X509 *certificate, char names[NAMES])
 {
-    GENERAL_NAMES *alternatives =
-        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    GENERAL_NAMES *alternatives = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     names[0] = '\0';
     for (int i = 0; i < sk_GENERAL_NAME_num(alternatives); i++)
         add_general_name(names, sk_GENERAL_NAME_value(alternatives, i));
     GENERAL_NAMES_free(alternatives);
     if (names[0] == '\0')
-        X509_NAME_get_text_by_NID(X509_get_subject_name(certificate),
-                                  NID_commonName, names, NAMES);
+        X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, names, NAMES);
     if (names[0] == '\0')
         snprintf(names, NAMES, "nobody");
 }
 
-/* Matches "*.nodes" against "one.nodes". OpenSSL refuses a wildcard for a whole top-level
- * domain, but here an authority signs for only one cluster, and Kubernetes has such names. */
+/* Matches "*.nodes" against "one.nodes". OpenSSL refuses a wildcard for a whole top-level domain,
+ * but here an authority signs for only one cluster, and Kubernetes has such names. */
 static bool is_below(const GENERAL_NAME *name, const char *host, size_t length)
 {
     const char *dot = memchr(host, '.', length);
@@ -83,15 +76,13 @@ static bool is_below(const GENERAL_NAME *name, const char *host, size_t length)
         return false;
     const char *pattern = (const char *)ASN1_STRING_get0_data(name->d.dNSName);
     size_t tail = length - (size_t)(dot - host);
-    return ASN1_STRING_length(name->d.dNSName) == (int)tail + 1 &&
-           pattern[0] == '*' && strncasecmp(pattern + 1, dot, tail) == 0;
+    return ASN1_STRING_length(name->d.dNSName) == (int)tail + 1 && pattern[0] == '*' &&
+           strncasecmp(pattern + 1, dot, tail) == 0;
 }
 
-static bool has_short_wildcard(X509 *certificate, const char *host,
-                               size_t length)
+static bool has_short_wildcard(X509 *certificate, const char *host, size_t length)
 {
-    GENERAL_NAMES *names =
-        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     bool found = false;
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && !found; i++)
         found = is_below(sk_GENERAL_NAME_value(names, i), host, length);
@@ -106,54 +97,47 @@ static bool is_for_name(X509 *certificate, const char *host)
     if (length > 1 && host[length - 1] == '.')
         length--;
     /* OpenSSL would take a leading dot for any subdomain. */
-    return host[0] != '.' &&
-           (X509_check_host(certificate, host, length, 0, NULL) == 1 ||
-            has_short_wildcard(certificate, host, length));
+    return host[0] != '.' && (X509_check_host(certificate, host, length, 0, NULL) == 1 ||
+                              has_short_wildcard(certificate, host, length));
 }
 
 static int check_host(X509 *certificate, const char *host, struct error *error)
 {
     char names[NAMES];
     struct ip_address address;
-    bool fits = ip_address_parse(host, &address)
-                    ? X509_check_ip_asc(certificate, host, 0) == 1
-                    : is_for_name(certificate, host);
+    bool fits = ip_address_parse(host, &address) ? X509_check_ip_asc(certificate, host, 0) == 1
+                                                 : is_for_name(certificate, host);
     if (fits)
         return 0;
     list_names(certificate, names);
-    return error_set(error, ERR_CONFLICT,
-                     "its certificate is for %s, not for %s", names, host);
+    return error_set(error, ERR_CONFLICT, "its certificate is for %s, not for %s", names, host);
 }
 
 static int refuse_chain(X509_STORE_CTX *chain, struct error *error)
 {
     char names[NAMES];
     list_names(X509_STORE_CTX_get0_cert(chain), names);
-    return error_set(
-        error, ERR_CONFLICT, "its certificate (for %s) is not accepted: %s",
-        names, X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain)));
+    return error_set(error, ERR_CONFLICT, "its certificate (for %s) is not accepted: %s", names,
+                     X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain)));
 }
 
 /* OpenSSL calls this for each certificate of the chain, the peer's own last. */
 static int on_certificate(int sound, X509_STORE_CTX *chain)
 {
-    const SSL *ssl =
-        X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
+    const SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct secure *secure = SSL_get_app_data(ssl);
     if (sound != 1) {
         refuse_chain(chain, &secure->certificate);
         return 0;
     }
     if (X509_STORE_CTX_get_error_depth(chain) > 0 || secure->host[0] == '\0' ||
-        check_host(X509_STORE_CTX_get0_cert(chain), secure->host,
-                   &secure->certificate) == 0)
+        check_host(X509_STORE_CTX_get0_cert(chain), secure->host, &secure->certificate) == 0)
         return 1;
     X509_STORE_CTX_set_error(chain, X509_V_ERR_HOSTNAME_MISMATCH);
     return 0;
 }
 
-int secure_check_host(const struct secure *secure, const char *host,
-                      struct error *error)
+int secure_check_host(const struct secure *secure, const char *host, struct error *error)
 {
     X509 *certificate = SSL_get1_peer_certificate(secure->ssl);
     if (certificate == NULL)
@@ -165,8 +149,7 @@ int secure_check_host(const struct secure *secure, const char *host,
 
 /* --- Credentials -------------------------------------------------------- */
 
-int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret,
-                struct error *error)
+int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret, struct error *error)
 {
     ERR_clear_error();
     SSL_CTX *tls = SSL_CTX_new(TLS_method());
@@ -180,15 +163,12 @@ int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret,
     /* Without resumption, each connection checks the certificates. */
     SSL_CTX_set_num_tickets(tls, 0);
     SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-                       on_certificate);
+    SSL_CTX_set_verify(tls, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_certificate);
     /* An authority in the file need not be a root, which might sign for others, too. */
-    X509_STORE_set_flags(SSL_CTX_get_cert_store(tls),
-                         X509_V_FLAG_PARTIAL_CHAIN);
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(tls), X509_V_FLAG_PARTIAL_CHAIN);
     int rc = certificate_use(tls, files->certificate, files->key, error);
     if (rc == 0 && SSL_CTX_load_verify_file(tls, files->authorities) != 1)
-        rc = certificate_error(error, "read the authorities in",
-                               files->authorities);
+        rc = certificate_error(error, "read the authorities in", files->authorities);
     if (rc == 0)
         *ret = tls;
     else
@@ -213,9 +193,8 @@ static int try_as(SSL_CTX *tls, const char *purpose, struct error *error)
     STACK_OF(X509) *between = NULL;
     SSL_CTX_get0_chain_certs(tls, &between);
     X509_STORE_CTX *chain = X509_STORE_CTX_new();
-    if (chain == NULL ||
-        X509_STORE_CTX_init(chain, SSL_CTX_get_cert_store(tls),
-                            SSL_CTX_get0_certificate(tls), between) != 1)
+    if (chain == NULL || X509_STORE_CTX_init(chain, SSL_CTX_get_cert_store(tls),
+                                             SSL_CTX_get0_certificate(tls), between) != 1)
         abort(); /* Out of memory. */
     X509_STORE_CTX_set_default(chain, purpose);
     int rc = X509_verify_cert(chain) == 1 ? 0 : refuse_chain(chain, error);
@@ -223,8 +202,7 @@ static int try_as(SSL_CTX *tls, const char *purpose, struct error *error)
     return rc;
 }
 
-int secure_try(struct ssl_ctx_st *credentials, const char *host,
-               struct error *error)
+int secure_try(struct ssl_ctx_st *credentials, const char *host, struct error *error)
 {
     int rc = try_as(credentials, "ssl_server", error);
     if (rc == 0)
@@ -271,8 +249,7 @@ void secure_feed(struct secure *secure, struct slice bytes)
 
 struct slice secure_output(struct secure *secure)
 {
-    struct slice output =
-        slice_of(secure->bytes.output, secure->bytes.output_length);
+    struct slice output = slice_of(secure->bytes.output, secure->bytes.output_length);
     secure->bytes.output_length = 0;
     return output;
 }
@@ -301,9 +278,7 @@ static int explain(struct secure *secure, int kind, struct error *error)
     }
     if (refuses_certificate(reason))
         return error_set(error, ERR_CONFLICT,
-                         "it does not accept this node's certificate (%s): its "
-                         "log says why",
-                         text);
+                         "it does not accept this node's certificate (%s): its log says why", text);
     if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
         return error_set(error, ERR_CONFLICT, "it shows no certificate");
     return error_set(error, ERR_INVALID, "TLS: %s",
@@ -325,8 +300,7 @@ int secure_write(struct secure *secure, struct slice plain, struct error *error)
     }
     ERR_clear_error();
     while (plain.length > 0) {
-        size_t length =
-            plain.length < SECURE_RECORD ? plain.length : SECURE_RECORD;
+        size_t length = plain.length < SECURE_RECORD ? plain.length : SECURE_RECORD;
         if (++secure->records == RECORDS_PER_KEY) {
             secure->records = 0;
             SSL_key_update(secure->ssl, SSL_KEY_UPDATE_NOT_REQUESTED);
@@ -348,14 +322,13 @@ static int write_early(struct secure *secure, struct error *error)
     return secure_write(secure, early, error);
 }
 
-int secure_read(struct secure *secure, void *room, size_t size,
-                size_t *ret_length, struct error *error)
+int secure_read(struct secure *secure, void *room, size_t size, size_t *ret_length,
+                struct error *error)
 {
     ERR_clear_error();
     *ret_length = 0;
     if (SSL_read_ex(secure->ssl, room, size, ret_length) == 1)
         return 0;
     int kind = SSL_get_error(secure->ssl, 0);
-    return kind == SSL_ERROR_WANT_READ ? write_early(secure, error)
-                                       : explain(secure, kind, error);
+    return kind == SSL_ERROR_WANT_READ ? write_early(secure, error) : explain(secure, kind, error);
 }

@@ -3,10 +3,10 @@
  *     socket --secure_feed()--> | TLS 1.3 | --secure_read()--> plain bytes
  *     socket <-secure_output()- |         | <-secure_write()-- plain bytes
  *
- * Both ends show a certificate that the cluster's authorities have signed. The dialer also
- * requires the dialed name or address to be in the listener's certificate. The listener learns
- * from the handshake inside (handshake.h) which member has dialed, and then calls
- * secure_check_host(). Thread: one at a time; any for the credentials. */
+ * Both ends show a certificate that the cluster's authorities have signed. The dialer also requires
+ * the dialed name or address to be in the listener's certificate. The listener learns from the
+ * handshake inside (handshake.h) which member has dialed, and then calls secure_check_host().
+ * Thread: one at a time; any for the credentials. */
 #ifndef POSTOFFICE_RAFT_SECURE_H
 #define POSTOFFICE_RAFT_SECURE_H
 
@@ -35,52 +35,47 @@ enum secure_mode {
 /* ---- Credentials ---- */
 
 struct secure_files {
-    const char
-        *certificate; /* With its intermediates. All three are PEM files. */
+    const char *certificate; /* With its intermediates. All three are PEM files. */
     const char *key;
     const char *authorities; /* They sign the members' certificates. */
 };
 
 /* Blocks on the disk. Errors: ERR_INVALID, with the file and what is wrong. */
-int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret,
-                struct error *error);
+int secure_load(const struct secure_files *files, struct ssl_ctx_st **ret, struct error *error);
 struct ssl_ctx_st *secure_share(struct ssl_ctx_st *credentials);
 void secure_unload(struct ssl_ctx_st *credentials);
 /* Checks this node's certificate as a member would that dials it at `host` (NULL: any). Errors:
  * ERR_CONFLICT, with the reason why it would be refused. */
-int secure_try(struct ssl_ctx_st *credentials, const char *host,
-               struct error *error);
+int secure_try(struct ssl_ctx_st *credentials, const char *host, struct error *error);
 
 /* ---- One end of a connection ---- */
 
 struct secure;
 
-/* Creates a client for `host`, with its first message in the output, or a server if `host` is
- * NULL. Takes a reference to the credentials. */
+/* Creates a client for `host`, with its first message in the output, or a server if `host` is NULL.
+ * Takes a reference to the credentials. */
 struct secure *secure_new(struct ssl_ctx_st *credentials, const char *host);
 void secure_free(struct secure *secure); /* NULL is fine. */
 
-/* Lends bytes from the socket until secure_read() finds nothing more. The next call drops what
- * is unread. */
+/* Lends bytes from the socket until secure_read() finds nothing more. The next call drops what is
+ * unread. */
 void secure_feed(struct secure *secure, struct slice bytes);
 /* Decrypts into `room`; *ret_length is 0 if there is no plaintext yet. Send secure_output()
  * afterwards, also after an error. Errors: ERR_CONFLICT (either side refused a certificate),
  * ERR_INVALID (not TLS, or damaged), ERR_END (the other side has closed). */
-int secure_read(struct secure *secure, void *room, size_t size,
-                size_t *ret_length, struct error *error);
+int secure_read(struct secure *secure, void *room, size_t size, size_t *ret_length,
+                struct error *error);
 /* Returns whether secure_read() would find nothing. That saves a call, which costs as much as a
  * small frame. */
 bool secure_is_drained(const struct secure *secure);
 /* Encrypts bytes. Up to SECURE_EARLY of them can wait for the TLS handshake. Errors: ERR_IO. */
-int secure_write(struct secure *secure, struct slice plain,
-                 struct error *error);
+int secure_write(struct secure *secure, struct slice plain, struct error *error);
 /* Returns the bytes to send now, once. They are valid until the next secure_read() or
  * secure_write(). */
 struct slice secure_output(struct secure *secure);
 
 /* Checks that the other side's certificate is for this host. Errors: ERR_CONFLICT, which names
  * both. */
-int secure_check_host(const struct secure *secure, const char *host,
-                      struct error *error);
+int secure_check_host(const struct secure *secure, const char *host, struct error *error);
 
 #endif

@@ -35,8 +35,7 @@ _Static_assert(RECORD_HEADER % RECORD_ALIGNMENT == 0, "payloads are aligned");
 static const uint8_t magic[8] = {'P', 'O', 'S', 'T', 'L', 'O', 'G', '\n'};
 static const uint8_t sign[4] = {'P', 'O', 'S', 'R'};
 
-void segment_header_encode(struct segment_header *header,
-                           uint8_t block[SEGMENT_BLOCK])
+void segment_header_encode(struct segment_header *header, uint8_t block[SEGMENT_BLOCK])
 {
     memset(block, 0, SEGMENT_BLOCK);
     memcpy(block + BLOCK_MAGIC, magic, sizeof magic);
@@ -49,8 +48,8 @@ void segment_header_encode(struct segment_header *header,
     put_u64(block + BLOCK_CHECKSUM, header->chain);
 }
 
-int segment_header_decode(const uint8_t block[SEGMENT_BLOCK],
-                          struct segment_header *ret, struct error *error)
+int segment_header_decode(const uint8_t block[SEGMENT_BLOCK], struct segment_header *ret,
+                          struct error *error)
 {
     uint64_t checksum = get_u64(block + BLOCK_CHECKSUM);
     if (memcmp(block + BLOCK_MAGIC, magic, sizeof magic) != 0 ||
@@ -58,8 +57,7 @@ int segment_header_decode(const uint8_t block[SEGMENT_BLOCK],
         return error_set(error, ERR_CORRUPT, "the header block is damaged");
     uint32_t version = get_u32(block + BLOCK_VERSION);
     if (version != SEGMENT_VERSION)
-        return error_set(error, ERR_VERSION,
-                         "format %u, but this program knows format %u only",
+        return error_set(error, ERR_VERSION, "format %u, but this program knows format %u only",
                          version, (unsigned)SEGMENT_VERSION);
     *ret = (struct segment_header){
         .number = get_u64(block + BLOCK_NUMBER),
@@ -93,8 +91,7 @@ struct segment_cursor segment_begin(const struct segment_header *header)
 bool segment_fits(const struct segment_cursor *cursor, size_t payload_length)
 {
     uint64_t room = cursor->bytes - cursor->offset;
-    return room >= SEGMENT_MARK_ROOM &&
-           record_size(payload_length) <= room - SEGMENT_MARK_ROOM;
+    return room >= SEGMENT_MARK_ROOM && record_size(payload_length) <= room - SEGMENT_MARK_ROOM;
 }
 
 /* A new batch begins after a record that ends one. */
@@ -103,8 +100,8 @@ static uint32_t batch_of_next(const struct segment_cursor *cursor)
     return cursor->batch_ended ? cursor->batch + 1 : cursor->batch;
 }
 
-static void cursor_pass(struct segment_cursor *cursor,
-                        const struct record *record, uint64_t checksum)
+static void cursor_pass(struct segment_cursor *cursor, const struct record *record,
+                        uint64_t checksum)
 {
     cursor->chain = checksum;
     cursor->offset += record_size(record->length);
@@ -114,8 +111,7 @@ static void cursor_pass(struct segment_cursor *cursor,
 
 static uint64_t header_checksum(uint64_t seed, const uint8_t *header)
 {
-    return XXH3_64bits_withSeed(header + HEADER_CHAIN,
-                                RECORD_HEADER - HEADER_CHAIN, seed);
+    return XXH3_64bits_withSeed(header + HEADER_CHAIN, RECORD_HEADER - HEADER_CHAIN, seed);
 }
 
 void record_encode(struct segment_cursor *cursor, struct record *record,
@@ -137,9 +133,8 @@ void record_encode(struct segment_cursor *cursor, struct record *record,
     cursor_pass(cursor, record, checksum);
 }
 
-bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER],
-                   struct record *ret, uint64_t *ret_chain,
-                   uint64_t *ret_checksum)
+bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER], struct record *ret,
+                   uint64_t *ret_chain, uint64_t *ret_checksum)
 {
     if (memcmp(header + HEADER_SIGN, sign, sizeof sign) != 0)
         return false;
@@ -160,26 +155,24 @@ bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER],
 }
 
 /* Decodes the record at the cursor, if its header is valid and continues the chain. */
-static bool peek_record(const struct segment_cursor *cursor, struct slice bytes,
-                        struct record *ret, struct slice *ret_payload,
-                        uint64_t *ret_checksum)
+static bool peek_record(const struct segment_cursor *cursor, struct slice bytes, struct record *ret,
+                        struct slice *ret_payload, uint64_t *ret_checksum)
 {
     uint64_t chain;
     uint64_t room = cursor->bytes - cursor->offset;
     if (room < RECORD_HEADER)
         return false;
     const uint8_t *header = bytes.data + cursor->offset;
-    if (!record_decode(cursor->seed, header, ret, &chain, ret_checksum) ||
-        chain != cursor->chain || ret->batch != batch_of_next(cursor) ||
-        record_size(ret->length) > room)
+    if (!record_decode(cursor->seed, header, ret, &chain, ret_checksum) || chain != cursor->chain ||
+        ret->batch != batch_of_next(cursor) || record_size(ret->length) > room)
         return false;
     *ret_payload = slice_of(header + RECORD_HEADER, ret->length);
     return true;
 }
 
 /* Does the same, checks the payload, and advances the cursor. */
-static bool take_record(struct segment_cursor *cursor, struct slice bytes,
-                        struct record *ret, struct slice *ret_payload)
+static bool take_record(struct segment_cursor *cursor, struct slice bytes, struct record *ret,
+                        struct slice *ret_payload)
 {
     struct record record;
     struct slice payload;
@@ -193,8 +186,7 @@ static bool take_record(struct segment_cursor *cursor, struct slice bytes,
     return true;
 }
 
-bool segment_skip(struct segment_cursor *cursor, struct slice bytes,
-                  struct record *ret)
+bool segment_skip(struct segment_cursor *cursor, struct slice bytes, struct record *ret)
 {
     struct slice payload;
     uint64_t checksum;
@@ -205,8 +197,7 @@ bool segment_skip(struct segment_cursor *cursor, struct slice bytes,
 }
 
 /* Tries every other value of every byte. */
-static bool repair_bytes(uint8_t *bytes, size_t length, uint64_t checksum,
-                         uint64_t seed)
+static bool repair_bytes(uint8_t *bytes, size_t length, uint64_t checksum, uint64_t seed)
 {
     for (size_t i = 0; i < length; i++) {
         uint8_t found = bytes[i];
@@ -229,8 +220,7 @@ static bool repair_header(uint64_t seed, uint8_t *header)
     while (differs != 0 && (differs & 0xff) == 0)
         differs >>= 8;
     if (differs > 0xff)
-        return repair_bytes(header + HEADER_CHAIN, RECORD_HEADER - HEADER_CHAIN,
-                            stored, seed);
+        return repair_bytes(header + HEADER_CHAIN, RECORD_HEADER - HEADER_CHAIN, stored, seed);
     put_u64(header + HEADER_CHECKSUM, checksum);
     return differs != 0;
 }
@@ -243,31 +233,26 @@ bool segment_repair(const struct segment_cursor *cursor, uint8_t *bytes)
     if (cursor->bytes - cursor->offset < RECORD_HEADER)
         return false;
     uint8_t *header = bytes + cursor->offset;
-    if (!peek_record(cursor, slice_of(bytes, cursor->bytes), &record, &payload,
-                     &checksum))
+    if (!peek_record(cursor, slice_of(bytes, cursor->bytes), &record, &payload, &checksum))
         return repair_header(cursor->seed, header);
     return record.length <= SEGMENT_REPAIR_BYTES &&
-           repair_bytes(header + RECORD_HEADER, record.length,
-                        record.payload_checksum, 0);
+           repair_bytes(header + RECORD_HEADER, record.length, record.payload_checksum, 0);
 }
 
-enum segment_verdict segment_next(struct segment_cursor *cursor,
-                                  struct slice bytes, struct record *ret,
-                                  struct slice *ret_payload)
+enum segment_verdict segment_next(struct segment_cursor *cursor, struct slice bytes,
+                                  struct record *ret, struct slice *ret_payload)
 {
     assert(bytes.length == cursor->bytes);
     if (take_record(cursor, bytes, ret, ret_payload))
         return SEGMENT_RECORD;
     enum segment_verdict verdict = SEGMENT_END;
     uint32_t unfinished = batch_of_next(cursor);
-    for (uint64_t offset = cursor->offset;
-         offset + RECORD_HEADER <= cursor->written;
+    for (uint64_t offset = cursor->offset; offset + RECORD_HEADER <= cursor->written;
          offset += RECORD_ALIGNMENT) {
         struct record record;
         uint64_t chain;
         uint64_t checksum;
-        if (!record_decode(cursor->seed, bytes.data + offset, &record, &chain,
-                           &checksum))
+        if (!record_decode(cursor->seed, bytes.data + offset, &record, &chain, &checksum))
             continue;
         if (record.batch > unfinished)
             return SEGMENT_DAMAGED;
@@ -284,8 +269,7 @@ void base_encode(const struct log_base *base, struct encoder *encoder)
         encoder_bytes(encoder, buffer_slice(base->configuration));
 }
 
-int base_decode(const struct record *record, struct slice payload,
-                struct log_base *ret)
+int base_decode(const struct record *record, struct slice payload, struct log_base *ret)
 {
     struct decoder decoder = decoder_of(payload);
     struct log_base base = {.index = record->index, .term = record->term};

@@ -1,5 +1,4 @@
-/* segment.h - the bytes of one log segment: formats, checks, and the walk over
- * its records. No I/O.
+/* segment.h - the bytes of one log segment: formats, checks, and the walk over its records. No I/O.
  *
  *     0        header block: number, random seed, log id, checksum
  *     4096     record BASE    what the log was before this segment
@@ -22,12 +21,12 @@
  *    50 zero u16
  *    52 sign u32       "POSR"
  *
- * The seed and the chain keep a stale record of a recycled segment from following a new one;
- * each header can also be checked alone. A batch is written only after the previous one is
- * synced. So if a bad record is followed by a header of a later batch, or by any record in a
- * later segment, it was durable once: it is damaged, and the node must not vote. Without such
- * proof it belongs to a torn write that was never acknowledged, and is truncated. A MARK,
- * written after a pause, is that proof for the last batch.
+ * The seed and the chain keep a stale record of a recycled segment from following a new one; each
+ * header can also be checked alone. A batch is written only after the previous one is synced. So if
+ * a bad record is followed by a header of a later batch, or by any record in a later segment, it
+ * was durable once: it is damaged, and the node must not vote. Without such proof it belongs to a
+ * torn write that was never acknowledged, and is truncated. A MARK, written after a pause, is that
+ * proof for the last batch.
  *
  * A record whose index is at or below the last one replaces all entries from that index on, so
  * truncation needs no operation of its own. Thread: any. */
@@ -39,16 +38,14 @@
 #include "raft/entry.h"
 
 enum {
-    SEGMENT_BLOCK =
-        4096, /* The header's size, and the alignment for O_DIRECT. */
+    SEGMENT_BLOCK = 4096, /* The header's size, and the alignment for O_DIRECT. */
     SEGMENT_VERSION = 1,
     RECORD_HEADER = 56,
     RECORD_ALIGNMENT = 8,
     /* Left free after every entry, so that a MARK always fits. */
     SEGMENT_MARK_ROOM = RECORD_HEADER,
     SEGMENT_BYTES_MIN = 4 * SEGMENT_BLOCK,
-    /* The longest payload that is repaired. Configurations are shorter, and the search is
-     * quick. */
+    /* The longest payload that is repaired. Configurations are shorter, and the search is quick. */
     SEGMENT_REPAIR_BYTES = 1024,
 };
 
@@ -69,11 +66,10 @@ struct segment_header {
 };
 
 /* Writes the block and sets header->chain. */
-void segment_header_encode(struct segment_header *header,
-                           uint8_t block[SEGMENT_BLOCK]);
+void segment_header_encode(struct segment_header *header, uint8_t block[SEGMENT_BLOCK]);
 /* Errors: ERR_CORRUPT, ERR_VERSION. Their text does not name the file. */
-int segment_header_decode(const uint8_t block[SEGMENT_BLOCK],
-                          struct segment_header *ret, struct error *error);
+int segment_header_decode(const uint8_t block[SEGMENT_BLOCK], struct segment_header *ret,
+                          struct error *error);
 
 struct record {
     uint64_t index;
@@ -111,9 +107,8 @@ void record_encode(struct segment_cursor *cursor, struct record *record,
                    uint8_t header[RECORD_HEADER]);
 
 /* Checks a header by its own checksum alone. */
-bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER],
-                   struct record *ret, uint64_t *ret_chain,
-                   uint64_t *ret_checksum);
+bool record_decode(uint64_t seed, const uint8_t header[RECORD_HEADER], struct record *ret,
+                   uint64_t *ret_chain, uint64_t *ret_checksum);
 
 enum segment_verdict {
     SEGMENT_RECORD,  /* *ret is the next record; the cursor has passed it. */
@@ -122,25 +117,22 @@ enum segment_verdict {
     SEGMENT_DAMAGED, /* A record that was durable is bad. */
 };
 
-/* `bytes` is the whole segment. The payload is borrowed from it. After
- * anything but SEGMENT_RECORD the cursor stays where it is. */
-enum segment_verdict segment_next(struct segment_cursor *cursor,
-                                  struct slice bytes, struct record *ret,
-                                  struct slice *ret_payload);
+/* `bytes` is the whole segment. The payload is borrowed from it. After anything but SEGMENT_RECORD
+ * the cursor stays where it is. */
+enum segment_verdict segment_next(struct segment_cursor *cursor, struct slice bytes,
+                                  struct record *ret, struct slice *ret_payload);
 
-/* After SEGMENT_DAMAGED, repairs a single wrong byte of the record at the cursor. `bytes` is
- * the whole segment; the checksums show which byte it is. Returns false if more is wrong, or
- * the payload exceeds SEGMENT_REPAIR_BYTES. */
+/* After SEGMENT_DAMAGED, repairs a single wrong byte of the record at the cursor. `bytes` is the
+ * whole segment; the checksums show which byte it is. Returns false if more is wrong, or the
+ * payload exceeds SEGMENT_REPAIR_BYTES. */
 bool segment_repair(const struct segment_cursor *cursor, uint8_t *bytes);
 /* After SEGMENT_DAMAGED, moves the cursor past a record of which only the payload is damaged.
  * Returns false if its header is damaged. */
-bool segment_skip(struct segment_cursor *cursor, struct slice bytes,
-                  struct record *ret);
+bool segment_skip(struct segment_cursor *cursor, struct slice bytes, struct record *ret);
 
 /* Encodes a BASE's payload: the configuration's index and its bytes, if any. */
 void base_encode(const struct log_base *base, struct encoder *encoder);
 /* The configuration is a new buffer. Errors: ERR_CORRUPT, ERR_NO_MEMORY. */
-int base_decode(const struct record *record, struct slice payload,
-                struct log_base *ret);
+int base_decode(const struct record *record, struct slice payload, struct log_base *ret);
 
 #endif

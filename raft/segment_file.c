@@ -16,8 +16,8 @@
 static const char name_unfinished[] = "segment.new";
 
 enum {
-    /* A sync of the log waits for the write in progress. Beside writes of 1 MiB it takes 50
-     * times as long as alone, beside small ones five times. */
+    /* A sync of the log waits for the write in progress. Beside writes of 1 MiB it takes 50 times
+     * as long as alone, beside small ones five times. */
     ZERO_BYTES = 1024 * 1024,
     ZERO_BYTES_ASIDE = 64 * 1024,
     PART_BYTES = 256 * 1024,
@@ -33,8 +33,7 @@ static void spare_name(uint64_t number, char name[SEGMENT_NAME_SIZE])
     snprintf(name, SEGMENT_NAME_SIZE, "spare-%010" PRIu64, number);
 }
 
-enum segment_name_kind segment_name_parse(const char *name,
-                                          uint64_t *ret_number)
+enum segment_name_kind segment_name_parse(const char *name, uint64_t *ret_number)
 {
     char again[SEGMENT_NAME_SIZE];
     if (strcmp(name, name_unfinished) == 0)
@@ -51,8 +50,7 @@ enum segment_name_kind segment_name_parse(const char *name,
 }
 
 /* O_DIRECT is refused by some file systems (tmpfs before Linux 6.6). */
-static int open_direct(int directory, const char *name, int flags,
-                       bool *ret_direct)
+static int open_direct(int directory, const char *name, int flags, bool *ret_direct)
 {
     int file = openat(directory, name, flags | O_DIRECT | O_CLOEXEC, 0640);
     *ret_direct = file >= 0;
@@ -61,10 +59,9 @@ static int open_direct(int directory, const char *name, int flags,
     return file;
 }
 
-/* Allocates and writes all blocks: a later write then changes no metadata,
- * which would cost a journal commit per sync. */
-static int fill(int file, uint64_t bytes, const atomic_uint_fast64_t *used,
-                struct error *error)
+/* Allocates and writes all blocks: a later write then changes no metadata, which would cost a
+ * journal commit per sync. */
+static int fill(int file, uint64_t bytes, const atomic_uint_fast64_t *used, struct error *error)
 {
     if (fallocate(file, 0, 0, (off_t)bytes) != 0 && errno != EOPNOTSUPP)
         return error_system(error, errno, "allocate a log segment");
@@ -85,8 +82,8 @@ static int fill(int file, uint64_t bytes, const atomic_uint_fast64_t *used,
     return rc;
 }
 
-static int write_header(int file, struct segment_header *header,
-                        const char *name, struct error *error)
+static int write_header(int file, struct segment_header *header, const char *name,
+                        struct error *error)
 {
     uint8_t *block = aligned_alloc(SEGMENT_BLOCK, SEGMENT_BLOCK);
     if (block == NULL)
@@ -101,8 +98,7 @@ static int write_header(int file, struct segment_header *header,
 }
 
 /* Gives a spare its new header, still under its old name. */
-static bool reuse(int directory, struct segment_header *header,
-                  const char *name)
+static bool reuse(int directory, struct segment_header *header, const char *name)
 {
     struct stat status;
     bool direct;
@@ -119,12 +115,11 @@ static bool reuse(int directory, struct segment_header *header,
     return reused;
 }
 
-static int make_new(int directory, struct segment_header *header,
-                    const atomic_uint_fast64_t *used, struct error *error)
+static int make_new(int directory, struct segment_header *header, const atomic_uint_fast64_t *used,
+                    struct error *error)
 {
     bool direct;
-    int file = open_direct(directory, name_unfinished,
-                           O_RDWR | O_CREAT | O_TRUNC, &direct);
+    int file = open_direct(directory, name_unfinished, O_RDWR | O_CREAT | O_TRUNC, &direct);
     if (file < 0)
         return error_system(error, errno, "create a log segment");
     int rc = fill(file, header->bytes, used, error);
@@ -136,9 +131,8 @@ static int make_new(int directory, struct segment_header *header,
     return rc;
 }
 
-int segment_file_create(int directory, struct segment_header *header,
-                        uint64_t spare, const atomic_uint_fast64_t *used,
-                        struct error *error)
+int segment_file_create(int directory, struct segment_header *header, uint64_t spare,
+                        const atomic_uint_fast64_t *used, struct error *error)
 {
     char from[SEGMENT_NAME_SIZE];
     char to[SEGMENT_NAME_SIZE];
@@ -157,8 +151,8 @@ int segment_file_create(int directory, struct segment_header *header,
     return disk_sync_directory(directory, error);
 }
 
-int segment_file_open(int directory, uint64_t number, int *ret_file,
-                      bool *ret_direct, struct error *error)
+int segment_file_open(int directory, uint64_t number, int *ret_file, bool *ret_direct,
+                      struct error *error)
 {
     char name[SEGMENT_NAME_SIZE];
     segment_name(number, name);
@@ -169,10 +163,10 @@ int segment_file_open(int directory, uint64_t number, int *ret_file,
     return 0;
 }
 
-/* Does not copy zeros: they are most of the newest segments, and a start need not touch memory
- * for them. */
-static int read_bytes(int file, const char *name, size_t size,
-                      struct segment_content *content, struct error *error)
+/* Does not copy zeros: they are most of the newest segments, and a start need not touch memory for
+ * them. */
+static int read_bytes(int file, const char *name, size_t size, struct segment_content *content,
+                      struct error *error)
 {
     uint8_t *part = memory_new(PART_BYTES);
     size_t got = PART_BYTES;
@@ -191,25 +185,22 @@ static int read_bytes(int file, const char *name, size_t size,
     return rc;
 }
 
-static int check_header(const struct segment_header *header, const char *name,
-                        uint64_t number, uint64_t log_id, size_t size,
-                        struct error *error)
+static int check_header(const struct segment_header *header, const char *name, uint64_t number,
+                        uint64_t log_id, size_t size, struct error *error)
 {
     if (header->bytes != size)
-        return error_set(error, ERR_CORRUPT,
-                         "%s has %zu bytes, but was made with %" PRIu64, name,
+        return error_set(error, ERR_CORRUPT, "%s has %zu bytes, but was made with %" PRIu64, name,
                          size, header->bytes);
     if (header->number != number)
-        return error_set(error, ERR_CORRUPT, "%s was made as segment %" PRIu64,
-                         name, header->number);
+        return error_set(error, ERR_CORRUPT, "%s was made as segment %" PRIu64, name,
+                         header->number);
     if (log_id != 0 && header->log_id != log_id)
-        return error_set(error, ERR_CORRUPT, "%s belongs to another node's log",
-                         name);
+        return error_set(error, ERR_CORRUPT, "%s belongs to another node's log", name);
     return 0;
 }
 
-int segment_file_read(int directory, uint64_t number, uint64_t log_id,
-                      struct segment_content *ret, struct error *error)
+int segment_file_read(int directory, uint64_t number, uint64_t log_id, struct segment_content *ret,
+                      struct error *error)
 {
     char name[SEGMENT_NAME_SIZE];
     struct stat status;
@@ -254,8 +245,8 @@ out:
     return rc;
 }
 
-int segment_file_repair(int directory, uint64_t number, struct slice bytes,
-                        uint64_t offset, struct error *error)
+int segment_file_repair(int directory, uint64_t number, struct slice bytes, uint64_t offset,
+                        struct error *error)
 {
     char name[SEGMENT_NAME_SIZE];
     segment_name(number, name);
@@ -269,15 +260,13 @@ int segment_file_repair(int directory, uint64_t number, struct slice bytes,
     return rc;
 }
 
-int segment_file_retire(int directory, uint64_t number, bool keep,
-                        struct error *error)
+int segment_file_retire(int directory, uint64_t number, bool keep, struct error *error)
 {
     char from[SEGMENT_NAME_SIZE];
     char to[SEGMENT_NAME_SIZE];
     segment_name(number, from);
     spare_name(number, to);
-    int failed = keep ? renameat(directory, from, directory, to)
-                      : unlinkat(directory, from, 0);
+    int failed = keep ? renameat(directory, from, directory, to) : unlinkat(directory, from, 0);
     if (failed != 0)
         return error_system(error, errno, "retire %s", from);
     return disk_sync_directory(directory, error);

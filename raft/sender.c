@@ -25,8 +25,7 @@ void sender_lost(struct sender *sender)
 
 /* An entry from disk may have been replaced in the log since it was read. */
 static const struct entry *find_entry(const struct sender_context *context,
-                                      const struct sender *sender,
-                                      uint64_t index)
+                                      const struct sender *sender, uint64_t index)
 {
     const struct entry *entry = replica_entry(context->replica, index);
     const struct log_read *read = sender->fetched;
@@ -37,12 +36,10 @@ static const struct entry *find_entry(const struct sender_context *context,
     return replica_has(context->replica, entry) ? entry : NULL;
 }
 
-/* Borrows the entries after prev_log_index, up to the first that must be read from disk.
- * Returns how many. */
-static unsigned gather(const struct sender_context *context,
-                       struct sender *sender,
-                       const struct raft_append_entries *append,
-                       struct entry *entries)
+/* Borrows the entries after prev_log_index, up to the first that must be read from disk. Returns
+ * how many. */
+static unsigned gather(const struct sender_context *context, struct sender *sender,
+                       const struct raft_append_entries *append, struct entry *entries)
 {
     for (unsigned i = 0; i < append->n_entries; i++) {
         uint64_t index = append->prev_log_index + 1 + i;
@@ -57,9 +54,8 @@ static unsigned gather(const struct sender_context *context,
 }
 
 /* Sends the first `count` entries, and removes them from `send`. */
-static int send_pieces(const struct sender_context *context,
-                       struct sender_send *send, struct entry *entries,
-                       unsigned count)
+static int send_pieces(const struct sender_context *context, struct sender_send *send,
+                       struct entry *entries, unsigned count)
 {
     struct frame frame = {.type = FRAME_APPEND_ENTRIES, .stamp = send->stamp};
     struct raft_append_entries *part = &frame.message.append_entries;
@@ -82,15 +78,14 @@ static int send_pieces(const struct sender_context *context,
 }
 
 /* Returns whether this node still leads in the term of `send`. */
-static bool is_current(const struct sender_context *context,
-                       const struct sender_send *send)
+static bool is_current(const struct sender_context *context, const struct sender_send *send)
 {
     struct replica_status status = replica_status(context->replica);
     return status.state == RAFT_LEADER && status.term == send->append.term;
 }
 
-/* Sends the entries that are in memory, even if the rest of their AppendEntries must be read:
- * the whole may never fit in memory. */
+/* Sends the entries that are in memory, even if the rest of their AppendEntries must be read: the
+ * whole may never fit in memory. */
 static void flush(struct sender *sender, const struct sender_context *context)
 {
     struct entry entries[REPLICA_WINDOW_ENTRIES];
@@ -114,8 +109,7 @@ static void flush(struct sender *sender, const struct sender_context *context)
 }
 
 /* Updates the match index, and the time of the last progress. */
-static void note_match(struct sender *sender,
-                       const struct sender_context *context, uint64_t now_ms)
+static void note_match(struct sender *sender, const struct sender_context *context, uint64_t now_ms)
 {
     for (unsigned i = 0; i < replica_members(context->replica); i++) {
         struct replica_member its = replica_member(context->replica, i);
@@ -130,10 +124,8 @@ static void note_match(struct sender *sender,
     }
 }
 
-static void send_entries(struct sender *sender,
-                         const struct sender_context *context,
-                         const struct raft_append_entries *append,
-                         const struct frame_stamp *stamp)
+static void send_entries(struct sender *sender, const struct sender_context *context,
+                         const struct raft_append_entries *append, const struct frame_stamp *stamp)
 {
     uint64_t last = append->prev_log_index + append->n_entries;
     assert(append->n_entries <= REPLICA_WINDOW_ENTRIES);
@@ -160,19 +152,15 @@ static void send_entries(struct sender *sender,
 /* --- Heartbeats --------------------------------------------------------- */
 
 /* With a full window the core sends a heartbeat for each entry that it cannot send. */
-static bool is_superfluous(const struct sender *sender,
-                           const struct sender_context *context,
-                           const struct raft_append_entries *append,
-                           uint64_t now_ms)
+static bool is_superfluous(const struct sender *sender, const struct sender_context *context,
+                           const struct raft_append_entries *append, uint64_t now_ms)
 {
     return append->prev_log_index > sender->match_index && !sender->lost &&
            now_ms - sender->last_send_ms < context->heartbeat_ms / 2;
 }
 
-static void rewind_heartbeat(const struct sender *sender,
-                             const struct sender_context *context,
-                             struct raft_append_entries *append,
-                             uint64_t now_ms)
+static void rewind_heartbeat(const struct sender *sender, const struct sender_context *context,
+                             struct raft_append_entries *append, uint64_t now_ms)
 {
     uint64_t term = replica_term_of(context->replica, sender->match_index);
     if (sender->match_index == 0 || term == 0 || sender->lost ||
@@ -183,8 +171,7 @@ static void rewind_heartbeat(const struct sender *sender,
     append->prev_log_term = term;
 }
 
-static void send_heartbeat(struct sender *sender,
-                           const struct sender_context *context,
+static void send_heartbeat(struct sender *sender, const struct sender_context *context,
                            const struct raft_append_entries *append,
                            const struct frame_stamp *stamp)
 {
@@ -200,15 +187,13 @@ static void send_heartbeat(struct sender *sender,
 /* --- All messages ------------------------------------------------------- */
 
 void sender_send(struct sender *sender, const struct sender_context *context,
-                 const struct raft_message *message,
-                 const struct frame_stamp *stamp)
+                 const struct raft_message *message, const struct frame_stamp *stamp)
 {
     struct raft_append_entries append = message->append_entries;
     uint64_t now = stamp->time_ms;
     note_match(sender, context, now);
     if (message->type == RAFT_INSTALL_SNAPSHOT) {
-        append = (struct raft_append_entries){
-            .term = message->install_snapshot.term};
+        append = (struct raft_append_entries){.term = message->install_snapshot.term};
         sender->too_far = true;
         send_heartbeat(sender, context, &append, stamp);
         return;
@@ -224,8 +209,7 @@ void sender_send(struct sender *sender, const struct sender_context *context,
 
 /* --- Reading from disk --- */
 
-bool sender_take_read(struct sender *sender,
-                      const struct sender_context *context,
+bool sender_take_read(struct sender *sender, const struct sender_context *context,
                       struct log_read *read)
 {
     if (read->error.code != 0 && !log_read_keep(read)) {

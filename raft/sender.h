@@ -4,9 +4,9 @@
  *        |                                   --> split by bytes --> send()
  *        `--> without entries: at once
  *
- * The core sends optimistically, and learns of a loss when the follower rejects a heartbeat.
- * But a heartbeat may overtake entries, which must not look like a loss. So its previous index
- * is rewound to the match index, unless something was lost or the follower makes no progress.
+ * The core sends optimistically, and learns of a loss when the follower rejects a heartbeat. But a
+ * heartbeat may overtake entries, which must not look like a loss. So its previous index is rewound
+ * to the match index, unless something was lost or the follower makes no progress.
  * No I/O, no clock. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_SENDER_H
 #define POSTOFFICE_RAFT_SENDER_H
@@ -14,9 +14,7 @@
 #include "raft/log_reader.h"
 #include "raft/replica.h"
 
-enum {
-    SENDER_SENDS = 32
-}; /* An AppendEntries that waits for its entries to be read. */
+enum { SENDER_SENDS = 32 }; /* An AppendEntries that waits for its entries to be read. */
 
 struct sender_send {
     struct raft_append_entries append;
@@ -26,23 +24,21 @@ struct sender_send {
 /* A zeroed sender has sent nothing. */
 struct sender {
     uint64_t raft_id; /* From the configuration; 0: none yet. */
-    /* AppendEntries with entries, oldest first. They are sent in order, so a later one waits
-     * for the entries of an earlier one. */
+    /* AppendEntries with entries, oldest first. They are sent in order, so a later one waits for
+     * the entries of an earlier one. */
     struct sender_send sends[SENDER_SENDS];
     unsigned sends_start;
     unsigned sends_count;
-    uint64_t
-        wanted_index; /* The entry that the oldest one needs from disk; 0: none. */
+    uint64_t wanted_index;    /* The entry that the oldest one needs from disk; 0: none. */
     struct log_read *fetched; /* Entries read from disk; may be NULL. */
-    /* Entries up to sent_index were sent; `lost` says that one may not have arrived.
-     * progress_ms is when the match index last rose, or the first outstanding entry was sent. */
+    /* Entries up to sent_index were sent; `lost` says that one may not have arrived. progress_ms is
+     * when the match index last rose, or the first outstanding entry was sent. */
     uint64_t sent_index;
     uint64_t match_index;
     uint64_t progress_ms;
     bool lost;
     uint64_t last_send_ms;
-    bool
-        too_far; /* It lacks entries that are gone from the log, or unreadable. */
+    bool too_far; /* It lacks entries that are gone from the log, or unreadable. */
 };
 
 /* What a sender reads, and where it sends. */
@@ -61,16 +57,14 @@ void sender_close(struct sender *sender);
  * snapshot (join.h); until then a heartbeat that matches every log keeps it from starting an
  * election. */
 void sender_send(struct sender *sender, const struct sender_context *context,
-                 const struct raft_message *message,
-                 const struct frame_stamp *stamp);
+                 const struct raft_message *message, const struct frame_stamp *stamp);
 /* Reports that the connection has broken, so that entries may be lost. */
 void sender_lost(struct sender *sender);
 
-/* Takes entries that were read from wanted_index on. Returns false if the first is unreadable.
- * Then the replica must forget the log up to there (replica_skip_unreadable()), so that the
- * member gets a snapshot. */
-bool sender_take_read(struct sender *sender,
-                      const struct sender_context *context,
+/* Takes entries that were read from wanted_index on. Returns false if the first is unreadable. Then
+ * the replica must forget the log up to there (replica_skip_unreadable()), so that the member gets
+ * a snapshot. */
+bool sender_take_read(struct sender *sender, const struct sender_context *context,
                       struct log_read *read);
 /* Drops what was read ahead and will not be sent. */
 void sender_drop_read(struct sender *sender, const struct replica *replica);

@@ -25,17 +25,15 @@ static size_t cost(const struct entry *entry)
 
 static void terms_add(struct tail *tail, uint64_t first_index, uint64_t term)
 {
-    if (tail->terms_count > 0 &&
-        tail->terms[tail->terms_count - 1].term == term)
+    if (tail->terms_count > 0 && tail->terms[tail->terms_count - 1].term == term)
         return;
-    tail->terms = memory_grow(tail->terms, &tail->terms_capacity,
-                              tail->terms_count, sizeof *tail->terms);
+    tail->terms =
+        memory_grow(tail->terms, &tail->terms_capacity, tail->terms_count, sizeof *tail->terms);
     tail->terms[tail->terms_count++] =
         (struct tail_terms){.first_index = first_index, .term = term};
 }
 
-void tail_init(struct tail *tail, uint64_t base_index, uint64_t base_term,
-               size_t bytes_max)
+void tail_init(struct tail *tail, uint64_t base_index, uint64_t base_term, size_t bytes_max)
 {
     *tail = (struct tail){
         .base_index = base_index,
@@ -81,8 +79,7 @@ void tail_truncate(struct tail *tail, uint64_t index)
         tail->last_index = index - 1;
         tail->held_first = index;
     }
-    while (tail->terms_count > 1 &&
-           tail->terms[tail->terms_count - 1].first_index >= index)
+    while (tail->terms_count > 1 && tail->terms[tail->terms_count - 1].first_index >= index)
         tail->terms_count--;
 }
 
@@ -91,8 +88,7 @@ static void ring_grow(struct tail *tail)
     size_t count = held_count(tail);
     if (count < tail->ring_capacity)
         return;
-    size_t capacity =
-        tail->ring_capacity == 0 ? RING_CAPACITY_MIN : tail->ring_capacity * 2;
+    size_t capacity = tail->ring_capacity == 0 ? RING_CAPACITY_MIN : tail->ring_capacity * 2;
     struct entry *ring = memory_new(capacity * sizeof *ring);
     for (size_t i = 0; i < count; i++)
         ring[i] = *ring_at(tail, tail->held_first + i);
@@ -132,8 +128,7 @@ uint64_t tail_term(const struct tail *tail, uint64_t index)
 
 void tail_evict(struct tail *tail, uint64_t durable_index)
 {
-    while (tail->bytes > tail->bytes_max &&
-           tail->held_first <= tail->last_index &&
+    while (tail->bytes > tail->bytes_max && tail->held_first <= tail->last_index &&
            tail->held_first <= durable_index) {
         drop(tail, tail->held_first);
         tail->ring_start = (tail->ring_start + 1) & (tail->ring_capacity - 1);
@@ -149,18 +144,15 @@ void tail_forget(struct tail *tail, uint64_t base_index)
     while (tail->held_first <= base_index) {
         if (tail->held_first <= tail->last_index) {
             drop(tail, tail->held_first);
-            tail->ring_start =
-                (tail->ring_start + 1) & (tail->ring_capacity - 1);
+            tail->ring_start = (tail->ring_start + 1) & (tail->ring_capacity - 1);
         }
         tail->held_first++;
     }
     size_t first = 0;
-    while (first + 1 < tail->terms_count &&
-           tail->terms[first + 1].first_index <= base_index)
+    while (first + 1 < tail->terms_count && tail->terms[first + 1].first_index <= base_index)
         first++;
     tail->terms_count -= first;
-    memmove(tail->terms, tail->terms + first,
-            tail->terms_count * sizeof *tail->terms);
+    memmove(tail->terms, tail->terms + first, tail->terms_count * sizeof *tail->terms);
     tail->terms[0].first_index = base_index;
     tail->base_index = base_index;
 }

@@ -3,9 +3,9 @@
  *      base            held_first            last
  *        |-- terms only ---|--- terms, payload ---|
  *
- * Payloads are bounded in bytes: the oldest durable ones are evicted, and read from disk if
- * they are needed again. Terms cost a few bytes per change of term, so they are kept for the
- * whole log. Thread: the loop. No I/O. */
+ * Payloads are bounded in bytes: the oldest durable ones are evicted, and read from disk if they
+ * are needed again. Terms cost a few bytes per change of term, so they are kept for the whole log.
+ * Thread: the loop. No I/O. */
 #ifndef POSTOFFICE_RAFT_TAIL_H
 #define POSTOFFICE_RAFT_TAIL_H
 
@@ -32,8 +32,7 @@ struct tail {
 };
 
 /* Starts an empty log after base_index. */
-void tail_init(struct tail *tail, uint64_t base_index, uint64_t base_term,
-               size_t bytes_max);
+void tail_init(struct tail *tail, uint64_t base_index, uint64_t base_term, size_t bytes_max);
 void tail_close(struct tail *tail);
 
 /* Appends an entry that is only on disk. For recovery, before any tail_append(). */

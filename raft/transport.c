@@ -16,8 +16,8 @@
 
 enum {
     LISTEN_BACKLOG = 128,
-    /* Long enough for a loop that is held up for a moment; short enough that
-     * a healed network is used again before TCP would try by itself. */
+    /* Long enough for a loop that is held up for a moment; short enough that a healed network is
+     * used again before TCP would try by itself. */
     IDLE_MS = 3000,
     DIAL_MS = 2000,
     HANDSHAKE_MS = 3000,
@@ -27,8 +27,8 @@ enum {
 
 int transport_uv_error(struct error *error, int rc, const char *text)
 {
-    return error_set(error, rc == UV_ENOMEM ? ERR_NO_MEMORY : ERR_IO, "%s: %s",
-                     text, uv_strerror(rc));
+    return error_set(error, rc == UV_ENOMEM ? ERR_NO_MEMORY : ERR_IO, "%s: %s", text,
+                     uv_strerror(rc));
 }
 
 uint64_t transport_random(struct transport *transport)
@@ -47,8 +47,7 @@ const struct log_rate transport_log_rate = {.lines = 1, .window_ms = 60000};
 static bool is_loopback(const struct sockaddr_storage *socket)
 {
     struct ip_address address;
-    return ip_address_of_socket((const struct sockaddr *)socket, &address,
-                                NULL) &&
+    return ip_address_of_socket((const struct sockaddr *)socket, &address, NULL) &&
            ip_address_is_loopback(&address);
 }
 
@@ -60,8 +59,8 @@ static bool connects_loopback(const uv_tcp_t *tcp)
     if (uv_tcp_getsockname(tcp, (struct sockaddr *)&own, &length) != 0)
         return false;
     length = sizeof its;
-    return uv_tcp_getpeername(tcp, (struct sockaddr *)&its, &length) == 0 &&
-           is_loopback(&own) && is_loopback(&its);
+    return uv_tcp_getpeername(tcp, (struct sockaddr *)&its, &length) == 0 && is_loopback(&own) &&
+           is_loopback(&its);
 }
 
 uint64_t transport_alive_ms(const struct transport *transport)
@@ -78,9 +77,8 @@ static uint64_t find_holder(void *context, uint64_t raft_id, uint64_t instance)
                                           transport_alive_ms(transport));
 }
 
-int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp,
-                              enum handshake_role role, uint64_t wanted,
-                              enum frame_channel purpose, struct handshake *ret,
+int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp, enum handshake_role role,
+                              uint64_t wanted, enum frame_channel purpose, struct handshake *ret,
                               struct error *error)
 {
     struct handshake_options options = {
@@ -96,10 +94,8 @@ int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp,
         .find_holder = find_holder,
         .context = transport,
     };
-    memcpy(options.cluster_id, transport->cluster_id,
-           sizeof options.cluster_id);
-    if (getrandom(options.nonce, sizeof options.nonce, 0) !=
-        (ssize_t)sizeof options.nonce)
+    memcpy(options.cluster_id, transport->cluster_id, sizeof options.cluster_id);
+    if (getrandom(options.nonce, sizeof options.nonce, 0) != (ssize_t)sizeof options.nonce)
         return error_set(error, ERR_IO, "no random bytes");
     return handshake_init(ret, &options, error);
 }
@@ -123,15 +119,13 @@ struct slice transport_secret(const struct transport *transport)
     return transport->secret;
 }
 
-void transport_set_secrets(struct transport *transport, struct slice secret,
-                           struct slice also)
+void transport_set_secrets(struct transport *transport, struct slice secret, struct slice also)
 {
     replace_secret(&transport->secret, secret);
     replace_secret(&transport->secret_also, also);
 }
 
-void transport_set_credentials(struct transport *transport,
-                               struct ssl_ctx_st *credentials)
+void transport_set_credentials(struct transport *transport, struct ssl_ctx_st *credentials)
 {
     secure_unload(transport->credentials);
     transport->credentials = secure_share(credentials);
@@ -144,12 +138,11 @@ struct ssl_ctx_st *transport_credentials(const struct transport *transport)
 
 uv_buf_t transport_tls_buffer(struct transport *transport)
 {
-    return uv_buf_init((char *)transport->encrypted,
-                       sizeof transport->encrypted);
+    return uv_buf_init((char *)transport->encrypted, sizeof transport->encrypted);
 }
 
-int transport_write_now(uv_tcp_t *tcp, struct secure *secure,
-                        struct slice bytes, struct error *error)
+int transport_write_now(uv_tcp_t *tcp, struct secure *secure, struct slice bytes,
+                        struct error *error)
 {
     if (secure != NULL) {
         int rc = secure_write(secure, bytes, error);
@@ -159,15 +152,13 @@ int transport_write_now(uv_tcp_t *tcp, struct secure *secure,
     }
     if (bytes.length == 0)
         return 0;
-    uv_buf_t buffer =
-        uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.length);
+    uv_buf_t buffer = uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.length);
     int written = uv_try_write((uv_stream_t *)tcp, &buffer, 1);
     if (written < 0)
         return transport_uv_error(error, written, "write");
     return (size_t)written == bytes.length
                ? 0
-               : error_set(error, ERR_IO,
-                           "the socket is full during the handshake");
+               : error_set(error, ERR_IO, "the socket is full during the handshake");
 }
 
 /* --- Opening ------------------------------------------------------------ */
@@ -183,13 +174,11 @@ static void on_connection(uv_stream_t *listener, int status)
         return;
     }
     if (!log_throttle_allows(&transport->inbound_warnings, &transport_log_rate,
-                             log_throttle_key("listener"), clock_ms(),
-                             &silenced))
+                             log_throttle_key("listener"), clock_ms(), &silenced))
         return;
     transport->statistics.warnings++;
     LOG_WARN("transport", "a connection could not be accepted",
-             FIELD_TEXT("reason", uv_strerror(status)),
-             FIELD_U64("not_logged_before", silenced));
+             FIELD_TEXT("reason", uv_strerror(status)), FIELD_U64("not_logged_before", silenced));
 }
 
 struct own_addresses {
@@ -209,8 +198,8 @@ static void add_own(struct own_addresses *own, const struct addrinfo *found)
     own->loopback &= is_loopback(&address);
 }
 
-static int resolve_own(uv_loop_t *loop, const char *listen,
-                       struct own_addresses *ret, struct error *error)
+static int resolve_own(uv_loop_t *loop, const char *listen, struct own_addresses *ret,
+                       struct error *error)
 {
     struct endpoint endpoint;
     char port[ENDPOINT_PORT];
@@ -219,14 +208,13 @@ static int resolve_own(uv_loop_t *loop, const char *listen,
         return rc;
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     uv_getaddrinfo_t lookup;
-    rc = uv_getaddrinfo(loop, &lookup, NULL, endpoint.host,
-                        endpoint_port(&endpoint, port), &hints);
+    rc = uv_getaddrinfo(loop, &lookup, NULL, endpoint.host, endpoint_port(&endpoint, port), &hints);
     if (rc != 0)
-        return error_set(error, ERR_INVALID, "look up '%.100s': %s",
-                         endpoint.host, uv_strerror(rc));
+        return error_set(error, ERR_INVALID, "look up '%.100s': %s", endpoint.host,
+                         uv_strerror(rc));
     *ret = (struct own_addresses){.loopback = true};
-    for (const struct addrinfo *each = lookup.addrinfo;
-         each != NULL && ret->count < PEER_ADDRESSES; each = each->ai_next)
+    for (const struct addrinfo *each = lookup.addrinfo; each != NULL && ret->count < PEER_ADDRESSES;
+         each = each->ai_next)
         add_own(ret, each);
     uv_freeaddrinfo(lookup.addrinfo);
     return 0;
@@ -234,8 +222,7 @@ static int resolve_own(uv_loop_t *loop, const char *listen,
 
 /* Returns 0 or libuv's code. With port 0, the first address gets a port that the others then
  * use. */
-static int listen_on(struct transport *transport,
-                     struct sockaddr_storage address)
+static int listen_on(struct transport *transport, struct sockaddr_storage address)
 {
     uv_tcp_t *listener = &transport->listeners[transport->listeners_count++];
     /* The port is at the same place for both families. */
@@ -248,8 +235,7 @@ static int listen_on(struct transport *transport,
         *port = htons(transport->port);
     int rc = uv_tcp_bind(listener, (const struct sockaddr *)&address, 0);
     struct sockaddr_storage ipv4 = {0};
-    if (rc == UV_EAFNOSUPPORT &&
-        endpoint_any_ipv4((const struct sockaddr *)&address, &ipv4))
+    if (rc == UV_EAFNOSUPPORT && endpoint_any_ipv4((const struct sockaddr *)&address, &ipv4))
         rc = uv_tcp_bind(listener, (const struct sockaddr *)&ipv4, 0);
     if (rc == 0)
         rc = uv_listen((uv_stream_t *)listener, LISTEN_BACKLOG, on_connection);
@@ -261,8 +247,8 @@ static int listen_on(struct transport *transport,
 }
 
 /* Skips addresses that this machine does not have, as long as it has one of them. */
-static int listen_on_all(struct transport *transport,
-                         const struct own_addresses *own, struct error *error)
+static int listen_on_all(struct transport *transport, const struct own_addresses *own,
+                         struct error *error)
 {
     int rc = 0;
     for (unsigned i = 0; i < own->count; i++) {
@@ -273,21 +259,17 @@ static int listen_on_all(struct transport *transport,
     return transport->port != 0 ? 0 : transport_uv_error(error, rc, "listen");
 }
 
-static void set_times(struct transport_times *times,
-                      const struct transport_times *wanted)
+static void set_times(struct transport_times *times, const struct transport_times *wanted)
 {
     const struct transport_times *w = wanted;
     times->idle_ms = w->idle_ms != 0 ? w->idle_ms : IDLE_MS;
     times->dial_ms = w->dial_ms != 0 ? w->dial_ms : DIAL_MS;
     times->handshake_ms = w->handshake_ms != 0 ? w->handshake_ms : HANDSHAKE_MS;
-    times->backoff_ms_min =
-        w->backoff_ms_min != 0 ? w->backoff_ms_min : BACKOFF_MS_MIN;
-    times->backoff_ms_max =
-        w->backoff_ms_max != 0 ? w->backoff_ms_max : BACKOFF_MS_MAX;
+    times->backoff_ms_min = w->backoff_ms_min != 0 ? w->backoff_ms_min : BACKOFF_MS_MIN;
+    times->backoff_ms_max = w->backoff_ms_max != 0 ? w->backoff_ms_max : BACKOFF_MS_MAX;
 }
 
-static struct transport *make(uv_loop_t *loop,
-                              const struct transport_options *options,
+static struct transport *make(uv_loop_t *loop, const struct transport_options *options,
                               const struct transport_callbacks *callbacks)
 {
     struct transport *transport = memory_new_zeroed(1, sizeof *transport);
@@ -295,8 +277,7 @@ static struct transport *make(uv_loop_t *loop,
     transport->callbacks = *callbacks;
     transport->raft_id = options->raft_id;
     transport->level = options->level;
-    memcpy(transport->cluster_id, options->cluster_id,
-           sizeof transport->cluster_id);
+    memcpy(transport->cluster_id, options->cluster_id, sizeof transport->cluster_id);
     transport_set_secrets(transport, options->secret, options->secret_also);
     transport->tls = options->tls;
     transport_set_credentials(transport, options->credentials);
@@ -318,17 +299,15 @@ static void close_listeners(struct transport *transport)
 }
 
 int transport_open(uv_loop_t *loop, const struct transport_options *options,
-                   const struct transport_callbacks *callbacks,
-                   struct transport **ret, struct error *error)
+                   const struct transport_callbacks *callbacks, struct transport **ret,
+                   struct error *error)
 {
     struct own_addresses own = {0};
     int rc = resolve_own(loop, options->listen, &own, error);
-    if (rc == 0 && options->secret.length == 0 &&
-        options->tls != SECURE_REQUIRE && !own.loopback)
-        rc = error_set(
-            error, ERR_INVALID,
-            "the address is not loopback, so the nodes need a common secret "
-            "(give --cluster-secret-file) or TLS (--cluster-tls-cert)");
+    if (rc == 0 && options->secret.length == 0 && options->tls != SECURE_REQUIRE && !own.loopback)
+        rc = error_set(error, ERR_INVALID,
+                       "the address is not loopback, so the nodes need a common secret (give "
+                       "--cluster-secret-file) or TLS (--cluster-tls-cert)");
     if (rc != 0)
         return error_wrap(error, rc, "cluster address %s", options->listen);
     /* Writing to a closed connection must be an error, not a signal. */
@@ -366,8 +345,7 @@ void transport_release(struct transport *transport)
         done(context);
 }
 
-void transport_close(struct transport *transport, void (*done)(void *context),
-                     void *context)
+void transport_close(struct transport *transport, void (*done)(void *context), void *context)
 {
     assert(!transport->closing);
     transport->closing = true;
@@ -403,8 +381,8 @@ static struct peer *find_exactly(const struct transport *transport, uint64_t id)
     return peer != NULL && peer->id == id ? peer : NULL;
 }
 
-int transport_set_peer(struct transport *transport, uint64_t id,
-                       const char *address, struct error *error)
+int transport_set_peer(struct transport *transport, uint64_t id, const char *address,
+                       struct error *error)
 {
     assert(!transport->closing);
     struct peer *peer = find_exactly(transport, id);
@@ -426,8 +404,7 @@ void transport_remove_peer(struct transport *transport, uint64_t id)
         peer_leave(peer);
 }
 
-void transport_identify(struct transport *transport,
-                        const uint8_t cluster_id[HANDSHAKE_CLUSTER_ID],
+void transport_identify(struct transport *transport, const uint8_t cluster_id[HANDSHAKE_CLUSTER_ID],
                         uint64_t raft_id)
 {
     if (transport->raft_id == raft_id &&
@@ -439,8 +416,7 @@ void transport_identify(struct transport *transport,
         peer_restart(transport->peers[i]);
 }
 
-int transport_send(struct transport *transport, uint64_t to,
-                   const struct frame *frame)
+int transport_send(struct transport *transport, uint64_t to, const struct frame *frame)
 {
     struct frame_size size;
     int rc = frame_measure(frame, &size);
@@ -452,19 +428,16 @@ int transport_send(struct transport *transport, uint64_t to,
     return channel_send(&peer->channels[size.channel], frame, &size);
 }
 
-bool transport_connected(const struct transport *transport, uint64_t id,
-                         enum frame_channel channel)
+bool transport_connected(const struct transport *transport, uint64_t id, enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
     return peer != NULL && peer->channels[channel].state == CHANNEL_OPEN;
 }
 
-bool transport_encrypts(const struct transport *transport, uint64_t id,
-                        enum frame_channel channel)
+bool transport_encrypts(const struct transport *transport, uint64_t id, enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
-    return transport_connected(transport, id, channel) &&
-           peer->channels[channel].secure != NULL;
+    return transport_connected(transport, id, channel) && peer->channels[channel].secure != NULL;
 }
 
 const char *transport_successor(const struct transport *transport)
@@ -483,8 +456,7 @@ uint8_t transport_level_of(const struct transport *transport, uint64_t id)
     return peer == NULL ? 0 : peer->level;
 }
 
-const char *transport_duplicate_of(const struct transport *transport,
-                                   uint64_t id)
+const char *transport_duplicate_of(const struct transport *transport, uint64_t id)
 {
     const struct peer *peer = transport_find(transport, id);
     return peer != NULL && identity_is_duplicate(&peer->duplicates, clock_ms(),
@@ -495,26 +467,22 @@ const char *transport_duplicate_of(const struct transport *transport,
 
 bool transport_is_duplicate(const struct transport *transport)
 {
-    return identity_is_duplicate(&transport->refusals, clock_ms(),
-                                 transport_alive_ms(transport));
+    return identity_is_duplicate(&transport->refusals, clock_ms(), transport_alive_ms(transport));
 }
 
 bool transport_may_be_duplicate(const struct transport *transport)
 {
     return transport->refusals.last_ms != 0 &&
-           clock_ms() - transport->refusals.last_ms <
-               transport_alive_ms(transport);
+           clock_ms() - transport->refusals.last_ms < transport_alive_ms(transport);
 }
 
-size_t transport_queued(const struct transport *transport, uint64_t id,
-                        enum frame_channel channel)
+size_t transport_queued(const struct transport *transport, uint64_t id, enum frame_channel channel)
 {
     const struct peer *peer = transport_find(transport, id);
     return peer == NULL ? 0 : peer->channels[channel].queued_bytes;
 }
 
-struct transport_statistics
-transport_statistics(const struct transport *transport)
+struct transport_statistics transport_statistics(const struct transport *transport)
 {
     return transport->statistics;
 }

@@ -1,13 +1,13 @@
-/* Inbound connections. Until its handshake is done a connection is unauthenticated; the number
- * of those and their lifetime are bounded. Then its frames are read.
+/* Inbound connections. Until its handshake is done a connection is unauthenticated; the number of
+ * those and their lifetime are bounded. Then its frames are read.
  *
  *     staging  | rest of a frame | header | begin of a body ...
  *                                    |
  *                                    v
  *     body     | begin, copied | the rest is read right in here |
  *
- * Between frames, bytes are read into the staging buffer, so that a small frame takes one
- * read. The rest of a large frame is read into its own buffer. */
+ * Between frames, bytes are read into the staging buffer, so that a small frame takes one read. The
+ * rest of a large frame is read into its own buffer. */
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -42,8 +42,7 @@ struct inbound {
     size_t staged;
     uint8_t staging[INBOUND_STAGING];
 };
-_Static_assert((int)INBOUND_STAGING >= (int)FRAME_HEADER,
-               "a header fits in the staging room");
+_Static_assert((int)INBOUND_STAGING >= (int)FRAME_HEADER, "a header fits in the staging room");
 
 static struct peer *peer_of(const struct inbound *inbound)
 {
@@ -93,13 +92,11 @@ static void log_warning(const struct inbound *inbound, const char *sentence,
     struct transport *transport = inbound->transport;
     uint64_t silenced;
     if (!log_throttle_allows(&transport->inbound_warnings, &transport_log_rate,
-                             log_throttle_key(inbound->source), clock_ms(),
-                             &silenced))
+                             log_throttle_key(inbound->source), clock_ms(), &silenced))
         return;
     transport->statistics.warnings++;
     LOG_WARN("transport", sentence, FIELD_TEXT("address", inbound->source),
-             FIELD_TEXT("reason", error->text),
-             FIELD_U64("not_logged_before", silenced));
+             FIELD_TEXT("reason", error->text), FIELD_U64("not_logged_before", silenced));
 }
 
 static void refuse(struct inbound *inbound, const struct error *error)
@@ -110,20 +107,17 @@ static void refuse(struct inbound *inbound, const struct error *error)
         return;
     if (unauthenticated)
         inbound->transport->statistics.handshakes_refused++;
-    if (error->code != ERR_LOCKED || peer == NULL ||
-        peer_note_duplicate(peer, inbound->source))
+    if (error->code != ERR_LOCKED || peer == NULL || peer_note_duplicate(peer, inbound->source))
         log_warning(inbound,
-                    unauthenticated
-                        ? "a connection to the cluster port was refused"
-                        : "a member's connection was cut",
+                    unauthenticated ? "a connection to the cluster port was refused"
+                                    : "a member's connection was cut",
                     error);
     close_inbound(inbound);
 }
 
 void inbound_close_all(struct transport *transport)
 {
-    for (struct inbound *inbound = transport->inbounds; inbound != NULL;
-         inbound = inbound->older)
+    for (struct inbound *inbound = transport->inbounds; inbound != NULL; inbound = inbound->older)
         close_inbound(inbound);
 }
 
@@ -134,10 +128,10 @@ static bool is_join_request(const struct inbound *inbound)
     return (int)inbound->handshake.peer.purpose == HANDSHAKE_JOIN;
 }
 
-/* Checks that the certificate is for the address in the request. The callee refuses a request
- * that cannot be decoded. */
-static int check_join_certificate(const struct inbound *inbound,
-                                  struct slice bytes, struct error *error)
+/* Checks that the certificate is for the address in the request. The callee refuses a request that
+ * cannot be decoded. */
+static int check_join_certificate(const struct inbound *inbound, struct slice bytes,
+                                  struct error *error)
 {
     struct join_request request;
     struct endpoint endpoint;
@@ -148,8 +142,7 @@ static int check_join_certificate(const struct inbound *inbound,
 }
 
 /* Moves the connection from the loop to a wire, for another thread. */
-static int take_over(struct inbound *inbound, struct wire *ret,
-                     struct error *error)
+static int take_over(struct inbound *inbound, struct wire *ret, struct error *error)
 {
     uv_os_fd_t file;
     int rc = uv_fileno((uv_handle_t *)&inbound->tcp, &file);
@@ -165,11 +158,9 @@ static int take_over(struct inbound *inbound, struct wire *ret,
     return rc;
 }
 
-static void pass_join_request(struct inbound *inbound,
-                              const struct frame *frame)
+static void pass_join_request(struct inbound *inbound, const struct frame *frame)
 {
-    const struct transport_callbacks *callbacks =
-        &inbound->transport->callbacks;
+    const struct transport_callbacks *callbacks = &inbound->transport->callbacks;
     struct wire wire = {0};
     struct error error = {0};
     int rc = check_join_certificate(inbound, frame->payload, &error);
@@ -181,8 +172,7 @@ static void pass_join_request(struct inbound *inbound,
         return;
     }
     close_inbound(inbound);
-    callbacks->join_requested(callbacks->context,
-                              inbound->handshake.peer.raft_id, frame->payload,
+    callbacks->join_requested(callbacks->context, inbound->handshake.peer.raft_id, frame->payload,
                               &wire);
 }
 
@@ -197,8 +187,7 @@ static void deliver(struct inbound *inbound)
     struct error error = {0};
     uint64_t from = inbound->handshake.peer.raft_id;
     inbound->body = NULL;
-    int rc = frame_decode(&inbound->header, body, from, transport->entries,
-                          &frame, &error);
+    int rc = frame_decode(&inbound->header, body, from, transport->entries, &frame, &error);
     if (rc != 0) {
         transport->statistics.frames_refused++;
         refuse(inbound, &error);
@@ -216,30 +205,27 @@ static void deliver(struct inbound *inbound)
 
 /* Decodes the header and allocates the body. Returns NULL, with an error, if the frame is
  * refused. */
-static struct buffer *new_body(struct inbound *inbound, const uint8_t *bytes,
-                               struct error *error)
+static struct buffer *new_body(struct inbound *inbound, const uint8_t *bytes, struct error *error)
 {
     struct frame_header *header = &inbound->header;
     if (frame_header_decode(bytes, header, error) != 0)
         return NULL;
-    bool fits = is_join_request(inbound)
-                    ? header->type == FRAME_REQUEST
-                    : header->type == FRAME_PING ||
-                          header->channel == inbound->handshake.peer.purpose;
+    bool fits = is_join_request(inbound) ? header->type == FRAME_REQUEST
+                                         : header->type == FRAME_PING ||
+                                               header->channel == inbound->handshake.peer.purpose;
     if (!fits) {
-        error_set(error, ERR_INVALID, "%s on the wrong connection",
-                  frame_type_name(header->type));
+        error_set(error, ERR_INVALID, "%s on the wrong connection", frame_type_name(header->type));
         return NULL;
     }
     struct buffer *body = buffer_new(frame_body_bytes(header));
     if (body == NULL)
-        error_set(error, ERR_NO_MEMORY, "%s of %zu bytes: no memory",
-                  frame_type_name(header->type), frame_body_bytes(header));
+        error_set(error, ERR_NO_MEMORY, "%s of %zu bytes: no memory", frame_type_name(header->type),
+                  frame_body_bytes(header));
     return body;
 }
 
-/* Starts a frame if its header is complete, with as much of the body as there is. Returns the
- * bytes used. */
+/* Starts a frame if its header is complete, with as much of the body as there is. Returns the bytes
+ * used. */
 static size_t begin_frame(struct inbound *inbound, struct slice bytes)
 {
     struct error error = {0};
@@ -285,9 +271,8 @@ static void close_duplicate(struct inbound *inbound, const struct peer *peer)
         return;
     }
     error_set(&error, ERR_LOCKED,
-              "it says that it is node %u, whose address leads to another "
-              "process: do two run with copies of one data directory? Stop one "
-              "of them",
+              "it says that it is node %u, whose address leads to another process: do two run with "
+              "copies of one data directory? Stop one of them",
               handshake_node(peer->id));
     refuse(inbound, &error);
 }
@@ -301,8 +286,8 @@ void inbound_close_duplicates(struct peer *peer, uint64_t instance)
             close_duplicate(inbound, peer);
 }
 
-/* Only one process may speak for a peer. If the listed process is another one, it has been
- * silent: redial its address to see who is there now. */
+/* Only one process may speak for a peer. If the listed process is another one, it has been silent:
+ * redial its address to see who is there now. */
 static void note_instance(struct inbound *inbound)
 {
     struct peer *peer = peer_of(inbound);
@@ -335,8 +320,7 @@ static void on_idle_check(uv_timer_t *timer)
     uint32_t idle_ms = inbound->transport->times.idle_ms;
     struct error error = {0};
     if (inbound->heard && inbound->instance != 0 && peer_of(inbound) != NULL)
-        identity_heard(&peer_of(inbound)->identity, inbound->instance,
-                       inbound->heard_ms);
+        identity_heard(&peer_of(inbound)->identity, inbound->instance, inbound->heard_ms);
     inbound->silent_checks = inbound->heard ? 0 : inbound->silent_checks + 1;
     inbound->heard = false;
     if (inbound->silent_checks < IDLE_CHECKS)
@@ -354,8 +338,7 @@ static void accept_peer(struct inbound *inbound)
     if (!is_join_request(inbound))
         close_predecessor(inbound);
     if (statistics->inbounds == BOUND_INBOUND_CONNECTIONS) {
-        error_set(&error, ERR_BUSY, "%u connections are open already",
-                  BOUND_INBOUND_CONNECTIONS);
+        error_set(&error, ERR_BUSY, "%u connections are open already", BOUND_INBOUND_CONNECTIONS);
         refuse(inbound, &error);
         return;
     }
@@ -379,8 +362,7 @@ static int check_certificate(const struct inbound *inbound, struct error *error)
         return 0;
     int rc = secure_check_host(inbound->secure, peer->endpoint.host, error);
     return rc == 0 ? 0
-                   : error_wrap(error, rc, "it says that it is node %u",
-                                handshake_node(peer->id));
+                   : error_wrap(error, rc, "it says that it is node %u", handshake_node(peer->id));
 }
 
 /* Sends the handshake's output even after a refusal, so that the other side can log the reason,
@@ -394,8 +376,7 @@ static size_t continue_handshake(struct inbound *inbound, struct slice bytes)
         rc = check_certificate(inbound, &error);
     struct error write_error = {0};
     int written = transport_write_now(&inbound->tcp, inbound->secure,
-                                      handshake_output(&inbound->handshake),
-                                      &write_error);
+                                      handshake_output(&inbound->handshake), &write_error);
     if (rc != 0 || written != 0)
         refuse(inbound, rc != 0 ? &error : &write_error);
     else if (handshake_done(&inbound->handshake))
@@ -409,19 +390,18 @@ static size_t continue_handshake(struct inbound *inbound, struct slice bytes)
 static uv_buf_t input_buffer(struct inbound *inbound)
 {
     struct buffer *body = inbound->body;
-    return body != NULL
-               ? uv_buf_init((char *)body->data + body->length,
-                             (unsigned)(body->capacity - body->length))
-               : uv_buf_init((char *)inbound->staging + inbound->staged,
-                             (unsigned)(INBOUND_STAGING - inbound->staged));
+    return body != NULL ? uv_buf_init((char *)body->data + body->length,
+                                      (unsigned)(body->capacity - body->length))
+                        : uv_buf_init((char *)inbound->staging + inbound->staged,
+                                      (unsigned)(INBOUND_STAGING - inbound->staged));
 }
 
 static void on_alloc(uv_handle_t *handle, size_t size, uv_buf_t *ret)
 {
     struct inbound *inbound = handle->data;
     (void)size;
-    *ret = inbound->secure == NULL ? input_buffer(inbound)
-                                   : transport_tls_buffer(inbound->transport);
+    *ret =
+        inbound->secure == NULL ? input_buffer(inbound) : transport_tls_buffer(inbound->transport);
 }
 
 /* Consumes all complete input in the staging buffer. */
@@ -430,8 +410,7 @@ static void take_staged(struct inbound *inbound)
     size_t offset = 0;
     size_t used = 0;
     do {
-        struct slice rest =
-            slice_of(inbound->staging + offset, inbound->staged - offset);
+        struct slice rest = slice_of(inbound->staging + offset, inbound->staged - offset);
         used = 0;
         if (inbound->state == INBOUND_HANDSHAKE)
             used = continue_handshake(inbound, rest);
@@ -485,8 +464,8 @@ static void receive_encrypted(struct inbound *inbound, struct slice bytes)
              !secure_is_drained(inbound->secure));
     if (inbound->state == INBOUND_CLOSING)
         return;
-    int written = transport_write_now(&inbound->tcp, inbound->secure,
-                                      slice_of(NULL, 0), &write_error);
+    int written =
+        transport_write_now(&inbound->tcp, inbound->secure, slice_of(NULL, 0), &write_error);
     if (rc != 0 || written != 0)
         refuse(inbound, rc != 0 ? &error : &write_error);
 }
@@ -499,11 +478,9 @@ static bool detect_tls(struct inbound *inbound, uint8_t first)
     struct error error = {0};
     inbound->begun = true;
     if (encrypted && transport->tls == SECURE_OFF)
-        error_set(&error, ERR_INVALID,
-                  "it uses TLS, but this node has no --cluster-tls-cert");
+        error_set(&error, ERR_INVALID, "it uses TLS, but this node has no --cluster-tls-cert");
     else if (!encrypted && transport->tls == SECURE_REQUIRE)
-        error_set(&error, ERR_INVALID,
-                  "it does not use TLS, which this node requires");
+        error_set(&error, ERR_INVALID, "it does not use TLS, which this node requires");
     else if (encrypted)
         inbound->secure = secure_new(transport->credentials, NULL);
     if (error.code != 0)
@@ -541,21 +518,19 @@ static void on_handshake_timeout(uv_timer_t *timer)
     refuse(inbound, &error);
 }
 
-/* Closes the oldest unauthenticated connection. A real peer finishes its handshake before so
- * many others can connect. */
+/* Closes the oldest unauthenticated connection. A real peer finishes its handshake before so many
+ * others can connect. */
 static void make_room(struct transport *transport)
 {
     struct inbound *oldest = NULL;
     struct error error = {0};
     if (transport->statistics.handshakes <= BOUND_HANDSHAKES)
         return;
-    for (struct inbound *inbound = transport->inbounds; inbound != NULL;
-         inbound = inbound->older)
+    for (struct inbound *inbound = transport->inbounds; inbound != NULL; inbound = inbound->older)
         if (inbound->state == INBOUND_HANDSHAKE)
             oldest = inbound;
     assert(oldest != NULL);
-    error_set(&error, ERR_BUSY, "more than %u connections without handshake",
-              BOUND_HANDSHAKES);
+    error_set(&error, ERR_BUSY, "more than %u connections without handshake", BOUND_HANDSHAKES);
     refuse(oldest, &error);
 }
 
@@ -583,8 +558,7 @@ static void name_source(struct inbound *inbound)
     struct sockaddr_storage socket = {0};
     struct ip_address address;
     int length = sizeof socket;
-    (void)uv_tcp_getpeername(&inbound->tcp, (struct sockaddr *)&socket,
-                             &length);
+    (void)uv_tcp_getpeername(&inbound->tcp, (struct sockaddr *)&socket, &length);
     if (ip_address_of_socket((struct sockaddr *)&socket, &address, NULL))
         ip_address_format(&address, inbound->source);
     else
@@ -602,11 +576,9 @@ void inbound_accept(struct transport *transport, uv_stream_t *listener)
     }
     name_source(inbound);
     uv_tcp_nodelay(&inbound->tcp, 1);
-    uv_timer_start(&inbound->timer, on_handshake_timeout,
-                   transport->times.handshake_ms, 0);
-    int rc = transport_begin_handshake(transport, &inbound->tcp,
-                                       HANDSHAKE_LISTENER, 0, CHANNEL_CONTROL,
-                                       &inbound->handshake, &error);
+    uv_timer_start(&inbound->timer, on_handshake_timeout, transport->times.handshake_ms, 0);
+    int rc = transport_begin_handshake(transport, &inbound->tcp, HANDSHAKE_LISTENER, 0,
+                                       CHANNEL_CONTROL, &inbound->handshake, &error);
     if (rc == 0) {
         code = uv_read_start((uv_stream_t *)&inbound->tcp, on_alloc, on_read);
         rc = code == 0 ? 0 : transport_uv_error(&error, code, "read");

@@ -1,8 +1,7 @@
 /* transport_internal.h - what the files transport*.c share.
  *
- * An object is freed when its last handle has closed. Peers and inbound connections count
- * their handles and requests; the transport counts its listeners, peers and inbound
- * connections. */
+ * An object is freed when its last handle has closed. Peers and inbound connections count their
+ * handles and requests; the transport counts its listeners, peers and inbound connections. */
 #ifndef POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
 #define POSTOFFICE_RAFT_TRANSPORT_INTERNAL_H
 
@@ -17,11 +16,11 @@
 enum {
     /* Addresses per name. A dial tries them in turn. */
     PEER_ADDRESSES = 8,
-    /* Checks before a connection counts as silent. A process that was stopped meanwhile misses
-     * only one. */
+    /* Checks before a connection counts as silent. A process that was stopped meanwhile misses only
+     * one. */
     IDLE_CHECKS = 4,
-    /* Bytes read at once between frames. A small frame arrives whole; of a large one this much
-     * is copied. */
+    /* Bytes read at once between frames. A small frame arrives whole; of a large one this much is
+     * copied. */
     INBOUND_STAGING = 4096,
     /* Bytes read at once from a TLS connection: a few records. */
     TLS_INPUT_BYTES = 64 * 1024,
@@ -35,11 +34,10 @@ struct transport {
     struct transport_callbacks callbacks;
     uint8_t cluster_id[HANDSHAKE_CLUSTER_ID];
     uint64_t raft_id;
-    uint64_t instance; /* Of this process. */
-    uint8_t level;     /* Feature level of this program. */
-    struct identity_refusals
-        refusals;        /* By peers that know another process as this node. */
-    struct slice secret; /* Owned, as the next one. */
+    uint64_t instance;                 /* Of this process. */
+    uint8_t level;                     /* Feature level of this program. */
+    struct identity_refusals refusals; /* By peers that know another process as this node. */
+    struct slice secret;               /* Owned, as the next one. */
     struct slice secret_also;
     enum secure_mode tls;
     struct ssl_ctx_st *credentials; /* A reference; may be NULL. */
@@ -48,8 +46,7 @@ struct transport {
     unsigned listeners_count;
     uint16_t port;
 
-    struct peer
-        *peers[BOUND_PEERS]; /* Includes those that are being removed. */
+    struct peer *peers[BOUND_PEERS]; /* Includes those that are being removed. */
     unsigned peers_count;
     struct inbound *inbounds; /* Newest first. */
     struct log_throttle inbound_warnings;
@@ -88,8 +85,7 @@ struct tls_queue {
     struct outgoing *first;
     struct outgoing *last;
     uv_write_t request;
-    size_t
-        writing_bytes; /* Plaintext bytes of the write in progress; 0: none. */
+    size_t writing_bytes; /* Plaintext bytes of the write in progress; 0: none. */
 };
 
 struct channel {
@@ -134,9 +130,8 @@ struct peer {
     char text[ENDPOINT_HOST + ENDPOINT_PORT + 4];
     struct endpoint endpoint;
     struct identity identity;
-    uint8_t level; /* Its feature level; 0: not known yet. */
-    struct identity_refusals
-        duplicates; /* Refusals of other processes that claim its id. */
+    uint8_t level;                          /* Its feature level; 0: not known yet. */
+    struct identity_refusals duplicates;    /* Refusals of other processes that claim its id. */
     char duplicate_source[IP_ADDRESS_TEXT]; /* Address of the last of them. */
     struct channel channels[CHANNELS];
     struct sockaddr_storage found[PEER_ADDRESSES];
@@ -144,25 +139,23 @@ struct peer {
     uv_getaddrinfo_t lookup;
     struct peer_caller caller;
     bool resolving;
-    bool moved; /* The lookup in progress is for the previous address. */
+    bool moved;            /* The lookup in progress is for the previous address. */
     bool logged_connected; /* Since the last warning about it. */
     bool removed;
-    bool
-        is_successor; /* Its last hello named a cluster that was recovered from this one. */
+    bool is_successor; /* Its last hello named a cluster that was recovered from this one. */
     unsigned holds;
 };
 
 /* --- transport.c -------------------------------------------------------- */
 
 /* Starts a handshake; its output holds the first message. Errors: as handshake_init(), ERR_IO. */
-int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp,
-                              enum handshake_role role, uint64_t wanted,
-                              enum frame_channel purpose, struct handshake *ret,
+int transport_begin_handshake(struct transport *transport, uv_tcp_t *tcp, enum handshake_role role,
+                              uint64_t wanted, enum frame_channel purpose, struct handshake *ret,
                               struct error *error);
 /* Writes a few bytes at once, and the pending output of TLS if `secure` is not NULL. Errors:
  * ERR_IO. */
-int transport_write_now(uv_tcp_t *tcp, struct secure *secure,
-                        struct slice bytes, struct error *error);
+int transport_write_now(uv_tcp_t *tcp, struct secure *secure, struct slice bytes,
+                        struct error *error);
 /* Returns the buffer for a read from a TLS connection. The next read reuses it. */
 uv_buf_t transport_tls_buffer(struct transport *transport);
 /* Drops a reference, and frees the transport with the last one. */
@@ -178,20 +171,20 @@ uint64_t transport_alive_ms(const struct transport *transport);
 /* --- transport_peer.c --------------------------------------------------- */
 
 /* Returns NULL if the address is not HOST:PORT. */
-struct peer *peer_new(struct transport *transport, uint64_t id,
-                      const char *address, struct error *error);
+struct peer *peer_new(struct transport *transport, uint64_t id, const char *address,
+                      struct error *error);
 int peer_move(struct peer *peer, const char *address, struct error *error);
 void peer_leave(struct peer *peer);
 /* Skips the backoff: the peer has just dialed this node from this address. */
 void peer_dial_now(struct peer *peer, const struct ip_address *from);
 /* Redials all channels, because their handshakes are out of date. */
 void peer_restart(struct peer *peer);
-/* Resolves the address for a channel, and calls channel_connect() or channel_unresolved(),
- * perhaps at once. */
+/* Resolves the address for a channel, and calls channel_connect() or channel_unresolved(), perhaps
+ * at once. */
 void peer_resolve(struct peer *peer, struct channel *channel);
 void peer_warn(struct peer *peer, const struct error *error);
-/* Records a second process with the peer's id. Returns whether both are certainly alive: at
- * first a restart looks the same. */
+/* Records a second process with the peer's id. Returns whether both are certainly alive: at first a
+ * restart looks the same. */
 bool peer_note_duplicate(struct peer *peer, const char *source);
 /* Logs the connection once all channels are open. */
 void peer_reached(struct peer *peer);
@@ -199,17 +192,13 @@ void peer_release(struct peer *peer);
 
 /* --- transport_outbound.c --------------------------------------------------- */
 
-void channel_init(struct channel *channel, struct peer *peer,
-                  enum frame_channel kind);
-void channel_connect(
-    struct channel *channel); /* Dials the peer's first address. */
+void channel_init(struct channel *channel, struct peer *peer, enum frame_channel kind);
+void channel_connect(struct channel *channel); /* Dials the peer's first address. */
 void channel_unresolved(struct channel *channel);
 void channel_dial_now(struct channel *channel); /* Ends a backoff. */
-void channel_restart(
-    struct channel *channel); /* Closes it and redials at once. */
-void channel_close(struct channel *channel); /* Closes it for good. */
-int channel_send(struct channel *channel, const struct frame *frame,
-                 const struct frame_size *size);
+void channel_restart(struct channel *channel);  /* Closes it and redials at once. */
+void channel_close(struct channel *channel);    /* Closes it for good. */
+int channel_send(struct channel *channel, const struct frame *frame, const struct frame_size *size);
 /* Closes the channel after a failed write, if it is still open. */
 void channel_broken(struct channel *channel, int rc);
 

@@ -1,5 +1,5 @@
-/* A channel: one outbound connection to a peer, redialed whenever it ends. This node writes on
- * it (transport_write.c); the peer only answers the handshake.
+/* A channel: one outbound connection to a peer, redialed whenever it ends. This node writes on it
+ * (transport_write.c); the peer only answers the handshake.
  *
  * One timer serves all states. It ends the backoff, times out a dial, and checks an open
  * connection: it pings if nothing was sent, and closes the connection if the sent bytes are
@@ -84,8 +84,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct channel *channel = handle->data;
     struct peer *peer = channel->peer;
-    const struct transport_callbacks *callbacks =
-        &transport_of(channel)->callbacks;
+    const struct transport_callbacks *callbacks = &transport_of(channel)->callbacks;
     bool was_open = channel->was_open;
     channel->was_open = false;
     end_tls(channel);
@@ -123,12 +122,10 @@ static void fail(struct channel *channel, const struct error *error)
 
 /* The peer knows another process as this node. At first, that may be a leftover of an earlier
  * run. */
-static void on_duplicate_refusal(struct channel *channel,
-                                 const struct error *error)
+static void on_duplicate_refusal(struct channel *channel, const struct error *error)
 {
     struct transport *transport = transport_of(channel);
-    identity_refused(&transport->refusals, clock_ms(),
-                     transport_alive_ms(transport));
+    identity_refused(&transport->refusals, clock_ms(), transport_alive_ms(transport));
     if (transport_is_duplicate(transport))
         peer_warn(channel->peer, error);
     disconnect(channel);
@@ -149,8 +146,7 @@ void channel_broken(struct channel *channel, int rc)
 
 static bool has_connection(const struct channel *channel)
 {
-    return channel->state == CHANNEL_CONNECTING ||
-           channel->state == CHANNEL_HANDSHAKE ||
+    return channel->state == CHANNEL_CONNECTING || channel->state == CHANNEL_HANDSHAKE ||
            channel->state == CHANNEL_OPEN;
 }
 
@@ -187,8 +183,8 @@ void channel_close(struct channel *channel)
 
 /* --- An open channel --- */
 
-/* Small calls always have room behind answers: they include status reports, and the notice that
- * an answer did not fit. */
+/* Small calls always have room behind answers: they include status reports, and the notice that an
+ * answer did not fit. */
 static bool has_room(const struct channel *channel, const struct frame *frame,
                      const struct frame_size *size)
 {
@@ -196,14 +192,12 @@ static bool has_room(const struct channel *channel, const struct frame *frame,
     size_t most = queue_bytes_max[channel->kind];
     if (frame->type == FRAME_ANSWER)
         most = BOUND_ANSWERS_QUEUE_BYTES;
-    else if (channel->kind == CHANNEL_CALLS &&
-             size->payload <= BOUND_SMALL_FRAME_BYTES)
+    else if (channel->kind == CHANNEL_CALLS && size->payload <= BOUND_SMALL_FRAME_BYTES)
         most += BOUND_ANSWERS_QUEUE_BYTES;
     return channel->queued_bytes == 0 || bytes <= most;
 }
 
-int channel_send(struct channel *channel, const struct frame *frame,
-                 const struct frame_size *size)
+int channel_send(struct channel *channel, const struct frame *frame, const struct frame_size *size)
 {
     if (channel->state != CHANNEL_OPEN)
         return ERR_UNAVAILABLE;
@@ -256,10 +250,10 @@ static bool settle_identity(struct channel *channel)
         return true;
     if (!identity_found(&peer->identity, instance, clock_ms(),
                         transport_alive_ms(peer->transport))) {
-        error_set(&error, ERR_LOCKED,
-                  "its address leads to two processes that say that they are "
-                  "node %u: stop one of them",
-                  handshake_node(peer->id));
+        error_set(
+            &error, ERR_LOCKED,
+            "its address leads to two processes that say that they are node %u: stop one of them",
+            handshake_node(peer->id));
         if (peer_note_duplicate(peer, peer->text))
             peer_warn(peer, &error);
         disconnect(channel);
@@ -267,8 +261,7 @@ static bool settle_identity(struct channel *channel)
     }
     channel->instance = instance;
     for (unsigned i = 0; i < CHANNELS; i++)
-        if (peer->channels[i].instance != 0 &&
-            peer->channels[i].instance != instance)
+        if (peer->channels[i].instance != 0 && peer->channels[i].instance != instance)
             channel_restart(&peer->channels[i]);
     inbound_close_duplicates(peer, instance);
     return true;
@@ -279,8 +272,7 @@ static void finish_open(struct channel *channel)
     if (!settle_identity(channel))
         return;
     struct peer *peer = channel->peer;
-    const struct transport_callbacks *callbacks =
-        &transport_of(channel)->callbacks;
+    const struct transport_callbacks *callbacks = &transport_of(channel)->callbacks;
     uint64_t check_ms = times_of(channel)->idle_ms / IDLE_CHECKS + 1;
     move(channel, CHANNEL_OPEN);
     channel->was_open = true;
@@ -290,8 +282,8 @@ static void finish_open(struct channel *channel)
     arm(channel, check_ms, check_ms);
     peer_reached(peer);
     if (callbacks->connected != NULL)
-        callbacks->connected(callbacks->context, peer->id,
-                             channel->handshake.peer.raft_id, channel->kind);
+        callbacks->connected(callbacks->context, peer->id, channel->handshake.peer.raft_id,
+                             channel->kind);
 }
 
 /* --- Dialing ------------------------------------------------------------ */
@@ -300,25 +292,23 @@ static void on_alloc(uv_handle_t *handle, size_t size, uv_buf_t *ret)
 {
     struct channel *channel = handle->data;
     (void)size;
-    *ret = channel->secure == NULL
-               ? uv_buf_init((char *)channel->input, sizeof channel->input)
-               : transport_tls_buffer(transport_of(channel));
+    *ret = channel->secure == NULL ? uv_buf_init((char *)channel->input, sizeof channel->input)
+                                   : transport_tls_buffer(transport_of(channel));
 }
 
 static void receive_handshake(struct channel *channel, size_t length)
 {
     struct error error = {0};
     size_t used = 0;
-    int rc = handshake_receive(&channel->handshake,
-                               slice_of(channel->input, length), &used, &error);
-    channel->peer->is_successor = handshake_succeeds(
-        channel->handshake.peer.cluster_id, transport_of(channel)->cluster_id);
+    int rc =
+        handshake_receive(&channel->handshake, slice_of(channel->input, length), &used, &error);
+    channel->peer->is_successor =
+        handshake_succeeds(channel->handshake.peer.cluster_id, transport_of(channel)->cluster_id);
     if (rc == 0)
         rc = transport_write_now(&channel->tcp, channel->secure,
                                  handshake_output(&channel->handshake), &error);
     if (rc == 0 && used < length)
-        rc = error_set(&error, ERR_INVALID,
-                       "it sends extra bytes after the handshake");
+        rc = error_set(&error, ERR_INVALID, "it sends extra bytes after the handshake");
     if (rc == ERR_LOCKED)
         on_duplicate_refusal(channel, &error);
     else if (rc != 0)
@@ -335,15 +325,14 @@ static void receive_encrypted(struct channel *channel, struct slice bytes)
     int rc;
     secure_feed(channel->secure, bytes);
     do {
-        rc = secure_read(channel->secure, channel->input, sizeof channel->input,
-                         &length, &error);
+        rc = secure_read(channel->secure, channel->input, sizeof channel->input, &length, &error);
         if (length > 0)
             receive_handshake(channel, length);
     } while (length > 0 && channel->state == CHANNEL_HANDSHAKE);
     if (channel->state != CHANNEL_HANDSHAKE)
         return;
-    int written = transport_write_now(&channel->tcp, channel->secure,
-                                      slice_of(NULL, 0), &write_error);
+    int written =
+        transport_write_now(&channel->tcp, channel->secure, slice_of(NULL, 0), &write_error);
     if (rc != 0 || written != 0)
         fail(channel, rc != 0 ? &error : &write_error);
 }
@@ -360,8 +349,7 @@ static void on_interrupted(struct channel *channel)
         disconnect(channel);
     } else {
         error_set(&error, ERR_INVALID,
-                  "it disconnected when offered TLS: does it have "
-                  "--cluster-tls-cert?");
+                  "it disconnected when offered TLS: does it have --cluster-tls-cert?");
         fail(channel, &error);
     }
 }
@@ -385,15 +373,14 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
         return;
     }
     if (length > 0)
-        error_set(&error, ERR_INVALID,
-                  "it sends on a connection that it should only read");
+        error_set(&error, ERR_INVALID, "it sends on a connection that it should only read");
     else
         transport_uv_error(&error, (int)length, "it closed the connection");
     fail(channel, &error);
 }
 
-/* Makes the kernel close the connection soon if sent data stays unacknowledged, as when the
- * other machine has died. */
+/* Makes the kernel close the connection soon if sent data stays unacknowledged, as when the other
+ * machine has died. */
 static void set_options(struct channel *channel)
 {
     uv_os_fd_t fd;
@@ -407,8 +394,7 @@ static void begin_tls(struct channel *channel)
 {
     const struct transport *transport = transport_of(channel);
     if (transport->tls >= SECURE_PREFER && !channel->plain)
-        channel->secure =
-            secure_new(transport->credentials, channel->peer->endpoint.host);
+        channel->secure = secure_new(transport->credentials, channel->peer->endpoint.host);
 }
 
 static void on_connected(uv_connect_t *connect, int status)
@@ -424,15 +410,14 @@ static void on_connected(uv_connect_t *connect, int status)
     move(channel, CHANNEL_HANDSHAKE);
     set_options(channel);
     begin_tls(channel);
-    int rc = transport_begin_handshake(
-        transport_of(channel), &channel->tcp, HANDSHAKE_DIALER,
-        channel->peer->id, channel->kind, &channel->handshake, &error);
+    int rc =
+        transport_begin_handshake(transport_of(channel), &channel->tcp, HANDSHAKE_DIALER,
+                                  channel->peer->id, channel->kind, &channel->handshake, &error);
     if (rc == 0)
         rc = transport_write_now(&channel->tcp, channel->secure,
                                  handshake_output(&channel->handshake), &error);
     if (rc == 0) {
-        int code =
-            uv_read_start((uv_stream_t *)&channel->tcp, on_alloc, on_read);
+        int code = uv_read_start((uv_stream_t *)&channel->tcp, on_alloc, on_read);
         rc = code == 0 ? 0 : transport_uv_error(&error, code, "read");
     }
     if (rc != 0)
@@ -442,8 +427,7 @@ static void on_connected(uv_connect_t *connect, int status)
 static void try_next_address(struct channel *channel)
 {
     struct peer *peer = channel->peer;
-    const struct sockaddr_storage *address =
-        &peer->found[channel->address_next++];
+    const struct sockaddr_storage *address = &peer->found[channel->address_next++];
     uv_tcp_init(transport_of(channel)->loop, &channel->tcp);
     channel->tcp.data = channel;
     channel->connect.data = channel;
@@ -454,8 +438,8 @@ static void try_next_address(struct channel *channel)
     channel->heard = false;
     move(channel, CHANNEL_CONNECTING);
     arm(channel, times_of(channel)->dial_ms, 0);
-    int rc = uv_tcp_connect(&channel->connect, &channel->tcp,
-                            (const struct sockaddr *)address, on_connected);
+    int rc = uv_tcp_connect(&channel->connect, &channel->tcp, (const struct sockaddr *)address,
+                            on_connected);
     if (rc != 0)
         fail_uv(channel, rc, "connect");
 }
@@ -482,8 +466,7 @@ static void on_timer(uv_timer_t *timer)
         break;
     case CHANNEL_CONNECTING:
     case CHANNEL_HANDSHAKE:
-        error_set(&error, ERR_UNAVAILABLE, "no answer within %u ms",
-                  times_of(channel)->dial_ms);
+        error_set(&error, ERR_UNAVAILABLE, "no answer within %u ms", times_of(channel)->dial_ms);
         fail(channel, &error);
         break;
     case CHANNEL_OPEN:
@@ -495,8 +478,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-void channel_init(struct channel *channel, struct peer *peer,
-                  enum frame_channel kind)
+void channel_init(struct channel *channel, struct peer *peer, enum frame_channel kind)
 {
     channel->peer = peer;
     channel->kind = kind;

@@ -1,5 +1,5 @@
-/* A peer: its address, with at most one lookup at a time for all channels, and the log lines
- * about it. */
+/* A peer: its address, with at most one lookup at a time for all channels, and the log lines about
+ * it. */
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -18,8 +18,7 @@ enum {
 
 /* --- Adding, moving and removing --- */
 
-static int take_address(struct peer *peer, const char *text,
-                        struct error *error)
+static int take_address(struct peer *peer, const char *text, struct error *error)
 {
     int rc = endpoint_parse(text, &peer->endpoint, error);
     if (rc != 0)
@@ -29,8 +28,8 @@ static int take_address(struct peer *peer, const char *text,
     return 0;
 }
 
-struct peer *peer_new(struct transport *transport, uint64_t id,
-                      const char *address, struct error *error)
+struct peer *peer_new(struct transport *transport, uint64_t id, const char *address,
+                      struct error *error)
 {
     struct peer *peer = memory_new_zeroed(1, sizeof *peer);
     peer->transport = transport;
@@ -111,23 +110,21 @@ void peer_release(struct peer *peer)
 static void look_up(struct peer *peer);
 
 /* The peer's name may lack the domain that the resolver adds. */
-static void on_caller_named(uv_getnameinfo_t *lookup, int status,
-                            const char *name, const char *service)
+static void on_caller_named(uv_getnameinfo_t *lookup, int status, const char *name,
+                            const char *service)
 {
     struct peer *peer = lookup->data;
     size_t length = strlen(peer->endpoint.host);
     (void)service;
     peer->caller.asking = false;
-    peer->caller.confirmed =
-        status == 0 && strncasecmp(name, peer->endpoint.host, length) == 0 &&
-        (name[length] == '\0' || name[length] == '.');
+    peer->caller.confirmed = status == 0 && strncasecmp(name, peer->endpoint.host, length) == 0 &&
+                             (name[length] == '\0' || name[length] == '.');
     if (peer->caller.confirmed)
         peer_dial_now(peer, &peer->caller.address);
     peer_release(peer);
 }
 
-static bool was_found(const struct ip_address *wanted,
-                      const struct addrinfo *found)
+static bool was_found(const struct ip_address *wanted, const struct addrinfo *found)
 {
     struct ip_address address;
     for (; found != NULL; found = found->ai_next)
@@ -137,10 +134,10 @@ static bool was_found(const struct ip_address *wanted,
     return false;
 }
 
-/* A peer that has restarted at another address dials this node at once, while a cache may
- * return its old address for half a minute. The caller's address is dialed only if a reverse
- * lookup gives the peer's name: the process at a member's name is the member, and a copy
- * elsewhere is not (identity.h). */
+/* A peer that has restarted at another address dials this node at once, while a cache may return
+ * its old address for half a minute. The caller's address is dialed only if a reverse lookup gives
+ * the peer's name: the process at a member's name is the member, and a copy elsewhere is not
+ * (identity.h). */
 static void take_caller(struct peer *peer, const struct addrinfo *found)
 {
     struct peer_caller *caller = &peer->caller;
@@ -156,9 +153,8 @@ static void take_caller(struct peer *peer, const struct addrinfo *found)
     if (caller->confirmed) {
         peer->found[peer->found_count++] = socket;
     } else if (!caller->asking && now_ms - caller->asked_ms >= CALLER_ASK_MS &&
-               uv_getnameinfo(peer->transport->loop, &caller->lookup,
-                              on_caller_named, (struct sockaddr *)&socket,
-                              NI_NAMEREQD) == 0) {
+               uv_getnameinfo(peer->transport->loop, &caller->lookup, on_caller_named,
+                              (struct sockaddr *)&socket, NI_NAMEREQD) == 0) {
         caller->lookup.data = peer;
         caller->asking = true;
         caller->asked_ms = now_ms;
@@ -171,10 +167,8 @@ static void take_found(struct peer *peer, const struct addrinfo *found)
     peer->found_count = 0;
     if (!peer->removed && !peer->moved)
         take_caller(peer, found);
-    for (; found != NULL && peer->found_count < PEER_ADDRESSES;
-         found = found->ai_next)
-        memcpy(&peer->found[peer->found_count++], found->ai_addr,
-               found->ai_addrlen);
+    for (; found != NULL && peer->found_count < PEER_ADDRESSES; found = found->ai_next)
+        memcpy(&peer->found[peer->found_count++], found->ai_addr, found->ai_addrlen);
 }
 
 static void notify_channels(struct peer *peer, int status)
@@ -195,8 +189,7 @@ static void notify_channels(struct peer *peer, int status)
     }
 }
 
-static void on_looked_up(uv_getaddrinfo_t *lookup, int status,
-                         struct addrinfo *found)
+static void on_looked_up(uv_getaddrinfo_t *lookup, int status, struct addrinfo *found)
 {
     struct peer *peer = lookup->data;
     peer->resolving = false;
@@ -215,8 +208,7 @@ static void look_up(struct peer *peer)
     char port[ENDPOINT_PORT];
     peer->moved = false;
     peer->found_count = 0;
-    int rc = uv_getaddrinfo(peer->transport->loop, &peer->lookup, on_looked_up,
-                            peer->endpoint.host,
+    int rc = uv_getaddrinfo(peer->transport->loop, &peer->lookup, on_looked_up, peer->endpoint.host,
                             endpoint_port(&peer->endpoint, port), &hints);
     if (rc != 0) {
         notify_channels(peer, rc);
@@ -246,15 +238,12 @@ void peer_warn(struct peer *peer, const struct error *error)
     struct transport *transport = peer->transport;
     uint64_t silenced;
     if (!log_throttle_allows(&transport->peer_warnings, &transport_log_rate,
-                             log_throttle_key(peer->text), clock_ms(),
-                             &silenced))
+                             log_throttle_key(peer->text), clock_ms(), &silenced))
         return;
     peer->logged_connected = false;
     transport->statistics.warnings++;
-    LOG_WARN("transport", "a member cannot be reached",
-             FIELD_U64("node", handshake_node(peer->id)),
-             FIELD_TEXT("address", peer->text),
-             FIELD_TEXT("reason", error->text),
+    LOG_WARN("transport", "a member cannot be reached", FIELD_U64("node", handshake_node(peer->id)),
+             FIELD_TEXT("address", peer->text), FIELD_TEXT("reason", error->text),
              FIELD_U64("not_logged_before", silenced));
 }
 
@@ -263,8 +252,7 @@ bool peer_note_duplicate(struct peer *peer, const char *source)
     uint64_t now = clock_ms();
     uint64_t alive = transport_alive_ms(peer->transport);
     identity_refused(&peer->duplicates, now, alive);
-    snprintf(peer->duplicate_source, sizeof peer->duplicate_source, "%s",
-             source);
+    snprintf(peer->duplicate_source, sizeof peer->duplicate_source, "%s", source);
     return identity_is_duplicate(&peer->duplicates, now, alive);
 }
 
@@ -276,9 +264,7 @@ void peer_reached(struct peer *peer)
     if (peer->logged_connected)
         return;
     peer->logged_connected = true;
-    LOG_INFO(
-        "transport", "connected to a member",
-        FIELD_U64("node", handshake_node(peer->id)),
-        FIELD_TEXT("address", peer->text),
-        FIELD_TEXT("tls", peer->channels[0].secure != NULL ? "yes" : "no"));
+    LOG_INFO("transport", "connected to a member", FIELD_U64("node", handshake_node(peer->id)),
+             FIELD_TEXT("address", peer->text),
+             FIELD_TEXT("tls", peer->channels[0].secure != NULL ? "yes" : "no"));
 }

@@ -1,8 +1,8 @@
 /* Writes frames to an open channel.
  *
- * Without TLS a frame is written from the memory where it lies. With TLS frames wait
- * unencrypted, and a few records are encrypted whenever the socket can take them. So the queue
- * is not copied, and a large entry does not block the loop. */
+ * Without TLS a frame is written from the memory where it lies. With TLS frames wait unencrypted,
+ * and a few records are encrypted whenever the socket can take them. So the queue is not copied,
+ * and a large entry does not block the loop. */
 #include "base/memory.h"
 #include "raft/transport_internal.h"
 
@@ -44,8 +44,7 @@ static void free_outgoing(struct outgoing *outgoing)
 static void refer(struct outgoing *outgoing, struct buffer *buffer)
 {
     unsigned count = outgoing->references_count;
-    if (buffer == NULL ||
-        (count > 0 && outgoing->references[count - 1] == buffer))
+    if (buffer == NULL || (count > 0 && outgoing->references[count - 1] == buffer))
         return;
     outgoing->references[outgoing->references_count++] = buffer_ref(buffer);
 }
@@ -54,16 +53,13 @@ static unsigned add_piece(uv_buf_t *pieces, unsigned count, struct slice bytes)
 {
     if (bytes.length == 0)
         return count;
-    pieces[count] =
-        uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.length);
+    pieces[count] = uv_buf_init((char *)(uintptr_t)bytes.data, (unsigned)bytes.length);
     return count + 1;
 }
 
 /* Lists the frame's pieces in memory, starting with its head. */
-static unsigned list_pieces(struct outgoing *outgoing,
-                            const struct frame *frame,
-                            const struct frame_size *size, uint8_t *head,
-                            uv_buf_t *pieces)
+static unsigned list_pieces(struct outgoing *outgoing, const struct frame *frame,
+                            const struct frame_size *size, uint8_t *head, uv_buf_t *pieces)
 {
     unsigned count = add_piece(pieces, 0, slice_of(head, size->head));
     if (frame->type != FRAME_APPEND_ENTRIES) {
@@ -103,10 +99,9 @@ static unsigned skip_bytes(uv_buf_t *pieces, unsigned count, size_t bytes)
     return count - first;
 }
 
-/* The kernel usually takes everything at once. Then libuv need not watch the socket, which
- * saves an epoll_ctl() and a turn of the loop per frame. */
-static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces,
-                        unsigned count)
+/* The kernel usually takes everything at once. Then libuv need not watch the socket, which saves an
+ * epoll_ctl() and a turn of the loop per frame. */
+static int write_pieces(struct outgoing *outgoing, uv_buf_t *pieces, unsigned count)
 {
     uv_stream_t *stream = (uv_stream_t *)&outgoing->channel->tcp;
     int taken = uv_try_write(stream, pieces, count);
@@ -140,15 +135,13 @@ static void advance(struct outgoing *outgoing, size_t bytes)
         outgoing->piece++;
 }
 
-/* Returns the next plaintext, at most a record: in place if one piece fills it, else gathered
- * in `room`. */
-static struct slice take_record(struct channel *channel,
-                                uint8_t room[SECURE_RECORD])
+/* Returns the next plaintext, at most a record: in place if one piece fills it, else gathered in
+ * `room`. */
+static struct slice take_record(struct channel *channel, uint8_t room[SECURE_RECORD])
 {
     struct outgoing *first;
     size_t length = 0;
-    while (length < SECURE_RECORD &&
-           (first = channel->tls_queue.first) != NULL) {
+    while (length < SECURE_RECORD && (first = channel->tls_queue.first) != NULL) {
         if (first->piece == first->pieces_count) {
             drop_first(channel);
             continue;
@@ -171,8 +164,7 @@ static size_t encrypt_some(struct channel *channel)
     uint8_t room[SECURE_RECORD];
     struct slice record;
     size_t sum = 0;
-    while (sum < TLS_CHUNK_BYTES &&
-           (record = take_record(channel, room)).length > 0) {
+    while (sum < TLS_CHUNK_BYTES && (record = take_record(channel, room)).length > 0) {
         struct error error = {0};
         int rc = secure_write(channel->secure, record, &error);
         assert(rc == 0); /* It writes to memory. */
@@ -203,8 +195,7 @@ static int write_encrypted(struct channel *channel)
         if (plain == 0)
             break;
         struct slice encrypted = secure_output(channel->secure);
-        uv_buf_t piece = uv_buf_init((char *)(uintptr_t)encrypted.data,
-                                     (unsigned)encrypted.length);
+        uv_buf_t piece = uv_buf_init((char *)(uintptr_t)encrypted.data, (unsigned)encrypted.length);
         int taken = i < TLS_WRITES_MAX ? uv_try_write(stream, &piece, 1) : 0;
         if (taken < 0 && taken != UV_EAGAIN)
             return taken;
@@ -214,14 +205,12 @@ static int write_encrypted(struct channel *channel)
         }
         channel->tls_queue.writing_bytes = plain;
         channel->tls_queue.request.data = channel;
-        return uv_write(&channel->tls_queue.request, stream, &piece, 1,
-                        on_encrypted_written);
+        return uv_write(&channel->tls_queue.request, stream, &piece, 1, on_encrypted_written);
     }
     return 0;
 }
 
-static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces,
-                        unsigned count)
+static int queue_pieces(struct outgoing *outgoing, const uv_buf_t *pieces, unsigned count)
 {
     struct tls_queue *tls_queue = &outgoing->channel->tls_queue;
     outgoing->pieces = memory_new(count * sizeof *pieces);
@@ -247,8 +236,7 @@ void channel_forget_writes(struct channel *channel)
 
 size_t channel_unwritten(const struct channel *channel)
 {
-    size_t there =
-        uv_stream_get_write_queue_size((const uv_stream_t *)&channel->tcp);
+    size_t there = uv_stream_get_write_queue_size((const uv_stream_t *)&channel->tcp);
     return channel->secure == NULL ? there : there + channel->queued_bytes;
 }
 
@@ -259,11 +247,9 @@ void channel_write(struct channel *channel, const struct frame *frame,
 {
     uv_buf_t pieces[1 + BOUND_APPEND_ENTRIES];
     struct outgoing *outgoing;
-    struct transport_statistics *statistics =
-        &channel->peer->transport->statistics;
-    unsigned references = frame->type == FRAME_APPEND_ENTRIES
-                              ? frame->message.append_entries.n_entries
-                              : 1;
+    struct transport_statistics *statistics = &channel->peer->transport->statistics;
+    unsigned references =
+        frame->type == FRAME_APPEND_ENTRIES ? frame->message.append_entries.n_entries : 1;
     size_t fixed = sizeof *outgoing + references * sizeof *outgoing->references;
     outgoing = memory_new(fixed + size->head);
     outgoing->channel = channel;

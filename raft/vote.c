@@ -52,11 +52,9 @@ static void slot_serialize(struct serializer *s, struct slot *slot)
     serialize_u32(s, &slot->vote.promise_ms);
 }
 
-static void slot_encode(const struct vote *vote, uint64_t generation,
-                        uint8_t bytes[SLOT_BYTES])
+static void slot_encode(const struct vote *vote, uint64_t generation, uint8_t bytes[SLOT_BYTES])
 {
-    struct slot slot = {slice_of(magic, sizeof magic), VERSION, generation,
-                        *vote};
+    struct slot slot = {slice_of(magic, sizeof magic), VERSION, generation, *vote};
     struct encoder out = {.data = bytes, .capacity = SLOT_BYTES};
     memset(bytes, 0, SLOT_BYTES);
     slot_serialize(&(struct serializer){.out = &out}, &slot);
@@ -74,26 +72,23 @@ static struct slot slot_decode(const uint8_t bytes[SLOT_BYTES])
 }
 
 /* Reads the newer of the good slots. *ret_repair: the other must be rewritten. */
-static int read_slots(int file, struct vote *ret, uint64_t *ret_generation,
-                      bool *ret_repair, struct error *error)
+static int read_slots(int file, struct vote *ret, uint64_t *ret_generation, bool *ret_repair,
+                      struct error *error)
 {
     uint8_t bytes[SLOTS][SLOT_BYTES] = {{0}};
     size_t length;
     int rc = disk_read(file, bytes, sizeof bytes, 0, name, &length, error);
     if (rc != 0)
         return rc;
-    const struct slot slots[SLOTS] = {slot_decode(bytes[0]),
-                                      slot_decode(bytes[1])};
+    const struct slot slots[SLOTS] = {slot_decode(bytes[0]), slot_decode(bytes[1])};
     const struct slot *best = &slots[slots[1].generation > slots[0].generation];
     for (int i = 0; i < SLOTS; i++)
         if (slots[i].magic.length > 0 && slots[i].version != VERSION)
-            return error_set(error, ERR_VERSION,
-                             "the vote file was made by a newer version");
+            return error_set(error, ERR_VERSION, "the vote file was made by a newer version");
     if (best->generation == 0)
         return error_set(error, ERR_CORRUPT,
-                         "both slots of the vote file are damaged: how this "
-                         "node has voted is unknown; rebuild it from the "
-                         "others");
+                         "both slots of the vote file are damaged: how this node has voted is "
+                         "unknown; rebuild it from the others");
     *ret = best->vote;
     *ret_generation = best->generation;
     *ret_repair = slots[0].generation != slots[1].generation;
@@ -101,14 +96,12 @@ static int read_slots(int file, struct vote *ret, uint64_t *ret_generation,
 }
 
 /* Syncs the first slot before it touches the second. */
-static int write_slots(int file, const struct vote *vote, uint64_t generation,
-                       struct error *error)
+static int write_slots(int file, const struct vote *vote, uint64_t generation, struct error *error)
 {
     uint8_t slot[SLOT_BYTES];
     slot_encode(vote, generation, slot);
     for (int i = 0; i < SLOTS; i++) {
-        int rc = disk_write(file, slot, sizeof slot, (uint64_t)i * SLOT_BYTES,
-                            name, error);
+        int rc = disk_write(file, slot, sizeof slot, (uint64_t)i * SLOT_BYTES, name, error);
         if (rc == 0)
             rc = disk_sync(file, name, error);
         if (rc != 0)
@@ -118,8 +111,7 @@ static int write_slots(int file, const struct vote *vote, uint64_t generation,
 }
 
 /* Wraps the file if rc is 0, and closes it otherwise. Returns rc. */
-static int finish_open(int rc, int file, uint64_t generation,
-                       struct vote_file **ret)
+static int finish_open(int rc, int file, uint64_t generation, struct vote_file **ret)
 {
     if (rc != 0) {
         close(file);
@@ -130,8 +122,7 @@ static int finish_open(int rc, int file, uint64_t generation,
     return 0;
 }
 
-int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote,
-              struct error *error)
+int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote, struct error *error)
 {
     uint64_t generation = 0;
     bool repair = false;
@@ -144,8 +135,8 @@ int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote,
     if (rc == 0)
         rc = read_slots(file, ret_vote, &generation, &repair, error);
     if (rc == 0 && repair) {
-        LOG_WARN("raft", "one slot of the vote file was bad or older, and is "
-                         "written again from the other");
+        LOG_WARN("raft",
+                 "one slot of the vote file was bad or older, and is written again from the other");
         rc = write_slots(file, ret_vote, generation, error);
     }
     return finish_open(rc, file, generation, ret);
@@ -165,11 +156,9 @@ bool vote_peek(const char *directory, struct vote *ret_vote)
     return rc == 0;
 }
 
-int vote_create(int directory, const struct vote *vote, struct vote_file **ret,
-                struct error *error)
+int vote_create(int directory, const struct vote *vote, struct vote_file **ret, struct error *error)
 {
-    int file = openat(directory, name_new,
-                      O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
+    int file = openat(directory, name_new, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
     if (file < 0)
         return error_system(error, errno, "create the vote file");
     int rc = write_slots(file, vote, 1, error);
@@ -180,8 +169,7 @@ int vote_create(int directory, const struct vote *vote, struct vote_file **ret,
     return finish_open(rc, file, 1, ret);
 }
 
-int vote_write(struct vote_file *file, const struct vote *vote,
-               struct error *error)
+int vote_write(struct vote_file *file, const struct vote *vote, struct error *error)
 {
     int rc = write_slots(file->file, vote, file->generation + 1, error);
     if (rc == 0)

@@ -1,9 +1,9 @@
 /* vote.h - the vote file: term and vote, and who this node is.
  *
- * Two slots of 4096 bytes, each with a generation and a checksum. A change is written and
- * synced to slot A, then to slot B, and counts when both are done. So one slot is always
- * whole, and a flipped bit in one is repaired from the other. If both are bad, the node does
- * not know how it voted and must not take part again.
+ * Two slots of 4096 bytes, each with a generation and a checksum. A change is written and synced to
+ * slot A, then to slot B, and counts when both are done. So one slot is always whole, and a flipped
+ * bit in one is repaired from the other. If both are bad, the node does not know how it voted and
+ * must not take part again.
  *
  *      0 magic "POSTVOTE"      40 log id u64       4088 checksum u64, XXH3
  *      8 version u32           48 node id u32           over all before
@@ -35,12 +35,11 @@ struct vote {
     uint64_t vote;   /* A Raft id; 0: none in this term. */
     uint64_t log_id; /* Random; the segments carry it too. */
     uint32_t node_id;
-    uint32_t
-        incarnation; /* 1 for initial members; random for a node that joins. */
+    uint32_t incarnation; /* 1 for initial members; random for a node that joins. */
     /* This node's random part of the log id (bootstrap.h); 0: it started alone. */
     uint64_t nonce;
-    /* The longest time for which a leader may rely on this node not voting: an election
-     * timeout, which may have been longer before a restart. 0: not recorded. */
+    /* The longest time for which a leader may rely on this node not voting: an election timeout,
+     * which may have been longer before a restart. 0: not recorded. */
     uint32_t promise_ms;
 };
 
@@ -52,13 +51,12 @@ static inline uint64_t vote_raft_id(const struct vote *vote)
 
 struct vote_file;
 
-/* Opens and reads the file in the directory, and repairs a bad or older slot. Errors:
- * ERR_NOT_FOUND (there is none), ERR_CORRUPT (both slots are bad), ERR_VERSION, ERR_IO. */
-int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote,
-              struct error *error);
+/* Opens and reads the file in the directory, and repairs a bad or older slot. Errors: ERR_NOT_FOUND
+ * (there is none), ERR_CORRUPT (both slots are bad), ERR_VERSION, ERR_IO. */
+int vote_open(int directory, struct vote_file **ret, struct vote *ret_vote, struct error *error);
 
-/* Reads the file without changing it, since another process may be using it. Returns false if
- * it cannot be read. */
+/* Reads the file without changing it, since another process may be using it. Returns false if it
+ * cannot be read. */
 bool vote_peek(const char *directory, struct vote *ret_vote);
 
 /* Creates the file atomically. The directory must have none. Errors: ERR_IO, ERR_NO_SPACE. */
@@ -66,8 +64,7 @@ int vote_create(int directory, const struct vote *vote, struct vote_file **ret,
                 struct error *error);
 
 /* The vote is durable when this returns 0. After an error the file cannot be trusted. */
-int vote_write(struct vote_file *file, const struct vote *vote,
-               struct error *error);
+int vote_write(struct vote_file *file, const struct vote *vote, struct error *error);
 
 void vote_close(struct vote_file *file); /* NULL is fine. */
 

@@ -36,10 +36,8 @@ static int set_up(int file, struct error *error)
     const int on = 1;
     int flags = fcntl(file, F_GETFL);
     if (flags < 0 || fcntl(file, F_SETFL, flags & ~O_NONBLOCK) != 0 ||
-        setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence) !=
-            0 ||
-        setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &silence, sizeof silence) !=
-            0 ||
+        setsockopt(file, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof silence) != 0 ||
+        setsockopt(file, SOL_SOCKET, SO_SNDTIMEO, &silence, sizeof silence) != 0 ||
         setsockopt(file, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0)
         return error_system(error, errno, "set up a connection");
     return 0;
@@ -65,24 +63,20 @@ static int wait_connected(int file, uint32_t timeout_ms)
     int found = poll(&poll_file, 1, (int)timeout_ms);
     if (found == 0)
         return ETIMEDOUT;
-    if (found < 0 ||
-        getsockopt(file, SOL_SOCKET, SO_ERROR, &number, &size) != 0)
+    if (found < 0 || getsockopt(file, SOL_SOCKET, SO_ERROR, &number, &size) != 0)
         return errno;
     return number;
 }
 
 /* Returns a socket, or -1 with an errno in *ret_number. */
-static int connect_to(const struct addrinfo *address, uint32_t timeout_ms,
-                      int *ret_number)
+static int connect_to(const struct addrinfo *address, uint32_t timeout_ms, int *ret_number)
 {
-    int file = socket(address->ai_family,
-                      SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int file = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (file < 0) {
         *ret_number = errno;
         return -1;
     }
-    *ret_number =
-        connect(file, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
+    *ret_number = connect(file, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
     if (*ret_number == EINPROGRESS)
         *ret_number = wait_connected(file, timeout_ms);
     if (*ret_number == 0)
@@ -91,8 +85,7 @@ static int connect_to(const struct addrinfo *address, uint32_t timeout_ms,
     return -1;
 }
 
-int wire_dial(const char *address, uint32_t timeout_ms, struct wire *ret,
-              struct error *error)
+int wire_dial(const char *address, uint32_t timeout_ms, struct wire *ret, struct error *error)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found = NULL;
@@ -103,13 +96,11 @@ int wire_dial(const char *address, uint32_t timeout_ms, struct wire *ret,
     int rc = endpoint_parse(address, &endpoint, error);
     if (rc != 0)
         return rc;
-    rc = getaddrinfo(endpoint.host, endpoint_port(&endpoint, port), &hints,
-                     &found);
+    rc = getaddrinfo(endpoint.host, endpoint_port(&endpoint, port), &hints, &found);
     if (rc != 0)
-        return error_set(error, ERR_UNAVAILABLE, "look up %.100s: %s",
-                         endpoint.host, gai_strerror(rc));
-    for (const struct addrinfo *one = found; one != NULL && file < 0;
-         one = one->ai_next)
+        return error_set(error, ERR_UNAVAILABLE, "look up %.100s: %s", endpoint.host,
+                         gai_strerror(rc));
+    for (const struct addrinfo *one = found; one != NULL && file < 0; one = one->ai_next)
         file = connect_to(one, timeout_ms, &number);
     freeaddrinfo(found);
     if (file >= 0)
@@ -143,8 +134,7 @@ bool wire_is_open(const struct wire *wire)
 static bool is_loopback(const struct sockaddr_storage *socket)
 {
     struct ip_address address;
-    return ip_address_of_socket((const struct sockaddr *)socket, &address,
-                                NULL) &&
+    return ip_address_of_socket((const struct sockaddr *)socket, &address, NULL) &&
            ip_address_is_loopback(&address);
 }
 
@@ -156,8 +146,8 @@ bool wire_is_loopback(const struct wire *wire)
     if (getsockname(file_of(wire), (struct sockaddr *)&own, &size) != 0)
         return false;
     size = sizeof its;
-    return getpeername(file_of(wire), (struct sockaddr *)&its, &size) == 0 &&
-           is_loopback(&own) && is_loopback(&its);
+    return getpeername(file_of(wire), (struct sockaddr *)&its, &size) == 0 && is_loopback(&own) &&
+           is_loopback(&its);
 }
 
 /* ---- Reading and writing ---- */
@@ -165,18 +155,15 @@ bool wire_is_loopback(const struct wire *wire)
 static int failed(struct error *error, const char *what)
 {
     if (errno == EAGAIN || errno == EWOULDBLOCK)
-        return error_set(error, ERR_UNAVAILABLE,
-                         "%s: the other side made no progress for %d s", what,
-                         WIRE_SILENCE_S);
+        return error_set(error, ERR_UNAVAILABLE, "%s: the other side made no progress for %d s",
+                         what, WIRE_SILENCE_S);
     return error_system(error, errno, "%s", what);
 }
 
-static int write_plain(const struct wire *wire, struct slice bytes,
-                       struct error *error)
+static int write_plain(const struct wire *wire, struct slice bytes, struct error *error)
 {
     while (bytes.length > 0) {
-        ssize_t length =
-            send(file_of(wire), bytes.data, bytes.length, MSG_NOSIGNAL);
+        ssize_t length = send(file_of(wire), bytes.data, bytes.length, MSG_NOSIGNAL);
         if (length < 0 && errno == EINTR)
             continue;
         if (length < 0)
@@ -186,8 +173,8 @@ static int write_plain(const struct wire *wire, struct slice bytes,
     return 0;
 }
 
-static int read_plain(const struct wire *wire, void *bytes, size_t size,
-                      size_t *ret_length, struct error *error)
+static int read_plain(const struct wire *wire, void *bytes, size_t size, size_t *ret_length,
+                      struct error *error)
 {
     ssize_t length;
     do {
@@ -207,20 +194,17 @@ void wire_continue(struct wire *wire, struct secure *secure)
     wire->tls->secure = secure;
 }
 
-void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials,
-                 const char *host)
+void wire_secure(struct wire *wire, struct ssl_ctx_st *credentials, const char *host)
 {
     wire_continue(wire, secure_new(credentials, host));
 }
 
-static int write_encrypted(const struct wire *wire, struct slice bytes,
-                           struct error *error)
+static int write_encrypted(const struct wire *wire, struct slice bytes, struct error *error)
 {
     struct secure *secure = wire->tls->secure;
     int rc = 0;
     while (rc == 0 && bytes.length > 0) {
-        size_t some =
-            bytes.length < TLS_CHUNK_BYTES ? bytes.length : TLS_CHUNK_BYTES;
+        size_t some = bytes.length < TLS_CHUNK_BYTES ? bytes.length : TLS_CHUNK_BYTES;
         rc = secure_write(secure, slice_of(bytes.data, some), error);
         if (rc == 0)
             rc = write_plain(wire, secure_output(secure), error);
@@ -230,20 +214,18 @@ static int write_encrypted(const struct wire *wire, struct slice bytes,
 }
 
 /* Sends TLS's own messages between the reads. */
-static int read_encrypted(const struct wire *wire, void *bytes, size_t size,
-                          size_t *ret_length, struct error *error)
+static int read_encrypted(const struct wire *wire, void *bytes, size_t size, size_t *ret_length,
+                          struct error *error)
 {
     struct wire_tls *tls = wire->tls;
     struct error write_error = {0};
     size_t length = 1;
     int rc;
-    while ((rc = secure_read(tls->secure, bytes, size, ret_length, error)) ==
-               0 &&
+    while ((rc = secure_read(tls->secure, bytes, size, ret_length, error)) == 0 &&
            *ret_length == 0 && length > 0) {
         rc = write_plain(wire, secure_output(tls->secure), error);
         if (rc == 0)
-            rc =
-                read_plain(wire, tls->input, sizeof tls->input, &length, error);
+            rc = read_plain(wire, tls->input, sizeof tls->input, &length, error);
         if (rc != 0)
             return rc;
         secure_feed(tls->secure, slice_of(tls->input, length));
@@ -261,25 +243,21 @@ int wire_write(struct wire *wire, struct slice bytes, struct error *error)
                              : write_plain(wire, bytes, error);
 }
 
-int wire_read_some(struct wire *wire, void *bytes, size_t size,
-                   size_t *ret_length, struct error *error)
+int wire_read_some(struct wire *wire, void *bytes, size_t size, size_t *ret_length,
+                   struct error *error)
 {
-    return wire->tls != NULL
-               ? read_encrypted(wire, bytes, size, ret_length, error)
-               : read_plain(wire, bytes, size, ret_length, error);
+    return wire->tls != NULL ? read_encrypted(wire, bytes, size, ret_length, error)
+                             : read_plain(wire, bytes, size, ret_length, error);
 }
 
-int wire_read(struct wire *wire, void *bytes, size_t length,
-              struct error *error)
+int wire_read(struct wire *wire, void *bytes, size_t length, struct error *error)
 {
     size_t done = 0;
     while (done < length) {
         size_t some = 0;
-        int rc = wire_read_some(wire, (char *)bytes + done, length - done,
-                                &some, error);
+        int rc = wire_read_some(wire, (char *)bytes + done, length - done, &some, error);
         if (rc == 0 && some == 0)
-            rc = error_set(error, ERR_UNAVAILABLE,
-                           "the other node has closed the connection");
+            rc = error_set(error, ERR_UNAVAILABLE, "the other node has closed the connection");
         if (rc != 0)
             return rc;
         done += some;

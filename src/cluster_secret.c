@@ -10,15 +10,14 @@
 
 static const char variable[] = "POSTOFFICE_CLUSTER_SECRET";
 
-bool cluster_secret_also_path(const struct settings *settings, char *path,
-                              size_t size)
+bool cluster_secret_also_path(const struct settings *settings, char *path, size_t size)
 {
     const char *given = settings->cluster_secret_also_file;
     const char *beside = settings->cluster_secret_file;
     if (given == NULL && beside == NULL)
         return false;
-    int length = given != NULL ? snprintf(path, size, "%s", given)
-                               : snprintf(path, size, "%s.also", beside);
+    int length =
+        given != NULL ? snprintf(path, size, "%s", given) : snprintf(path, size, "%s.also", beside);
     return length > 0 && (size_t)length < size;
 }
 
@@ -42,17 +41,17 @@ static int take(const struct raw *raw, const char *name, bool may_be_empty,
     if (start == end && may_be_empty)
         return 0;
     if (end - start < CLUSTER_SECRET_MIN || end > CLUSTER_SECRET_MAX)
-        return error_set(error, ERR_INVALID,
-                         "the cluster secret must have %d to %d bytes, which "
-                         "the one in %.100s does not",
-                         CLUSTER_SECRET_MIN, CLUSTER_SECRET_MAX, name);
+        return error_set(
+            error, ERR_INVALID,
+            "the cluster secret must have %d to %d bytes, which the one in %.100s does not",
+            CLUSTER_SECRET_MIN, CLUSTER_SECRET_MAX, name);
     ret->length = end - start;
     memcpy(ret->bytes, raw->text + start, ret->length);
     return 0;
 }
 
-static int read_file(const char *path, bool may_be_missing,
-                     struct cluster_secret *ret, struct error *error)
+static int read_file(const char *path, bool may_be_missing, struct cluster_secret *ret,
+                     struct error *error)
 {
     struct raw raw = {0};
     FILE *file = fopen(path, "re");
@@ -85,19 +84,19 @@ static int read_variable(struct cluster_secret *ret, struct error *error)
     return rc;
 }
 
-int cluster_secrets_read(const struct settings *settings,
-                         struct cluster_secrets *ret, struct error *error)
+int cluster_secrets_read(const struct settings *settings, struct cluster_secrets *ret,
+                         struct error *error)
 {
     char path[PATH_MAX];
     const char *file = settings->cluster_secret_file;
-    int rc = file != NULL ? read_file(file, false, &ret->own, error)
-                          : read_variable(&ret->own, error);
+    int rc =
+        file != NULL ? read_file(file, false, &ret->own, error) : read_variable(&ret->own, error);
     ret->also.length = 0;
     if (rc == 0 && cluster_secret_also_path(settings, path, sizeof path))
         rc = read_file(path, true, &ret->also, error);
     if (rc == 0 && ret->own.length == 0 && ret->also.length > 0)
         rc = error_set(error, ERR_INVALID,
-                       "--cluster-secret-also-file has a second secret, but "
-                       "there is no first: give --cluster-secret-file");
+                       "--cluster-secret-also-file has a second secret, but there is no first: "
+                       "give --cluster-secret-file");
     return rc;
 }

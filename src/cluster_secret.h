@@ -1,9 +1,8 @@
-/* cluster_secret.h - reads the secrets with which nodes authenticate to each
- * other.
+/* cluster_secret.h - reads the secrets with which nodes authenticate to each other.
  *
- * During a rotation a second secret is accepted, so that the nodes need not
- * change theirs at the same moment. It has a file of its own, because a secret
- * may contain any byte, which leaves no separator for two in one file.
+ * During a rotation a second secret is accepted, so that the nodes need not change theirs at the
+ * same moment. It has a file of its own, because a secret may contain any byte, which leaves no
+ * separator for two in one file.
  * Thread: any; blocks on the disk. */
 #ifndef POSTOFFICE_CLUSTER_SECRET_H
 #define POSTOFFICE_CLUSTER_SECRET_H
@@ -22,15 +21,13 @@ struct cluster_secrets {
     struct cluster_secret also; /* Accepted. */
 };
 
-/* Writes the path of the second secret's file, which need not exist. False: there
- * is none. */
-bool cluster_secret_also_path(const struct settings *settings, char *path,
-                              size_t size);
+/* Writes the path of the second secret's file, which need not exist. False: there is none. */
+bool cluster_secret_also_path(const struct settings *settings, char *path, size_t size);
 
-/* Reads both secrets, without surrounding white space. Errors, which name the
- * file: ERR_INVALID, ERR_IO. */
-int cluster_secrets_read(const struct settings *settings,
-                         struct cluster_secrets *ret, struct error *error);
+/* Reads both secrets, without surrounding white space. Errors, which name the file: ERR_INVALID,
+ * ERR_IO. */
+int cluster_secrets_read(const struct settings *settings, struct cluster_secrets *ret,
+                         struct error *error);
 
 static inline struct slice cluster_secret_slice(const struct cluster_secret *of)
 {

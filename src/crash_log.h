@@ -1,14 +1,13 @@
 /* crash_log.h - completes the log when the process crashes.
  *
- * A thread writes the log's lines (base/log_thread.h): a crash waits for it, a
- * second at most, and then takes its usual course. Failed assertions are logged
- * like other errors: the C library would write them to standard error, and block
- * when nobody reads there. */
+ * A thread writes the log's lines (base/log_thread.h): a crash waits for it, a second at most, and
+ * then takes its usual course. Failed assertions are logged like other errors: the C library would
+ * write them to standard error, and block when nobody reads there. */
 #ifndef POSTOFFICE_CRASH_LOG_H
 #define POSTOFFICE_CRASH_LOG_H
 
-/* Installs signal handlers, except for signals that already have one, for
- * example of a sanitizer. */
+/* Installs signal handlers, except for signals that already have one, for example of a
+ * sanitizer. */
 void crash_log_setup(void);
 
 #endif

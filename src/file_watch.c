@@ -10,10 +10,9 @@ static void on_quiet(uv_timer_t *timer)
     watch->changed(watch->context);
 }
 
-/* Reports also files that vanish or cannot be read: the code that loads them
- * logs why. Ignores pipes, which can be read only once. */
-static void on_change(uv_fs_poll_t *file, int status, const uv_stat_t *before,
-                      const uv_stat_t *now)
+/* Reports also files that vanish or cannot be read: the code that loads them logs why. Ignores
+ * pipes, which can be read only once. */
+static void on_change(uv_fs_poll_t *file, int status, const uv_stat_t *before, const uv_stat_t *now)
 {
     struct file_watch *watch = file->data;
     (void)before;
@@ -22,8 +21,8 @@ static void on_change(uv_fs_poll_t *file, int status, const uv_stat_t *before,
 }
 
 void file_watch_start(struct file_watch *watch, uv_loop_t *loop,
-                      const char *const paths[FILE_WATCH_FILES_MAX],
-                      void (*changed)(void *context), void *context)
+                      const char *const paths[FILE_WATCH_FILES_MAX], void (*changed)(void *context),
+                      void *context)
 {
     *watch = (struct file_watch){.changed = changed, .context = context};
     uv_timer_init(loop, &watch->quiet);

@@ -1,5 +1,4 @@
-/* Runs the subcommand: `serve` runs a node, the others (cli/) use a running
- * node's API. */
+/* Runs the subcommand: `serve` runs a node, the others (cli/) use a running node's API. */
 #include "base/logger.h"
 #include "cli/invocation.h"
 #include "crash_log.h"
@@ -13,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Keeps batches of a few hundred KiB on the heap, whose pages stay mapped: they
- * are allocated all the time, and glibc would map and unmap each of them. */
+/* Keeps batches of a few hundred KiB on the heap, whose pages stay mapped: they are allocated all
+ * the time, and glibc would map and unmap each of them. */
 static void tune_heap(void)
 {
     mallopt(M_MMAP_THRESHOLD, 64 * 1024 * 1024);
@@ -53,13 +52,11 @@ static int serve(struct invocation *invocation)
 static const struct subcommand command_serve = {
     .name = "serve",
     .summary = "run a node",
-    .detail = "Each setting can also be given as an environment variable: "
-              "--raft-listen is POSTOFFICE_RAFT_LISTEN. A flag beats a "
-              "variable, a variable beats the default. Sizes and durations may "
-              "have a unit, such as 64GiB, 7d, 30s or 500ms. Files that "
-              "settings name are read again within seconds after they change, "
-              "and on SIGHUP. Open connections stay, and a node keeps the old "
-              "content if the new one is invalid.",
+    .detail = "Each setting can also be given as an environment variable: --raft-listen is "
+              "POSTOFFICE_RAFT_LISTEN. A flag beats a variable, a variable beats the default. "
+              "Sizes and durations may have a unit, such as 64GiB, 7d, 30s or 500ms. Files that "
+              "settings name are read again within seconds after they change, and on SIGHUP. Open "
+              "connections stay, and a node keeps the old content if the new one is invalid.",
     .flags = settings_flags,
     .example = "postoffice serve --data-dir /var/lib/postoffice\n"
                "postoffice serve --listen 0.0.0.0:4000 --api-tokens-file "
@@ -89,9 +86,9 @@ static const struct subcommand postoffice = {
     .children = commands,
 };
 
-/* Opens /dev/null in place of closed standard streams. Otherwise the next file or
- * socket would get the number, and printed text would go there. It is opened
- * read-only, so that writing still fails. */
+/* Opens /dev/null in place of closed standard streams. Otherwise the next file or socket would get
+ * the number, and printed text would go there. It is opened read-only, so that writing still
+ * fails. */
 static void occupy_standard_streams(void)
 {
     int fd;

@@ -16,8 +16,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Finding the file and logging take milliseconds; flushing the log may take a
- * second. */
+/* Finding the file and logging take milliseconds; flushing the log may take a second. */
 enum { WATCHER_MS = 5000 };
 
 static void (*die)(void *context, const struct error *fault);
@@ -33,40 +32,37 @@ static void on_fault(int number, siginfo_t *info, void *unused)
     uintptr_t none = 0;
     (void)unused;
     if (info->si_code == BUS_ADRERR) {
-        if (atomic_compare_exchange_strong(&address, &none,
-                                           (uintptr_t)info->si_addr))
+        if (atomic_compare_exchange_strong(&address, &none, (uintptr_t)info->si_addr))
             sem_post(&fault_reported);
         for (int i = 0; i < WATCHER_MS && !atomic_load(&outside_store); i++)
             poll(NULL, 0, 1);
         if (!atomic_load(&outside_store))
             _exit(1);
     }
-    /* The failed instruction runs again and raises the signal again. A signal
-     * that another process has sent must be raised here. */
+    /* The failed instruction runs again and raises the signal again. A signal that another process
+     * has sent must be raised here. */
     sigaction(SIGBUS, &before, NULL);
     if (info->si_code <= 0)
         raise(number);
     errno = saved;
 }
 
-/* Describes the fault if the address lies in this line of /proc/self/maps and
- * the line is a file of LMDB. */
+/* Describes the fault if the address lies in this line of /proc/self/maps and the line is a file of
+ * LMDB. */
 static bool describe(const char *line, uintptr_t at, struct error *fault)
 {
     uintptr_t start;
     uintptr_t end;
     uint64_t offset;
     int path = 0;
-    if (sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %*s %" SCNx64 " %*s %*s %n",
-               &start, &end, &offset, &path) != 3 ||
-        path == 0 || at < start || at >= end ||
-        strstr(line + path, ".mdb") == NULL)
+    if (sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %*s %" SCNx64 " %*s %*s %n", &start, &end, &offset,
+               &path) != 3 ||
+        path == 0 || at < start || at >= end || strstr(line + path, ".mdb") == NULL)
         return false;
     error_set(fault, ERR_IO,
               "%.*s at offset %" PRIu64
               ": the disk has failed or is full, or the file was cut (SIGBUS)",
-              (int)strcspn(line + path, "\n"), line + path,
-              offset + (at - start));
+              (int)strcspn(line + path, "\n"), line + path, offset + (at - start));
     return true;
 }
 
@@ -85,8 +81,8 @@ static bool find_file(uintptr_t at, struct error *fault)
     return found;
 }
 
-/* Takes locks of the log and of the heap. The thread that faulted holds neither:
- * both read no memory map while they hold theirs. */
+/* Takes locks of the log and of the heap. The thread that faulted holds neither: both read no
+ * memory map while they hold theirs. */
 static void *watcher_main(void *unused)
 {
     struct error fault;
@@ -101,11 +97,10 @@ static void *watcher_main(void *unused)
     return NULL;
 }
 
-int map_fault_watch(void (*on_die)(void *context, const struct error *fault),
-                    void *context, struct error *error)
+int map_fault_watch(void (*on_die)(void *context, const struct error *fault), void *context,
+                    struct error *error)
 {
-    struct sigaction action = {.sa_sigaction = on_fault,
-                               .sa_flags = SA_SIGINFO};
+    struct sigaction action = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO};
     pthread_t thread;
     die = on_die;
     die_context = context;

@@ -1,9 +1,8 @@
-/* map_fault.h - names the file when the system cannot provide a page of a
- * memory map (SIGBUS).
+/* map_fault.h - names the file when the system cannot provide a page of a memory map (SIGBUS).
  *
- * LMDB reads its data file and writes its reader table through memory maps.
- * There a bad sector, a truncated file or a full disk is not an error code but a
- * SIGBUS, in the thread that touches the page.
+ * LMDB reads its data file and writes its reader table through memory maps. There a bad sector, a
+ * truncated file or a full disk is not an error code but a SIGBUS, in the thread that touches the
+ * page.
  *
  *     SIGBUS --> handler: notes the address, waits --> watcher: finds the file
  *                                                          |           |
@@ -15,10 +14,10 @@
 
 #include "base/error.h"
 
-/* Installs the handler. Call it once, before the store is opened. die() runs on
- * a thread of its own, gets an error with the file, the offset and likely
- * causes, and must end the process. Errors: ERR_IO (no thread). */
-int map_fault_watch(void (*die)(void *context, const struct error *fault),
-                    void *context, struct error *error);
+/* Installs the handler. Call it once, before the store is opened. die() runs on a thread of its
+ * own, gets an error with the file, the offset and likely causes, and must end the process. Errors:
+ * ERR_IO (no thread). */
+int map_fault_watch(void (*die)(void *context, const struct error *fault), void *context,
+                    struct error *error);
 
 #endif

@@ -13,8 +13,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-/* Some tools signal a process and then its group. So only a second signal that
- * comes later than this means to stop at once. */
+/* Some tools signal a process and then its group. So only a second signal that comes later than
+ * this means to stop at once. */
 enum { SECOND_SIGNAL_MS = 1000 };
 
 /* Sends everything that the events of this turn have produced. */
@@ -30,8 +30,7 @@ static void on_hangup(struct node *node)
 {
     struct error error = {0};
     if (logger_reopen(&error) != 0)
-        LOG_ERROR("node", "the log goes on in the old file",
-                  FIELD_TEXT("error", error.text));
+        LOG_ERROR("node", "the log goes on in the old file", FIELD_TEXT("error", error.text));
     LOG_INFO("node", "SIGHUP: reloading");
     node_reload_files(node);
 }
@@ -65,8 +64,8 @@ static void do_nothing(uv_work_t *work)
     (void)work;
 }
 
-/* libuv's threads live until the process ends. They are made while this one takes no
- * signals, and so take none either. */
+/* libuv's threads live until the process ends. They are made while this one takes no signals, and
+ * so take none either. */
 static void start_workers(struct node *node)
 {
     static uv_work_t first;
@@ -121,8 +120,8 @@ static int open_data_dir(struct node *node, struct error *error)
     }
 }
 
-/* New pods start together, and the name server needs a moment to learn of them. If they
- * asked sooner, it would cache for half a minute that none of them exists. */
+/* New pods start together, and the name server needs a moment to learn of them. If they asked
+ * sooner, it would cache for half a minute that none of them exists. */
 static void wait_for_names(const struct node *node)
 {
     enum { NAMES_MS = 3000 };
@@ -132,8 +131,8 @@ static void wait_for_names(const struct node *node)
         uv_sleep(NAMES_MS);
 }
 
-/* A member starts in spite of a wrong file, as it would have gone on running: otherwise
- * one typing error and two restarts would stop the cluster. */
+/* A member starts in spite of a wrong file, as it would have gone on running: otherwise one typing
+ * error and two restarts would stop the cluster. */
 static int check_definitions(const struct node *node, struct error *error)
 {
     struct members_file members;
@@ -142,8 +141,7 @@ static int check_definitions(const struct node *node, struct error *error)
                      (members.others.count > 0 || settings_in_kubernetes());
     if (rc == 0 || !(is_member || node->lost))
         return rc;
-    LOG_ERROR("definitions",
-              "the file cannot be used: the node starts without it",
+    LOG_ERROR("definitions", "the file cannot be used: the node starts without it",
               FIELD_TEXT("error", error->text));
     *error = (struct error){0};
     return 0;
@@ -152,8 +150,8 @@ static int check_definitions(const struct node *node, struct error *error)
 /* Frees nothing on failure: the process ends soon after. */
 static int start(struct node *node, struct error *error)
 {
-    /* First, because without handlers even SIGHUP would end the process. Signals
-     * during the start are handled once the loop runs. */
+    /* First, because without handlers even SIGHUP would end the process. Signals during the start
+     * are handled once the loop runs. */
     init_handles(node);
     node_watch_files(node);
     int rc = settings_check_paths(node->settings, error);
@@ -189,11 +187,9 @@ static int start(struct node *node, struct error *error)
     return node_open_http(node, error);
 }
 
-int node_run(const struct settings *settings, bool *ret_again,
-             struct error *error)
+int node_run(const struct settings *settings, bool *ret_again, struct error *error)
 {
-    /* Static: threads of a failed start may still use it while the process
-     * ends. */
+    /* Static: threads of a failed start may still use it while the process ends. */
     static struct node the_node;
     struct node *node = &the_node;
     node->settings = settings;
@@ -207,10 +203,9 @@ int node_run(const struct settings *settings, bool *ret_again,
     if (rc != 0)
         return *ret_again ? 0 : rc;
     LOG_INFO("node", "started", FIELD_TEXT("version", POSTOFFICE_VERSION),
-             FIELD_U64("node", settings->node_id),
-             FIELD_TEXT("data", settings->data_dir));
-    /* The API listens. There may be no leader yet: the first member of a cluster
-     * must count as started before the others can be. */
+             FIELD_U64("node", settings->node_id), FIELD_TEXT("data", settings->data_dir));
+    /* The API listens. There may be no leader yet: the first member of a cluster must count as
+     * started before the others can be. */
     notify(NOTIFY_READY);
     uv_run(&node->loop, UV_RUN_DEFAULT);
     uv_loop_close(&node->loop);

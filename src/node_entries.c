@@ -1,6 +1,5 @@
-/* Applies committed entries to the store, passes the results to everything that
- * is kept in memory, and starts leading once everything acknowledged earlier is
- * applied. */
+/* Applies committed entries to the store, passes the results to everything that is kept in memory,
+ * and starts leading once everything acknowledged earlier is applied. */
 #include "node_internal.h"
 #include "process_restart.h"
 
@@ -17,9 +16,8 @@ struct node_entries {
     size_t applying_bytes; /* The writer has entries of this size. */
     bool blocked;          /* A committed entry waits for room there. */
     uint64_t durable_told; /* The cluster was last told this durable index. */
-    uint32_t
-        level; /* The cluster had this feature level when it was last seen. */
-    bool elected; /* This node leads once the entry `lead_after` is applied. */
+    uint32_t level;        /* The cluster had this feature level when it was last seen. */
+    bool elected;          /* This node leads once the entry `lead_after` is applied. */
     uint64_t lead_after;
     uint64_t elected_term;
     uv_timer_t message_events_due; /* It calls event_source_turn(). */
@@ -48,22 +46,19 @@ static bool on_committed(void *context, const struct cluster_entry *entry)
 {
     struct node *node = context;
     if (node->entries->applying_bytes > 0 &&
-        node->entries->applying_bytes + entry->bytes.length >
-            BOUND_APPLY_BYTES) {
+        node->entries->applying_bytes + entry->bytes.length > BOUND_APPLY_BYTES) {
         node->entries->blocked = true;
         return false;
     }
     struct applying *applying = memory_new(sizeof *applying);
-    applying->item =
-        (struct writer_item){.index = entry->index, .entry = entry->bytes};
+    applying->item = (struct writer_item){.index = entry->index, .entry = entry->bytes};
     applying->term = entry->term;
     applying->buffer = buffer_ref(entry->buffer);
     node->entries->applying_bytes += entry->bytes.length;
     node->handed_index = entry->index;
     stall_begin(&node->watch.entries, clock_ms());
     writer_push(node->writer, &applying->item,
-                node->leading || node->entries->elected ||
-                    proposer_is_awaited(node->proposer));
+                node->leading || node->entries->elected || proposer_is_awaited(node->proposer));
     return true;
 }
 
@@ -76,8 +71,7 @@ uint64_t node_settle(struct node *node)
     if (nothing == NULL)
         return 0;
     /* Between two commands there is nothing to apply, and the state is the same. */
-    bool taken =
-        node->handed_index >= entry.index || on_committed(node, &entry);
+    bool taken = node->handed_index >= entry.index || on_committed(node, &entry);
     buffer_unref(nothing);
     return taken ? entry.index : 0;
 }
@@ -88,9 +82,7 @@ static void notify_applied(struct node *node, struct applying *applying)
     struct slice rest = item->entry;
     struct applied applied;
     for (uint32_t i = 0;
-         i < item->count &&
-         applied_next(&rest, &item->results[i], &item->arena, &applied);
-         i++) {
+         i < item->count && applied_next(&rest, &item->results[i], &item->arena, &applied); i++) {
         event_source_apply(node->events, &applied);
         notices_apply(node->notices, &applied);
         catalog_apply(node->catalog, &applied);
@@ -100,33 +92,28 @@ static void notify_applied(struct node *node, struct applying *applying)
             maintenance_applied(node->maintenance, &applied);
             recovery_applied(node->recovery, &applied);
             if (applied.type == COMMAND_PUBLISHER_PAUSE ||
-                applied.type == COMMAND_PUBLISHER_DELETE ||
-                applied.type == COMMAND_TOPIC_DELETE)
+                applied.type == COMMAND_PUBLISHER_DELETE || applied.type == COMMAND_TOPIC_DELETE)
                 reconciler_hold_may_have_ended(&node->definitions);
         }
     }
     catalog_set_applied_index(node->catalog, item->index);
-    proposer_applied(node->proposer, item->index, applying->term, item->results,
-                     item->count);
+    proposer_applied(node->proposer, item->index, applying->term, item->results, item->count);
 }
 
-void node_die(struct node *node, const char *component,
-              const struct error *error)
+void node_die(struct node *node, const char *component, const struct error *error)
 {
     if (node_give_up_state(node, error)) {
         index_distrust(node->index);
         process_restart();
     }
-    LOG_ERROR(component, "this node cannot go on and stops",
-              FIELD_TEXT("error", error->text));
+    LOG_ERROR(component, "this node cannot go on and stops", FIELD_TEXT("error", error->text));
     /* The same disk may have damaged the index. */
     index_distrust(node->index);
     logger_flush();
     _exit(1);
 }
 
-/* Tells the log which entries it may delete, because the store has them durably.
- */
+/* Tells the log which entries it may delete, because the store has them durably. */
 static void tell_durable(struct node *node)
 {
     struct error failure;
@@ -139,18 +126,15 @@ static void tell_durable(struct node *node)
     }
 }
 
-/* Starts leading once everything that earlier leaders acknowledged is applied:
- * before that, an existing topic would be refused, and reads would miss
- * acknowledged messages. */
+/* Starts leading once everything that earlier leaders acknowledged is applied: before that, an
+ * existing topic would be refused, and reads would miss acknowledged messages. */
 static void lead_when_applied(struct node *node)
 {
-    if (!node->entries->elected ||
-        catalog_applied_index(node->catalog) < node->entries->lead_after)
+    if (!node->entries->elected || catalog_applied_index(node->catalog) < node->entries->lead_after)
         return;
     node->entries->elected = false;
     node->leading = true;
-    proposer_know_clock(node->proposer,
-                        catalog_identity(node->catalog)->clock_ms);
+    proposer_know_clock(node->proposer, catalog_identity(node->catalog)->clock_ms);
     proposer_lead(node->proposer, node->entries->elected_term);
     leadership_lead(node->leadership, clock_wall_ms());
     /* A new cluster has its level before its first client is served. */
@@ -171,14 +155,12 @@ static void on_message_events_due(uv_timer_t *timer)
 static void emit_message_events(struct node *node)
 {
     uint64_t wait_ms = event_source_turn(node->events, clock_ms());
-    if (wait_ms > 0 &&
-        !uv_is_closing((uv_handle_t *)&node->entries->message_events_due))
-        uv_timer_start(&node->entries->message_events_due,
-                       on_message_events_due, wait_ms, 0);
+    if (wait_ms > 0 && !uv_is_closing((uv_handle_t *)&node->entries->message_events_due))
+        uv_timer_start(&node->entries->message_events_due, on_message_events_due, wait_ms, 0);
 }
 
-/* A new cluster reaches its level a moment after its first leader has begun, which
- * was refused what the level did not know yet. */
+/* A new cluster reaches its level a moment after its first leader has begun, which was refused what
+ * the level did not know yet. */
 static void take_level(struct node *node)
 {
     uint32_t level = catalog_identity(node->catalog)->level;
@@ -195,8 +177,7 @@ void node_take_applied(struct node *node)
     struct queue_item *item;
     writer_take_done(node->writer, &done);
     while ((item = queue_items_pop(&done)) != NULL) {
-        struct applying *applying =
-            container_of(item, struct applying, item.link);
+        struct applying *applying = container_of(item, struct applying, item.link);
         notify_applied(node, applying);
         stall_end(&node->watch.entries, clock_ms());
         node->entries->applying_bytes -= applying->item.entry.length;
@@ -216,8 +197,7 @@ void node_on_applied(uv_async_t *async)
         return; /* Shutdown: on_cluster_closed() has taken all results. */
     tell_durable(node);
     node_take_applied(node);
-    if (node->entries->blocked &&
-        node->entries->applying_bytes < BOUND_APPLY_BYTES / 2) {
+    if (node->entries->blocked && node->entries->applying_bytes < BOUND_APPLY_BYTES / 2) {
         node->entries->blocked = false;
         cluster_resume(node->cluster);
     }

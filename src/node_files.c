@@ -1,8 +1,7 @@
-/* Files that may change while the node runs: API tokens, the API's certificate,
- * the one for other nodes, the cluster secrets, the proxy for deliveries, the
- * certificate authorities of targets, and definitions. They are read again when
- * they change, and on SIGHUP. A file that cannot be read changes nothing: a
- * mistake in it neither opens the API nor locks its users out. */
+/* Files that may change while the node runs: API tokens, the API's certificate, the one for other
+ * nodes, the cluster secrets, the proxy for deliveries, the certificate authorities of targets, and
+ * definitions. They are read again when they change, and on SIGHUP. A file that cannot be read
+ * changes nothing: a mistake in it neither opens the API nor locks its users out. */
 #include "file_watch.h"
 #include "node_internal.h"
 
@@ -18,8 +17,7 @@
 
 static void take_tokens(struct node *node, struct token_list *list)
 {
-    LOG_INFO("node", "tokens read",
-             FIELD_TEXT("file", node->settings->api_tokens_file),
+    LOG_INFO("node", "tokens read", FIELD_TEXT("file", node->settings->api_tokens_file),
              FIELD_U64("tokens", list->count));
     token_book_set_file(node->tokens, list);
 }
@@ -39,8 +37,7 @@ int node_check_authorities(const struct settings *settings, struct error *error)
 {
     if (settings->target_ca == NULL || access(settings->target_ca, R_OK) == 0)
         return 0;
-    return error_system(error, errno, "--target-ca (or SSL_CERT_FILE): %s",
-                        settings->target_ca);
+    return error_system(error, errno, "--target-ca (or SSL_CERT_FILE): %s", settings->target_ca);
 }
 
 int node_check_definitions(const struct settings *settings, struct error *error)
@@ -53,8 +50,8 @@ int node_check_definitions(const struct settings *settings, struct error *error)
     return rc;
 }
 
-int node_load_credentials(const struct settings *settings,
-                          struct ssl_ctx_st **ret, struct error *error)
+int node_load_credentials(const struct settings *settings, struct ssl_ctx_st **ret,
+                          struct error *error)
 {
     const struct secure_files files = {
         .certificate = settings->cluster_tls_certificate,
@@ -69,11 +66,9 @@ int node_load_credentials(const struct settings *settings,
     if (rc != 0)
         return error_wrap(error, rc, "TLS between nodes");
     if (endpoint_parse(node_raft_address(settings), &own, NULL) == 0 &&
-        secure_try(*ret, endpoint_is_wildcard(&own) ? NULL : own.host,
-                   &doubt) != 0)
+        secure_try(*ret, endpoint_is_wildcard(&own) ? NULL : own.host, &doubt) != 0)
         LOG_WARN("node", "other nodes will refuse this node's certificate",
-                 FIELD_TEXT("file", files.certificate),
-                 FIELD_TEXT("reason", doubt.text));
+                 FIELD_TEXT("file", files.certificate), FIELD_TEXT("reason", doubt.text));
     return 0;
 }
 
@@ -91,8 +86,7 @@ struct reading {
     };
 };
 
-static void start_reading(struct node *node, uv_work_cb read,
-                          uv_after_work_cb done)
+static void start_reading(struct node *node, uv_work_cb read, uv_after_work_cb done)
 {
     struct reading *reading = memory_new_zeroed(1, sizeof *reading);
     reading->node = node;
@@ -102,8 +96,7 @@ static void start_reading(struct node *node, uv_work_cb read,
 static void read_tokens(uv_work_t *work)
 {
     struct reading *reading = (struct reading *)work;
-    token_file_read(reading->node->settings->api_tokens_file, &reading->tokens,
-                    &reading->error);
+    token_file_read(reading->node->settings->api_tokens_file, &reading->tokens, &reading->error);
 }
 
 static void on_tokens_read(uv_work_t *work, int status)
@@ -113,8 +106,7 @@ static void on_tokens_read(uv_work_t *work, int status)
     if (reading->error.code == 0)
         take_tokens(reading->node, &reading->tokens);
     else
-        LOG_ERROR("node", "the tokens stay as they were",
-                  FIELD_TEXT("error", reading->error.text));
+        LOG_ERROR("node", "the tokens stay as they were", FIELD_TEXT("error", reading->error.text));
     free(reading);
 }
 
@@ -135,12 +127,10 @@ static void reload_certificate(void *context)
 static void read_secrets(uv_work_t *work)
 {
     struct reading *reading = (struct reading *)work;
-    cluster_secrets_read(reading->node->settings, &reading->secrets,
-                         &reading->error);
+    cluster_secrets_read(reading->node->settings, &reading->secrets, &reading->error);
 }
 
-static bool is_same(const struct cluster_secret *one,
-                    const struct cluster_secret *other)
+static bool is_same(const struct cluster_secret *one, const struct cluster_secret *other)
 {
     return slice_equal(cluster_secret_slice(one), cluster_secret_slice(other));
 }
@@ -185,8 +175,7 @@ static void reload_secrets(void *context)
 static void read_credentials(uv_work_t *work)
 {
     struct reading *reading = (struct reading *)work;
-    node_load_credentials(reading->node->settings, &reading->credentials,
-                          &reading->error);
+    node_load_credentials(reading->node->settings, &reading->credentials, &reading->error);
 }
 
 static void on_credentials_read(uv_work_t *work, int status)
@@ -199,8 +188,7 @@ static void on_credentials_read(uv_work_t *work, int status)
     else if (reading->node->cluster != NULL) {
         cluster_set_credentials(reading->node->cluster, reading->credentials);
         LOG_INFO("node", "certificate for other nodes read",
-                 FIELD_TEXT("file",
-                            reading->node->settings->cluster_tls_certificate));
+                 FIELD_TEXT("file", reading->node->settings->cluster_tls_certificate));
     }
     secure_unload(reading->credentials);
     free(reading);
@@ -223,8 +211,8 @@ static void reload_authorities(void *context)
 static void read_proxy(uv_work_t *work)
 {
     struct reading *reading = (struct reading *)work;
-    target_proxy_read(reading->node->settings->target_proxy_file,
-                      reading->proxy_url, &reading->error);
+    target_proxy_read(reading->node->settings->target_proxy_file, reading->proxy_url,
+                      &reading->error);
 }
 
 static void on_proxy_read(uv_work_t *work, int status)
@@ -235,8 +223,7 @@ static void on_proxy_read(uv_work_t *work, int status)
     if (reading->error.code == 0)
         target_proxy_set_url(proxy, reading->proxy_url, &reading->error);
     if (reading->error.code == 0)
-        LOG_INFO("node", "proxy for deliveries read",
-                 FIELD_TEXT("proxy", proxy->name));
+        LOG_INFO("node", "proxy for deliveries read", FIELD_TEXT("proxy", proxy->name));
     else
         LOG_ERROR("node", "the proxy for deliveries stays as it was",
                   FIELD_TEXT("error", reading->error.text));
@@ -282,17 +269,14 @@ void node_watch_files(struct node *node)
         {reload_authorities, {settings->target_ca, ca_store_system_file()}},
         {reload_tokens, {settings->api_tokens_file}},
         {reload_certificate, {settings->tls_certificate, settings->tls_key}},
-        {reload_secrets,
-         {settings->cluster_secret_file, has_also ? also : NULL}},
+        {reload_secrets, {settings->cluster_secret_file, has_also ? also : NULL}},
         {reload_credentials,
-         {settings->cluster_tls_certificate, settings->cluster_tls_key,
-          settings->cluster_tls_ca}},
+         {settings->cluster_tls_certificate, settings->cluster_tls_key, settings->cluster_tls_ca}},
         {reload_definitions, {settings->definitions}},
     };
     node->files = memory_new_zeroed(1, sizeof *node->files);
     for (unsigned i = 0; i < WATCHES; i++)
-        file_watch_start(&node->files->watches[i], &node->loop, all[i].paths,
-                         all[i].reload, node);
+        file_watch_start(&node->files->watches[i], &node->loop, all[i].paths, all[i].reload, node);
 }
 
 void node_unwatch_files(struct node *node)

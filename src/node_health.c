@@ -32,8 +32,7 @@ static void write_down(const struct node *node)
     snprintf(file.reason, sizeof file.reason, "%s", node->damage);
     if (node_has_others(node) &&
         address_file_write(&node->dir, ADDRESS_FILE_DAMAGE, &file, &error) != 0)
-        LOG_WARN("store", "the damage cannot be recorded",
-                 FIELD_TEXT("error", error.text));
+        LOG_WARN("store", "the damage cannot be recorded", FIELD_TEXT("error", error.text));
 }
 
 void node_damaged(struct node *node, const char *reason)
@@ -43,8 +42,8 @@ void node_damaged(struct node *node, const char *reason)
     snprintf(node->damage, sizeof node->damage, "%s", reason);
     write_down(node);
     LOG_ERROR("store",
-              "this node's state is damaged; it is rebuilt once a majority of "
-              "the voters is up without it",
+              "this node's state is damaged; it is rebuilt once a majority of the voters is up "
+              "without it",
               FIELD_TEXT("reason", reason));
 }
 
@@ -55,8 +54,7 @@ static bool is_comparable(const struct peer_report *report)
            strcmp(report->version, POSTOFFICE_VERSION) == 0;
 }
 
-static void compare_state(struct node *node, const uint32_t *voters,
-                          uint32_t count)
+static void compare_state(struct node *node, const uint32_t *voters, uint32_t count)
 {
     const struct state_marks *others[PEERS_MAX];
     uint32_t known = 0;
@@ -64,32 +62,29 @@ static void compare_state(struct node *node, const uint32_t *voters,
     bool votes = false;
     char reason[160];
     for (uint32_t i = 0; i < count; i++) {
-        const struct peer_report *report =
-            peers_find(gateway_peers(node->gateway), voters[i]);
+        const struct peer_report *report = peers_find(gateway_peers(node->gateway), voters[i]);
         if (voters[i] == node->settings->node_id)
             votes = true;
         else if (is_comparable(report))
             others[known++] = &report->marks;
     }
     struct writer_statistics own = writer_statistics(node->writer);
-    enum state_verdict verdict =
-        state_check(&own.marks, votes, others, known, count, &index);
+    enum state_verdict verdict = state_check(&own.marks, votes, others, known, count, &index);
     snprintf(reason, sizeof reason,
-             "at entry %" PRIu64 " a majority of the voters has another state",
-             index);
+             "at entry %" PRIu64 " a majority of the voters has another state", index);
     if (verdict == STATE_WRONG)
         node_damaged(node, reason);
     if (verdict == STATE_DISPUTED && !node->disputed)
         LOG_ERROR("store",
-                  "this node's state differs from that of other members, and "
-                  "no majority says which one is right",
+                  "this node's state differs from that of other members, and no majority says "
+                  "which one is right",
                   FIELD_U64("entry", index));
     node->disputed = verdict == STATE_DISPUTED;
 }
 
 /* A leader steps down first: it can neither be removed nor send a sound snapshot. It does so as
- * soon as it is elected, because its first entry may need a member that waits for a snapshot.
- * But all may be damaged and one must lead, so it does not repeat that at once. */
+ * soon as it is elected, because its first entry may need a member that waits for a snapshot. But
+ * all may be damaged and one must lead, so it does not repeat that at once. */
 static void ask_to_leave(struct node *node)
 {
     uint64_t now = clock_ms();

@@ -15,12 +15,10 @@ static struct slice label_of(const char *name)
 }
 
 /* Splits "postoffice-2" into "postoffice" and 2. False: there is no number. */
-static bool split(struct slice label, struct slice *ret_set,
-                  unsigned long *ret_ordinal)
+static bool split(struct slice label, struct slice *ret_set, unsigned long *ret_ordinal)
 {
     size_t digits = 0;
-    while (digits < label.length &&
-           isdigit(label.data[label.length - 1 - digits]))
+    while (digits < label.length && isdigit(label.data[label.length - 1 - digits]))
         digits++;
     size_t set = label.length - digits;
     if (digits == 0 || set < 2 || label.data[set - 1] != '-')
@@ -30,8 +28,7 @@ static bool split(struct slice label, struct slice *ret_set,
     return true;
 }
 
-uint32_t node_id_choose(const char *host, const struct settings_member *members,
-                        uint32_t count)
+uint32_t node_id_choose(const char *host, const struct settings_member *members, uint32_t count)
 {
     struct slice set;
     struct slice other_set;

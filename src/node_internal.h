@@ -1,7 +1,7 @@
-/* node_internal.h - shared by the node's files: node.c (start, turns of the loop,
- * signals), node_parts.c (creates and connects the parts), node_entries.c
- * (committed entries and changes of leader), node_files.c (files that are read
- * again), node_rebuild.c (another state) and node_stop.c (shutdown). Thread: the loop. */
+/* node_internal.h - shared by the node's files: node.c (start, turns of the loop, signals),
+ * node_parts.c (creates and connects the parts), node_entries.c (committed entries and changes of
+ * leader), node_files.c (files that are read again), node_rebuild.c (another state) and node_stop.c
+ * (shutdown). Thread: the loop. */
 #ifndef POSTOFFICE_NODE_INTERNAL_H
 #define POSTOFFICE_NODE_INTERNAL_H
 
@@ -63,7 +63,7 @@ struct node {
     struct scrubber *scrubber;
     char damage[256];     /* What is wrong with the state; empty: nothing. */
     uint64_t gave_way_ms; /* Because of that, as the leader; 0: never. */
-    bool disputed; /* The state is another one than that of other members. */
+    bool disputed;        /* The state is another one than that of other members. */
     struct cluster *cluster;
     struct catalog *catalog;
     struct token_book *tokens;
@@ -79,11 +79,11 @@ struct node {
     struct snapshot_sender *snapshot_sender;
     struct rebuild *rebuild;
     struct address_file known; /* Other members, from settings and files. */
-    bool alone; /* DIR/members said at the start that there are no others. */
-    bool empty; /* The data directory held no state at the start. */
-    bool lost;  /* This node's state is not to be used: it gets another one. */
-    bool again; /* The process restarts once it has stopped. */
-    uint64_t map_bytes; /* The store is mapped with this size. */
+    bool alone;                /* DIR/members said at the start that there are no others. */
+    bool empty;                /* The data directory held no state at the start. */
+    bool lost;                 /* This node's state is not to be used: it gets another one. */
+    bool again;                /* The process restarts once it has stopped. */
+    uint64_t map_bytes;        /* The store is mapped with this size. */
     struct service *service;
     struct event_source *events;
     struct notices *notices;
@@ -104,10 +104,8 @@ struct node {
 
 /* node_entries.c */
 
-/* Logs the error and ends the process: the disk has failed, or the store is
- * corrupt. */
-_Noreturn void node_die(struct node *node, const char *component,
-                        const struct error *error);
+/* Logs the error and ends the process: the disk has failed, or the store is corrupt. */
+_Noreturn void node_die(struct node *node, const char *component, const struct error *error);
 void node_entries_open(struct node *node);
 /* Closes its timer. Entries may still be applied afterwards. */
 void node_entries_close(struct node *node);
@@ -118,30 +116,29 @@ void node_on_applied(uv_async_t *async);
 /* Takes applied entries from the writer and passes their results on. */
 void node_take_applied(struct node *node);
 
-/* Has the store count as applied what was committed until now, also where the last
- * entries hold no commands. Returns that index; 0: too much waits. */
+/* Has the store count as applied what was committed until now, also where the last entries hold no
+ * commands. Returns that index; 0: too much waits. */
 uint64_t node_settle(struct node *node);
 
 /* node_rebuild.c */
 
-/* Finishes the installation of another state, and sets aside one that is not to be
- * used any more. Before anything is opened. */
+/* Finishes the installation of another state, and sets aside one that is not to be used any more.
+ * Before anything is opened. */
 int node_find_state(struct node *node, struct error *error);
-/* Removes what a first start has founded before it failed, so that the next one may have
- * other settings. */
+/* Removes what a first start has founded before it failed, so that the next one may have other
+ * settings. */
 void node_undo_first_start(struct node *node);
 /* Returns whether there are members that could give this node a state. */
 bool node_has_others(const struct node *node);
-/* Writes down that this node's state is damaged. False: it is not that, or there is
- * no other member that could help. The process has to restart then. */
+/* Writes down that this node's state is damaged. False: it is not that, or there is no other member
+ * that could help. The process has to restart then. */
 bool node_give_up_state(struct node *node, const struct error *reason);
-/* The cluster goes on without this node. Returns whether it restarts as an empty
- * one, since its state was damaged. */
+/* The cluster goes on without this node. Returns whether it restarts as an empty one, since its
+ * state was damaged. */
 bool node_on_removed(void *node, bool rejoin);
 /* Stops in order, and restarts the process. */
 void node_restart(void *node);
-void node_on_snapshot_requested(void *node, uint32_t node_id,
-                                struct wire *wire);
+void node_on_snapshot_requested(void *node, uint32_t node_id, struct wire *wire);
 bool node_on_invited(void *node, const char *address);
 
 /* node_health.c */
@@ -161,15 +158,13 @@ void node_stop(struct node *node, int signal_number);
 /* Reads the tokens at the start. */
 int node_load_tokens(struct node *node, struct error *error);
 /* Refuses a --target-ca that cannot be read. */
-int node_check_authorities(const struct settings *settings,
-                           struct error *error);
+int node_check_authorities(const struct settings *settings, struct error *error);
 /* Refuses a file of definitions that could not be applied. */
-int node_check_definitions(const struct settings *settings,
-                           struct error *error);
-/* Reads the certificate that this node shows to other nodes, and logs why they
- * will refuse it if they will. To be unloaded; NULL: there is none. */
-int node_load_credentials(const struct settings *settings,
-                          struct ssl_ctx_st **ret, struct error *error);
+int node_check_definitions(const struct settings *settings, struct error *error);
+/* Reads the certificate that this node shows to other nodes, and logs why they will refuse it if
+ * they will. To be unloaded; NULL: there is none. */
+int node_load_credentials(const struct settings *settings, struct ssl_ctx_st **ret,
+                          struct error *error);
 /* Reads all files again, on SIGHUP. Watches do so when a file changes. */
 void node_reload_files(struct node *node);
 /* Call it before the files are read, so that no change during the start is missed. */

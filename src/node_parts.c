@@ -18,8 +18,8 @@
 
 enum {
     READER_THREADS = 4,
-    /* Publishing and delivery come before searches: beside one busy thread, each
-     * search thread gets a tenth of a core. */
+    /* Publishing and delivery come before searches: beside one busy thread, each search thread gets
+     * a tenth of a core. */
     SEARCH_THREADS = 2,
     SEARCH_NICENESS = 10,
     /* File descriptors for everything but targets and clients. */
@@ -48,8 +48,7 @@ static void load_leader(struct node *node, struct view *view)
     struct history_page page;
     struct arena arena = {0};
     if (query_history(view, &query, &arena, &page, NULL) == 0 && page.count > 0)
-        event_source_led_by(node->events, page.entries[0].row.node_id,
-                            page.entries[0].row.time_ms);
+        event_source_led_by(node->events, page.entries[0].row.node_id, page.entries[0].row.time_ms);
     arena_close(&arena);
 }
 
@@ -57,20 +56,18 @@ int node_open_store(struct node *node, struct error *error)
 {
     struct store_options options = {0};
     struct view *view = NULL;
-    int rc = watermarks_find_map(node->settings->max_store_bytes,
-                                 &options.map_bytes, error);
+    int rc = watermarks_find_map(node->settings->max_store_bytes, &options.map_bytes, error);
     node->map_bytes = options.map_bytes;
     if (rc == 0)
         rc = store_open(node->dir.store, &options, &node->store, error);
     if (rc != 0)
         return rc;
-    node->empty = !node->lost && store_applied_index(node->store) == 0 &&
-                  access(node->dir.log, F_OK) != 0;
+    node->empty =
+        !node->lost && store_applied_index(node->store) == 0 && access(node->dir.log, F_OK) != 0;
     node->catalog = catalog_new();
     node->events = event_source_new(node->catalog, clock_wall_ms());
-    node->notices =
-        notices_new(node->catalog, (uint64_t)MISSING_TIMEOUTS *
-                                       node->settings->election_timeout_ms);
+    node->notices = notices_new(node->catalog,
+                                (uint64_t)MISSING_TIMEOUTS * node->settings->election_timeout_ms);
     rc = view_begin(node->store, &view, error);
     if (rc == 0)
         rc = catalog_load(node->catalog, view, error);
@@ -84,8 +81,7 @@ int node_open_store(struct node *node, struct error *error)
 
 const char *node_raft_address(const struct settings *settings)
 {
-    return settings->raft_advertise != NULL ? settings->raft_advertise
-                                            : settings->raft_listen;
+    return settings->raft_advertise != NULL ? settings->raft_advertise : settings->raft_listen;
 }
 
 int node_open_cluster(struct node *node, struct error *error)
@@ -100,9 +96,8 @@ int node_open_cluster(struct node *node, struct error *error)
         return rc;
     session_secret_load(node->settings, secrets, &node->session_keys);
     for (uint32_t i = 0; i < node->settings->member_count; i++)
-        members[i] = (struct cluster_address){
-            .node_id = node->settings->members[i].id,
-            .address = node->settings->members[i].address};
+        members[i] = (struct cluster_address){.node_id = node->settings->members[i].id,
+                                              .address = node->settings->members[i].address};
     struct cluster_options options = {
         .directory = node->dir.log,
         .data_dir = node->settings->data_dir,
@@ -130,9 +125,8 @@ int node_open_cluster(struct node *node, struct error *error)
     if (rc != 0)
         return rc;
     proposer_attach(node->proposer, node->cluster);
-    node->level_raise = (struct level_raise){.catalog = node->catalog,
-                                             .cluster = node->cluster,
-                                             .proposer = node->proposer};
+    node->level_raise = (struct level_raise){
+        .catalog = node->catalog, .cluster = node->cluster, .proposer = node->proposer};
     return 0;
 }
 
@@ -149,11 +143,9 @@ static void on_second(uv_timer_t *timer)
     struct flow *flows = writer_take_flows(node->writer, &count);
     event_source_flows(node->events, flows, count);
     free(flows);
-    event_source_tick(node->events, clock_wall_ms(),
-                      writer_statistics(node->writer).backlog,
+    event_source_tick(node->events, clock_wall_ms(), writer_statistics(node->writer).backlog,
                       cluster.leader_id, cluster.term);
-    service_every_second(node->service,
-                         http_server_certificate_expires_s(node->http));
+    service_every_second(node->service, http_server_certificate_expires_s(node->http));
     proposer_expire(node->proposer, clock_ms());
     if (cluster.handed_index > node->handed_index)
         (void)node_settle(node);
@@ -186,19 +178,16 @@ int node_open_http(struct node *node, struct error *error)
         .leader_wait_ms = 3 * settings->election_timeout_ms,
     };
     struct backend backend = service_backend(node->service);
-    int rc =
-        http_server_open(&node->loop, &options, &backend, &node->http, error);
+    int rc = http_server_open(&node->loop, &options, &backend, &node->http, error);
     if (rc != 0)
         return rc;
     service_attach(node->service, http_server_done, node->http);
     event_source_attach(node->events, on_event, node->http);
     uv_timer_start(&node->second, on_second, SECOND_MS, SECOND_MS);
     gateway_attach(node->gateway, node->cluster, node->http);
-    reconciler_open(&node->definitions, &node->loop, node->http,
-                    settings->definitions);
+    reconciler_open(&node->definitions, &node->loop, node->http, settings->definitions);
     for (uint32_t i = 0; i < settings->listen.count; i++)
-        LOG_INFO("http", "listening",
-                 FIELD_TEXT("address", settings->listen.texts[i]),
+        LOG_INFO("http", "listening", FIELD_TEXT("address", settings->listen.texts[i]),
                  FIELD_U64("port", http_server_port(node->http, i)));
     return 0;
 }
@@ -214,38 +203,32 @@ static void open_index(struct node *node)
 {
     struct error error = {0};
     const struct settings *settings = node->settings;
-    int rc = index_open(node->dir.index, settings->max_store_bytes,
-                        &node->index, &error);
+    int rc = index_open(node->dir.index, settings->max_store_bytes, &node->index, &error);
     if (rc == 0)
-        node->indexer = indexer_start(node->index, node->store, node->dir.index,
-                                      settings->min_free_bytes);
+        node->indexer =
+            indexer_start(node->index, node->store, node->dir.index, settings->min_free_bytes);
     else
-        LOG_WARN("index", "searches run without the index",
-                 FIELD_TEXT("error", error.text));
+        LOG_WARN("index", "searches run without the index", FIELD_TEXT("error", error.text));
 }
 
 void node_make_parts(struct node *node)
 {
     node->proposer = proposer_new(PROPOSER_CROWD);
-    node->writer =
-        writer_start(node->store, node->dir.store, node_wake_applied, node);
-    node->gateway =
-        gateway_new(&node->loop, node->settings->node_id, report, node);
-    node->reads =
-        reads_new(&node->loop, node->store, node->writer, READER_THREADS, 0);
-    node->searches = reads_new(&node->loop, node->store, node->writer,
-                               SEARCH_THREADS, SEARCH_NICENESS);
+    node->writer = writer_start(node->store, node->dir.store, node_wake_applied, node);
+    node->gateway = gateway_new(&node->loop, node->settings->node_id, report, node);
+    node->reads = reads_new(&node->loop, node->store, node->writer, READER_THREADS, 0);
+    node->searches =
+        reads_new(&node->loop, node->store, node->writer, SEARCH_THREADS, SEARCH_NICENESS);
     open_index(node);
 }
 
 static void watch_clock(struct node *node)
 {
-    node->clock_watch =
-        (struct clock_watch){.cluster = node->cluster,
-                             .gateway = node->gateway,
-                             .leadership = node->leadership,
-                             .maintenance = node->maintenance,
-                             .node_id = node->settings->node_id};
+    node->clock_watch = (struct clock_watch){.cluster = node->cluster,
+                                             .gateway = node->gateway,
+                                             .leadership = node->leadership,
+                                             .maintenance = node->maintenance,
+                                             .node_id = node->settings->node_id};
     clock_watch_start(&node->clock_watch, &node->loop);
 }
 
@@ -260,8 +243,8 @@ static void watch_disks(struct node *node, const struct watermarks *watermarks)
     disk_watch_start(&node->disk_watch, &node->loop);
 }
 
-/* Writes the URL of this node's API as others see it. If it listens on all
- * addresses, the host is that of its Raft address, or the machine's name. */
+/* Writes the URL of this node's API as others see it. If it listens on all addresses, the host is
+ * that of its Raft address, or the machine's name. */
 static void write_url(const struct settings *settings, char *url, size_t size)
 {
     const char *scheme = settings->tls_certificate == NULL ? "http" : "https";
@@ -280,8 +263,7 @@ static void write_url(const struct settings *settings, char *url, size_t size)
             gethostname(listen.host, sizeof listen.host - 1);
     }
     bool v6 = strchr(listen.host, ':') != NULL;
-    snprintf(url, size, v6 ? "%s://[%s]:%u" : "%s://%s:%u", scheme, listen.host,
-             listen.port);
+    snprintf(url, size, v6 ? "%s://[%s]:%u" : "%s://%s:%u", scheme, listen.host, listen.port);
 }
 
 /* The project of targets that name none; NULL: they must name one. */
@@ -325,8 +307,7 @@ static void make_delivery(struct node *node)
         .cluster = node->cluster,
         .node_id = settings->node_id,
         .sends_max = sends_max,
-        .target = target_kinds_new(http_target_new(&target),
-                                   pubsub_target_new(&pubsub)),
+        .target = target_kinds_new(http_target_new(&target), pubsub_target_new(&pubsub)),
     };
     node->dispatcher = dispatcher_new(&delivery);
     node->leadership = dispatcher_leadership(node->dispatcher);
@@ -342,8 +323,7 @@ static void make_delivery(struct node *node)
 }
 
 /* These parts read or write much of the store in the background. */
-static void make_background_parts(struct node *node,
-                                  struct watermarks watermarks)
+static void make_background_parts(struct node *node, struct watermarks watermarks)
 {
     const struct settings *settings = node->settings;
     const struct recovery_parts recovery = {
@@ -365,14 +345,12 @@ static void make_background_parts(struct node *node,
                                           .writer = node->writer,
                                           .watermarks = watermarks};
     node->backups = backups_new(&backups);
-    node->scrubber =
-        scrubber_start(&node->loop, node->store, node_on_scrubbed, node);
-    const struct snapshot_sender_parts snapshot_sender = {
-        .loop = &node->loop,
-        .store = node->store,
-        .writer = node->writer,
-        .cluster = node->cluster,
-        .watermarks = watermarks};
+    node->scrubber = scrubber_start(&node->loop, node->store, node_on_scrubbed, node);
+    const struct snapshot_sender_parts snapshot_sender = {.loop = &node->loop,
+                                                          .store = node->store,
+                                                          .writer = node->writer,
+                                                          .cluster = node->cluster,
+                                                          .watermarks = watermarks};
     node->snapshot_sender = snapshot_sender_new(&snapshot_sender);
     const struct rebuild_parts rebuild = {
         .loop = &node->loop,
@@ -383,8 +361,7 @@ static void make_background_parts(struct node *node,
         .known = &node->known,
         .join = {.url = settings->join_url,
                  .authorities = {settings->target_ca, settings->cluster_tls_ca,
-                                 setting_text_variable("POSTOFFICE_CA_FILE",
-                                                       true)}},
+                                 setting_text_variable("POSTOFFICE_CA_FILE", true)}},
         .keys = &node->session_keys,
         .rejoin = settings->rejoin && !process_was_restarted(),
         .removed = node_on_removed,
@@ -397,13 +374,12 @@ static void make_background_parts(struct node *node,
 void node_make_service(struct node *node)
 {
     const struct settings *settings = node->settings;
-    const struct watermarks watermarks = {
-        .store_bytes_max = settings->max_store_bytes,
-        .free_bytes_min = settings->min_free_bytes};
+    const struct watermarks watermarks = {.store_bytes_max = settings->max_store_bytes,
+                                          .free_bytes_min = settings->min_free_bytes};
     make_delivery(node);
     make_background_parts(node, watermarks);
-    node->handover = handover_new(&node->loop, node->leadership, node->cluster,
-                                  settings->drain_seconds * 1000);
+    node->handover =
+        handover_new(&node->loop, node->leadership, node->cluster, settings->drain_seconds * 1000);
     write_url(settings, node->url, sizeof node->url);
     struct service_parts parts = {
         .loop = &node->loop,
@@ -429,8 +405,7 @@ void node_make_service(struct node *node)
         .tokens = node->tokens,
         .session_keys = &node->session_keys,
         .policy = &node->policy,
-        .pubsub = {.endpoint = settings->pubsub_endpoint,
-                   .project = pubsub_project(settings)},
+        .pubsub = {.endpoint = settings->pubsub_endpoint, .project = pubsub_project(settings)},
         .node_id = settings->node_id,
         .watermarks = watermarks,
         .disk_watch = &node->disk_watch,

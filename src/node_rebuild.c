@@ -1,5 +1,5 @@
-/* Handles a node that cannot continue with its state. It gives the state up, restarts, and
- * fetches a snapshot from the other members (rebuild.h). */
+/* Handles a node that cannot continue with its state. It gives the state up, restarts, and fetches
+ * a snapshot from the other members (rebuild.h). */
 #include "node_internal.h"
 
 #include "base/logger.h"
@@ -14,8 +14,7 @@
 
 /* ---- At the start ---- */
 
-static void add_settings(const struct settings *settings,
-                         struct address_file *known)
+static void add_settings(const struct settings *settings, struct address_file *known)
 {
     for (uint32_t i = 0; i < settings->member_count; i++)
         if (settings->members[i].id != settings->node_id)
@@ -35,15 +34,14 @@ static bool has_entries(const struct data_dir *dir)
     return found;
 }
 
-/* Returns whether the directory still holds the state that is to be set aside. Afterwards it
- * holds a new incarnation, whose vote file may not be written yet. */
+/* Returns whether the directory still holds the state that is to be set aside. Afterwards it holds
+ * a new incarnation, whose vote file may not be written yet. */
 static bool has_old_state(const struct node *node)
 {
     struct vote vote;
     if (access(node->dir.log, F_OK) != 0)
         return false;
-    return vote_peek(node->dir.log, &vote) ? vote.stage != VOTE_EMPTY
-                                           : has_entries(&node->dir);
+    return vote_peek(node->dir.log, &vote) ? vote.stage != VOTE_EMPTY : has_entries(&node->dir);
 }
 
 int node_find_state(struct node *node, struct error *error)
@@ -55,21 +53,17 @@ int node_find_state(struct node *node, struct error *error)
         rc = install_check(&node->dir, error);
     if (rc != 0)
         return rc;
-    node->lost =
-        address_file_read(&node->dir, ADDRESS_FILE_REBUILD, &node->known);
+    node->lost = address_file_read(&node->dir, ADDRESS_FILE_REBUILD, &node->known);
     if (node->lost)
         LOG_WARN("rebuild", "this node is rebuilt from the other members",
                  FIELD_TEXT("reason", node->known.reason));
-    node->alone =
-        members_file_read(&node->dir, &members) && members.others.count == 0;
+    node->alone = members_file_read(&node->dir, &members) && members.others.count == 0;
     for (unsigned i = 0; i < members.others.count; i++)
         address_file_add(&node->known, members.others.addresses[i]);
     add_settings(node->settings, &node->known);
-    if (node->lost &&
-        (has_old_state(node) || install_set_aside_was_interrupted(&node->dir)))
+    if (node->lost && (has_old_state(node) || install_set_aside_was_interrupted(&node->dir)))
         return install_set_aside(&node->dir, error);
-    if (!node->lost &&
-        address_file_read(&node->dir, ADDRESS_FILE_DAMAGE, &found))
+    if (!node->lost && address_file_read(&node->dir, ADDRESS_FILE_DAMAGE, &found))
         node_damaged(node, found.reason);
     return 0;
 }
@@ -89,15 +83,12 @@ void node_undo_first_start(struct node *node)
 bool node_has_others(const struct node *node)
 {
     struct members_file members;
-    if (node->cluster != NULL &&
-        rebuild_members(node->cluster, node->settings->node_id, &members))
+    if (node->cluster != NULL && rebuild_members(node->cluster, node->settings->node_id, &members))
         return members.others.count > 0;
-    return !node->alone &&
-           (node->known.count > 0 || node->settings->join_url != NULL);
+    return !node->alone && (node->known.count > 0 || node->settings->join_url != NULL);
 }
 
-static int mark_lost(struct node *node, const struct error *reason,
-                     struct error *error)
+static int mark_lost(struct node *node, const struct error *reason, struct error *error)
 {
     struct address_file file = node->known;
     if (node->cluster != NULL)
@@ -111,14 +102,13 @@ bool node_give_up_state(struct node *node, const struct error *reason)
     struct error error = {0};
     if (reason->code != ERR_CORRUPT || node->lost || !node_has_others(node))
         return false;
-    LOG_ERROR("rebuild",
-              "this node's state is damaged: it stops using it, and is rebuilt "
-              "from the other members",
-              FIELD_TEXT("reason", reason->text));
+    LOG_ERROR(
+        "rebuild",
+        "this node's state is damaged: it stops using it, and is rebuilt from the other members",
+        FIELD_TEXT("reason", reason->text));
     if (mark_lost(node, reason, &error) == 0)
         return true;
-    LOG_ERROR("rebuild", "the damage cannot be recorded",
-              FIELD_TEXT("error", error.text));
+    LOG_ERROR("rebuild", "the damage cannot be recorded", FIELD_TEXT("error", error.text));
     return false;
 }
 
@@ -134,14 +124,12 @@ void node_restart(void *context)
 
 static bool rejoin_as_empty(struct node *node)
 {
-    const struct error reason = {
-        .code = ERR_STALE,
-        .text = "it was removed, and is started again with --rejoin"};
+    const struct error reason = {.code = ERR_STALE,
+                                 .text = "it was removed, and is started again with --rejoin"};
     struct error error = {0};
     if (mark_lost(node, &reason, &error) == 0)
         return true;
-    LOG_ERROR("rebuild", "this node cannot join again",
-              FIELD_TEXT("error", error.text));
+    LOG_ERROR("rebuild", "this node cannot join again", FIELD_TEXT("error", error.text));
     return false;
 }
 
@@ -158,8 +146,7 @@ bool node_on_removed(void *context, bool rejoin)
 
 /* ---- Callbacks of the cluster ---- */
 
-void node_on_snapshot_requested(void *context, uint32_t node_id,
-                                struct wire *wire)
+void node_on_snapshot_requested(void *context, uint32_t node_id, struct wire *wire)
 {
     struct node *node = context;
     uint64_t index = node_settle(node);
@@ -175,8 +162,8 @@ void node_on_snapshot_requested(void *context, uint32_t node_id,
 bool node_on_invited(void *context, const char *address)
 {
     struct node *node = context;
-    const struct error reason = {
-        .code = ERR_CORRUPT, .text = "it was removed, and is invited again"};
+    const struct error reason = {.code = ERR_CORRUPT,
+                                 .text = "it was removed, and is invited again"};
     if (cluster_status(node->cluster).state == MEMBER_JOINING) {
         rebuild_hint(node->rebuild, address);
         return true;

@@ -1,9 +1,8 @@
-/* Shutdown, in order: hands leadership over, then closes the API, the log,
- * deliveries and the store, each after the one before it has ended.
+/* Shutdown, in order: hands leadership over, then closes the API, the log, deliveries and the
+ * store, each after the one before it has ended.
  *
- * Load balancers and Kubernetes go on sending new connections for some seconds.
- * So /readyz returns 503 from the signal on, and the API goes on answering until
- * the shutdown delay is over. */
+ * Load balancers and Kubernetes go on sending new connections for some seconds. So /readyz returns
+ * 503 from the signal on, and the API goes on answering until the shutdown delay is over. */
 #include "node_internal.h"
 
 #include "base/clock.h"
@@ -16,17 +15,15 @@
 enum {
     SHUTDOWN_DELAY_S = 5, /* Default for a node with other members. */
     HTTP_GRACE_MS = 2000, /* For requests in flight when the API closes. */
-    /* Until the others hear from the new leader, they forward requests to this
-     * node. It must still refuse them: after a lost connection the outcome would
-     * be unknown. */
+    /* Until the others hear from the new leader, they forward requests to this node. It must still
+     * refuse them: after a lost connection the outcome would be unknown. */
     LINGER_MS = 200,
 };
 
 struct node_stop {
     uint64_t serve_until_ms; /* The API answers at least until then. */
     bool handed_over;        /* Another member has taken over. */
-    uv_timer_t
-        linger; /* It runs between the handover and the end of the API. */
+    uv_timer_t linger;       /* It runs between the handover and the end of the API. */
     uv_check_t last_turn;
     bool has_turned;
 };
@@ -36,8 +33,8 @@ static void ignore_closed(void *context)
     (void)context;
 }
 
-/* Handles the signals that came while the parts were closed. The first call may
- * belong to the turn in which they were. */
+/* Handles the signals that came while the parts were closed. The first call may belong to the turn
+ * in which they were. */
 static void on_last_turn(uv_check_t *check)
 {
     struct node *node = check->data;
@@ -109,8 +106,7 @@ static void finish_rebuild(struct node *node)
 {
     struct error error = {0};
     if (rebuild_finish(node->rebuild, &error) != 0)
-        LOG_ERROR("rebuild", "the data directory is not changed",
-                  FIELD_TEXT("error", error.text));
+        LOG_ERROR("rebuild", "the data directory is not changed", FIELD_TEXT("error", error.text));
 }
 
 static void on_cluster_closed(void *context)
@@ -172,14 +168,13 @@ static void on_handed_over(void *context, int code, bool drained)
 {
     struct node *node = context;
     uint64_t now_ms = clock_ms();
-    uint64_t wait_ms = now_ms < node->stop->serve_until_ms
-                           ? node->stop->serve_until_ms - now_ms
-                           : 0;
+    uint64_t wait_ms =
+        now_ms < node->stop->serve_until_ms ? node->stop->serve_until_ms - now_ms : 0;
     /* A single node has nobody to hand over to, nor to wait for. */
     node->stop->handed_over = code == 0;
     if (!drained)
-        LOG_WARN("delivery", "not every delivery ended in time: the next "
-                             "leader sends them again, marked");
+        LOG_WARN("delivery",
+                 "not every delivery ended in time: the next leader sends them again, marked");
     if (node->stop->handed_over && wait_ms < LINGER_MS)
         wait_ms = LINGER_MS;
     uv_timer_start(&node->stop->linger, on_lingered, wait_ms, 0);
@@ -199,8 +194,7 @@ static uint32_t shutdown_delay(const struct node *node, int signal_number)
         return 0;
     if (node->settings->shutdown_delay_seconds != SETTINGS_BY_CLUSTER)
         return node->settings->shutdown_delay_seconds;
-    bool is_balanced = settings_in_kubernetes() ||
-                       cluster_members(node->cluster, members, 2) > 1;
+    bool is_balanced = settings_in_kubernetes() || cluster_members(node->cluster, members, 2) > 1;
     return is_balanced ? SHUTDOWN_DELAY_S : 0;
 }
 

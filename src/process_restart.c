@@ -36,8 +36,7 @@ static void pass_on(int number, siginfo_t *info, void *context)
 
 void process_hold_signals(void)
 {
-    struct sigaction action = {.sa_sigaction = pass_on,
-                               .sa_flags = SA_RESTART | SA_SIGINFO};
+    struct sigaction action = {.sa_sigaction = pass_on, .sa_flags = SA_RESTART | SA_SIGINFO};
     for (int i = 0; i < PROCESS_SIGNALS; i++)
         sigaction(process_signals[i], &action, NULL);
 }
@@ -47,8 +46,7 @@ void process_restart(void)
     logger_flush();
     thread_leave_signals();
     execv(own_program, arguments);
-    LOG_ERROR("node",
-              "the process cannot restart itself: start the node again");
+    LOG_ERROR("node", "the process cannot restart itself: start the node again");
 }
 
 bool process_was_restarted(void)

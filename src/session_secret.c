@@ -30,8 +30,7 @@ static bool read_secret(const char *path, uint8_t secret[SECRET_BYTES])
 }
 
 /* Writes it beside and renames, so that a crash leaves no half. */
-static int write_secret(const char *path, const uint8_t secret[SECRET_BYTES],
-                        struct error *error)
+static int write_secret(const char *path, const uint8_t secret[SECRET_BYTES], struct error *error)
 {
     char beside[PATH_MAX];
     snprintf(beside, sizeof beside, "%.4090s.new", path);
@@ -60,8 +59,7 @@ static void make_secret(const char *path, uint8_t secret[SECRET_BYTES])
                  FIELD_TEXT("error", error.text));
 }
 
-void session_secret_load(const struct settings *settings,
-                         const struct cluster_secrets *secrets,
+void session_secret_load(const struct settings *settings, const struct cluster_secrets *secrets,
                          struct session_keys *keys)
 {
     char path[PATH_MAX];

@@ -1,9 +1,8 @@
-/* session_secret.h - the secret under which the sessions of the web admin are
- * made (access/session.h).
+/* session_secret.h - the secret under which the sessions of the web admin are made
+ * (access/session.h).
  *
- * That is the cluster secret, so that a session is good on every node. A node
- * without one has a random secret of its own, in the file DIR/session-key; if
- * that is deleted, people sign in again.
+ * That is the cluster secret, so that a session is good on every node. A node without one has a
+ * random secret of its own, in the file DIR/session-key; if that is deleted, people sign in again.
  * Thread: main; blocks on the disk. */
 #ifndef POSTOFFICE_SESSION_SECRET_H
 #define POSTOFFICE_SESSION_SECRET_H
@@ -11,10 +10,9 @@
 #include "cluster_secret.h"
 #include "src/access/session.h"
 
-/* Sets the keys. A file that cannot be read or written is logged; then the
- * secret lasts for as long as the process. */
-void session_secret_load(const struct settings *settings,
-                         const struct cluster_secrets *secrets,
+/* Sets the keys. A file that cannot be read or written is logged; then the secret lasts for as long
+ * as the process. */
+void session_secret_load(const struct settings *settings, const struct cluster_secrets *secrets,
                          struct session_keys *keys);
 
 #endif

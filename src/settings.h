@@ -1,9 +1,8 @@
 /* settings.h - the settings of `postoffice serve`.
  *
- * Each setting is a flag and an environment variable (--raft-listen is
- * POSTOFFICE_RAFT_LISTEN). Flags override variables, variables override
- * defaults. One table has the name, default, kind and help of each; parsing,
- * --help and --print-config use it.
+ * Each setting is a flag and an environment variable (--raft-listen is POSTOFFICE_RAFT_LISTEN).
+ * Flags override variables, variables override defaults. One table has the name, default, kind and
+ * help of each; parsing, --help and --print-config use it.
  * Thread: main, before the loop runs. */
 #ifndef POSTOFFICE_SETTINGS_H
 #define POSTOFFICE_SETTINGS_H
@@ -42,15 +41,14 @@ struct settings {
     const char *data_dir;
     uint32_t node_id;
     const char *raft_listen;
-    const char *raft_advertise; /* NULL: as raft_listen. */
-    const char *advertise_url;  /* NULL: from the first listen address. */
-    struct settings_member members[SETTINGS_MEMBERS_MAX]; /* The first ones;
-                                                           * none: alone. */
+    const char *raft_advertise;                           /* NULL: as raft_listen. */
+    const char *advertise_url;                            /* NULL: from the first listen address. */
+    struct settings_member members[SETTINGS_MEMBERS_MAX]; /* The first ones; none: alone. */
     uint32_t member_count;
     bool rejoin;
-    const char *join_url;     /* API of a member of a cluster; NULL: none. */
-    const char *cluster_name; /* For people; NULL: none. */
-    bool has_begun;           /* The data directory holds a cluster's log. */
+    const char *join_url;                 /* API of a member of a cluster; NULL: none. */
+    const char *cluster_name;             /* For people; NULL: none. */
+    bool has_begun;                       /* The data directory holds a cluster's log. */
     const char *cluster_secret_file;      /* NULL: none. */
     const char *cluster_secret_also_file; /* NULL: beside that one. */
     /* TLS between nodes; NULL: none. All three, or none. */
@@ -75,9 +73,8 @@ struct settings {
     const char *target_proxy;      /* With its password; NULL: none. */
     const char *target_proxy_file; /* Holds that; NULL: none. */
     struct setting_list target_no_proxy;
-    const char
-        *pubsub_credentials;    /* A file, or GOOGLE_METADATA; NULL: none. */
-    const char *pubsub_project; /* NULL: that of the credentials. */
+    const char *pubsub_credentials; /* A file, or GOOGLE_METADATA; NULL: none. */
+    const char *pubsub_project;     /* NULL: that of the credentials. */
     const char *pubsub_endpoint;
     uint32_t drain_seconds;
     uint32_t shutdown_delay_seconds; /* Or SETTINGS_BY_CLUSTER. */
@@ -93,26 +90,23 @@ struct settings {
     bool print_config;
 };
 
-/* Flags of `serve`, ending with a NULL name. settings_init() fills them from the
- * table of settings. */
+/* Flags of `serve`, ending with a NULL name. settings_init() fills them from the table of
+ * settings. */
 extern struct flag settings_flags[];
 void settings_init(void);
 
-/* Reads the environment, then the flags. Exits with status 2, and a message that
- * names the setting, if a value is invalid. The strings live as long as argv and
- * the environment. */
-void settings_parse(struct settings *settings,
-                    const struct invocation *invocation);
+/* Reads the environment, then the flags. Exits with status 2, and a message that names the setting,
+ * if a value is invalid. The strings live as long as argv and the environment. */
+void settings_parse(struct settings *settings, const struct invocation *invocation);
 
 /* Logs environment variables that look like settings but are unknown. */
 void settings_warn(void);
 
-/* Prints a line for each setting: name, value and source, separated by tabs.
- * Masks secrets. */
+/* Prints a line for each setting: name, value and source, separated by tabs. Masks secrets. */
 void settings_print(const struct settings *settings, FILE *to);
 
-/* Checks settings against each other, and that the API is not open to other
- * hosts by accident. Errors: ERR_INVALID. */
+/* Checks settings against each other, and that the API is not open to other hosts by accident.
+ * Errors: ERR_INVALID. */
 int settings_check(const struct settings *settings, struct error *error);
 
 /* Returns whether only this host can reach the API. */

@@ -17,33 +17,28 @@ static struct slice credentials_of(const char *url)
 void target_proxy_hide(char *url)
 {
     struct slice credentials = credentials_of(url);
-    memset(url + ((const char *)credentials.data - url), '*',
-           credentials.length);
+    memset(url + ((const char *)credentials.data - url), '*', credentials.length);
 }
 
-int target_proxy_read(const char *path, char ret_url[TARGET_PROXY_FILE_SIZE],
-                      struct error *error)
+int target_proxy_read(const char *path, char ret_url[TARGET_PROXY_FILE_SIZE], struct error *error)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t got =
-        file < 0 ? -1 : read(file, ret_url, TARGET_PROXY_FILE_SIZE - 1);
+    ssize_t got = file < 0 ? -1 : read(file, ret_url, TARGET_PROXY_FILE_SIZE - 1);
     int reason = errno;
     if (file >= 0)
         close(file);
     if (got < 0)
-        return error_set(error, ERR_IO, "--target-proxy-file: %s: %s", path,
-                         strerror(reason));
+        return error_set(error, ERR_IO, "--target-proxy-file: %s: %s", path, strerror(reason));
     ret_url[got] = '\0';
     ret_url[strcspn(ret_url, "\r\n")] = '\0';
     if (ret_url[0] == '\0')
-        return error_set(error, ERR_INVALID,
-                         "--target-proxy-file: %s: its first line is empty",
+        return error_set(error, ERR_INVALID, "--target-proxy-file: %s: its first line is empty",
                          path);
     return 0;
 }
 
-int target_proxy_fill(const struct settings *settings,
-                      struct target_proxy *ret_proxy, struct error *error)
+int target_proxy_fill(const struct settings *settings, struct target_proxy *ret_proxy,
+                      struct error *error)
 {
     char url[TARGET_PROXY_FILE_SIZE];
     const struct setting_list *direct = &settings->target_no_proxy;
@@ -55,8 +50,7 @@ int target_proxy_fill(const struct settings *settings,
     ret_proxy->direct.count = direct->count;
     if (settings->target_proxy != NULL && settings->target_proxy_file != NULL)
         return error_set(error, ERR_INVALID,
-                         "--target-proxy and --target-proxy-file name the same "
-                         "thing: give one");
+                         "--target-proxy and --target-proxy-file name the same thing: give one");
     if (settings->target_proxy != NULL)
         return target_proxy_set_url(ret_proxy, settings->target_proxy, error);
     if (settings->target_proxy_file == NULL)

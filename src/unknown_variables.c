@@ -25,14 +25,13 @@ static bool ends_with(const char *text, const char *end)
     return length >= tail && strcmp(text + length - tail, end) == 0;
 }
 
-/* Returns whether Kubernetes has set this variable. For a Service NAME there are
- * NAME_SERVICE_HOST, NAME_SERVICE_PORT with one more for each named port,
- * NAME_PORT=tcp://..., and NAME_PORT_80_TCP with _PROTO, _PORT and _ADDR. */
+/* Returns whether Kubernetes has set this variable. For a Service NAME there are NAME_SERVICE_HOST,
+ * NAME_SERVICE_PORT with one more for each named port, NAME_PORT=tcp://..., and NAME_PORT_80_TCP
+ * with _PROTO, _PORT and _ADDR. */
 static bool is_of_service(const char *name, const char *value)
 {
     const char *port = strstr(name, "_PORT_");
-    return ends_with(name, "_SERVICE_HOST") ||
-           strstr(name, "_SERVICE_PORT") != NULL ||
+    return ends_with(name, "_SERVICE_HOST") || strstr(name, "_SERVICE_PORT") != NULL ||
            (ends_with(name, "_PORT") && strstr(value, "://") != NULL) ||
            (port != NULL && isdigit((unsigned char)port[6]));
 }
@@ -45,16 +44,13 @@ static bool is_known(const char *name, const char *const *known)
 }
 
 void unknown_variables_each(char *const *environment, const char *const *known,
-                            void (*found)(const char *name,
-                                          const char *similar))
+                            void (*found)(const char *name, const char *similar))
 {
     for (; *environment != NULL; environment++) {
         char name[NAME_MAX_LENGTH + 1];
         const char *equals = strchr(*environment, '=');
-        size_t length =
-            equals == NULL ? SIZE_MAX : (size_t)(equals - *environment);
-        if (strncmp(*environment, prefix, sizeof prefix - 1) != 0 ||
-            length > NAME_MAX_LENGTH)
+        size_t length = equals == NULL ? SIZE_MAX : (size_t)(equals - *environment);
+        if (strncmp(*environment, prefix, sizeof prefix - 1) != 0 || length > NAME_MAX_LENGTH)
             continue;
         snprintf(name, sizeof name, "%.*s", (int)length, *environment);
         if (!is_known(name, known) && !is_of_service(name, equals + 1))

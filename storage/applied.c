@@ -2,14 +2,12 @@
 
 #include <assert.h>
 
-static int decode_messages(struct slice body, struct arena *arena,
-                           struct applied *applied)
+static int decode_messages(struct slice body, struct arena *arena, struct applied *applied)
 {
     uint32_t count;
     struct slice records;
     int rc = command_messages_decode(body, &count, &records);
-    struct message *messages =
-        rc == 0 ? arena_take(arena, count * sizeof *messages) : NULL;
+    struct message *messages = rc == 0 ? arena_take(arena, count * sizeof *messages) : NULL;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         rc = message_next(&records, &messages[i]);
         messages[i].id = applied->result->id + i;
@@ -36,8 +34,7 @@ static int decode_token(struct slice body, struct applied *applied)
     return rc;
 }
 
-static int decode(struct slice body, struct arena *arena,
-                  struct applied *applied)
+static int decode(struct slice body, struct arena *arena, struct applied *applied)
 {
     switch (applied->type) {
     case COMMAND_INIT:
@@ -49,11 +46,9 @@ static int decode(struct slice body, struct arena *arena,
     case COMMAND_TOPIC_DELETE:
         return command_topic_delete_decode(body, &applied->topic_delete);
     case COMMAND_PUBLISHER_CREATE:
-        return command_publisher_create_decode(body,
-                                               &applied->publisher_create);
+        return command_publisher_create_decode(body, &applied->publisher_create);
     case COMMAND_PUBLISHER_UPDATE:
-        return command_publisher_update_decode(body,
-                                               &applied->publisher_update);
+        return command_publisher_update_decode(body, &applied->publisher_update);
     case COMMAND_PUBLISHER_DELETE:
         return decode_deletion(body, applied);
     case COMMAND_PUBLISHER_PAUSE:
@@ -77,8 +72,8 @@ static int decode(struct slice body, struct arena *arena,
     }
 }
 
-bool applied_next(struct slice *entry, const struct command_result *result,
-                  struct arena *arena, struct applied *ret_applied)
+bool applied_next(struct slice *entry, const struct command_result *result, struct arena *arena,
+                  struct applied *ret_applied)
 {
     struct command command;
     if (command_next(entry, &command) != 0)

@@ -1,5 +1,5 @@
-/* applied.h - an applied command, decoded once for all who follow the log in
- * memory: catalog, tokens, delivery, events, maintenance.
+/* applied.h - an applied command, decoded once for all who follow the log in memory: catalog,
+ * tokens, delivery, events, maintenance.
  *
  *     entry, results --applied_next()--> struct applied --> each listener
  *
@@ -39,10 +39,9 @@ struct applied {
     };
 };
 
-/* Takes the next command off the front of *entry; `result` is that of apply.
- * Arrays are in the arena; texts and payloads are borrowed from the entry.
- * Returns false at the end. */
-bool applied_next(struct slice *entry, const struct command_result *result,
-                  struct arena *arena, struct applied *ret_applied);
+/* Takes the next command off the front of *entry; `result` is that of apply. Arrays are in the
+ * arena; texts and payloads are borrowed from the entry. Returns false at the end. */
+bool applied_next(struct slice *entry, const struct command_result *result, struct arena *arena,
+                  struct applied *ret_applied);
 
 #endif

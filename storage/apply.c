@@ -77,18 +77,17 @@ static apply_function *find(uint8_t type)
     return NULL;
 }
 
-int apply_command(struct store *store, const struct command *command,
-                  struct command_result *result, struct error *error)
+int apply_command(struct store *store, const struct command *command, struct command_result *result,
+                  struct error *error)
 {
     apply_function *function = find(command->type);
     if (function == NULL)
         return error_set(error, ERR_VERSION,
-                         "the log has a command of type %u, which this version "
-                         "(%s) does not know: start a newer one",
+                         "the log has a command of type %u, which this version (%s) does not know: "
+                         "start a newer one",
                          command->type, POSTOFFICE_VERSION);
     /* These are the most frequent commands, and the change log does not record them. */
-    if (function == apply_messages || function == apply_grant ||
-        function == apply_outcomes)
+    if (function == apply_messages || function == apply_grant || function == apply_outcomes)
         return function(store, command, result, error);
     return change_apply(store, command, function, result, error);
 }

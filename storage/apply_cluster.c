@@ -3,8 +3,8 @@
 #include "storage/meta.h"
 
 /* Only the first INIT counts. A second leader may propose its own before it has seen the first. */
-int apply_init(struct store *store, const struct command *command,
-               struct command_result *result, struct error *error)
+int apply_init(struct store *store, const struct command *command, struct command_result *result,
+               struct error *error)
 {
     struct command_init init;
     int rc = command_init_decode(command->body, &init);
@@ -21,22 +21,19 @@ int apply_init(struct store *store, const struct command *command,
     return 0;
 }
 
-int apply_level(struct store *store, const struct command *command,
-                struct command_result *result, struct error *error)
+int apply_level(struct store *store, const struct command *command, struct command_result *result,
+                struct error *error)
 {
     struct command_level level;
     int rc = command_level_decode(command->body, &level);
     if (rc != 0)
         return command_error(error, rc, "level");
     if (level.level > FEATURE_LEVEL_KNOWN)
-        return error_set(
-            error, ERR_VERSION,
-            "the cluster was raised to feature level %u by version "
-            "%.*s; this is version %s, which knows level %d: start "
-            "the newer one",
-            level.level, (int)level.version.length,
-            (const char *)level.version.data, POSTOFFICE_VERSION,
-            FEATURE_LEVEL_KNOWN);
+        return error_set(error, ERR_VERSION,
+                         "the cluster was raised to feature level %u by version %.*s; this is "
+                         "version %s, which knows level %d: start the newer one",
+                         level.level, (int)level.version.length, (const char *)level.version.data,
+                         POSTOFFICE_VERSION, FEATURE_LEVEL_KNOWN);
     result->id = level.level;
     if (level.level <= store->level) {
         result->code = ERR_STALE;

@@ -1,5 +1,4 @@
-/* Applies the commands that open and close positions: grants, intents, withdrawals
- * and takeovers.
+/* Applies the commands that open and close positions: grants, intents, withdrawals and takeovers.
  *
  *     not examined --grant--> open --outcome--> out, or exc
  *          |                  |  ^
@@ -13,8 +12,8 @@
 
 /* ---- Grant ---- */
 
-static bool ascending_within(const uint64_t *positions, uint32_t count,
-                             uint64_t from, uint64_t upto)
+static bool ascending_within(const uint64_t *positions, uint32_t count, uint64_t from,
+                             uint64_t upto)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (positions[i] < from || positions[i] > upto)
@@ -24,8 +23,8 @@ static bool ascending_within(const uint64_t *positions, uint32_t count,
     return true;
 }
 
-/* Checks that no position is both opened and parked, and that no message is opened
- * after a parked one with the same key. */
+/* Checks that no position is both opened and parked, and that no message is opened after a parked
+ * one with the same key. */
 static bool parked_well_formed(const struct command_grant *grant)
 {
     for (uint32_t i = 0; i < grant->parked_count; i++) {
@@ -33,8 +32,7 @@ static bool parked_well_formed(const struct command_grant *grant)
             return false;
         for (uint32_t k = 0; k < grant->open_count; k++)
             if (grant->open[k] == grant->parked[i] ||
-                (grant->open[k] > grant->parked[i] &&
-                 grant->open_keys != NULL &&
+                (grant->open[k] > grant->parked[i] && grant->open_keys != NULL &&
                  grant->open_keys[k] == grant->parked_keys[i]))
                 return false;
     }
@@ -55,40 +53,30 @@ static bool discarded_well_formed(const struct command_grant *grant)
         if (has(grant->open, grant->open_count, grant->discarded[i]) ||
             has(grant->parked, grant->parked_count, grant->discarded[i]))
             return false;
-    return ascending_within(grant->discarded, grant->discarded_count,
-                            grant->from, grant->upto);
+    return ascending_within(grant->discarded, grant->discarded_count, grant->from, grant->upto);
 }
 
 static bool grant_well_formed(const struct command_grant *grant)
 {
     return grant->upto >= grant->from &&
-           (uint64_t)grant->open_count + grant->parked_count +
-                   grant->discarded_count <=
+           (uint64_t)grant->open_count + grant->parked_count + grant->discarded_count <=
                grant->examined &&
-           ascending_within(grant->open, grant->open_count, grant->from,
-                            grant->upto) &&
-           ascending_within(grant->parked, grant->parked_count, grant->from,
-                            grant->upto) &&
+           ascending_within(grant->open, grant->open_count, grant->from, grant->upto) &&
+           ascending_within(grant->parked, grant->parked_count, grant->from, grant->upto) &&
            parked_well_formed(grant) && discarded_well_formed(grant);
 }
 
-/* Checks the proposer's count of positions. A wrong count would corrupt the backlog
- * permanently. */
-static bool grant_adds_up(const struct command_grant *grant,
-                          const struct topic_row *topic,
+/* Checks the proposer's count of positions. A wrong count would corrupt the backlog permanently. */
+static bool grant_adds_up(const struct command_grant *grant, const struct topic_row *topic,
                           const struct progress *progress)
 {
-    uint64_t left =
-        progress_entered(progress, topic->messages) - progress->passed;
-    return grant->upto == topic->last_position ? grant->examined == left
-                                               : grant->examined <= left;
+    uint64_t left = progress_entered(progress, topic->messages) - progress->passed;
+    return grant->upto == topic->last_position ? grant->examined == left : grant->examined <= left;
 }
 
-static int grant_check(const struct store *store,
-                       const struct command_grant *grant)
+static int grant_check(const struct store *store, const struct command_grant *grant)
 {
-    const struct publisher_state *publisher =
-        machine_publisher(store, grant->publisher_id);
+    const struct publisher_state *publisher = machine_publisher(store, grant->publisher_id);
     if (publisher == NULL)
         return ERR_STALE;
     const struct progress *progress = &publisher->progress;
@@ -99,8 +87,7 @@ static int grant_check(const struct store *store,
     /* Its message was refused, or an earlier grant has covered it. */
     if (grant->from != progress->next || grant->upto > topic->row.last_position)
         return ERR_STALE;
-    if (publisher->paused ||
-        grant->open_count > BOUND_OPEN_POSITIONS - progress->open_count)
+    if (publisher->paused || grant->open_count > BOUND_OPEN_POSITIONS - progress->open_count)
         return ERR_CONFLICT;
     if (publisher->ordering != ORDERING_KEY && progress->parked > 0)
         return ERR_CONFLICT;
@@ -110,13 +97,10 @@ static int grant_check(const struct store *store,
     return grant_adds_up(grant, &topic->row, progress) ? 0 : ERR_INVALID;
 }
 
-/* Checks a grant that leaves nothing to examine but ends before the topic's last
- * position. That is valid only if the later messages expired before the publisher
- * was created. */
-static int grant_check_end(struct store *store,
-                           const struct publisher_state *publisher,
-                           const struct command_grant *grant, int *ret_code,
-                           struct error *error)
+/* Checks a grant that leaves nothing to examine but ends before the topic's last position. That is
+ * valid only if the later messages expired before the publisher was created. */
+static int grant_check_end(struct store *store, const struct publisher_state *publisher,
+                           const struct command_grant *grant, int *ret_code, struct error *error)
 {
     const struct progress *progress = &publisher->progress;
     const struct topic_state *topic = machine_topic(store, publisher->topic_id);
@@ -124,12 +108,10 @@ static int grant_check_end(struct store *store,
     struct log_pair pair;
     int rc = 0;
     if (grant->upto == topic->row.last_position ||
-        grant->examined <
-            progress_entered(progress, topic->row.messages) - progress->passed)
+        grant->examined < progress_entered(progress, topic->row.messages) - progress->passed)
         return 0;
     if (topic->fresh_count == 0) {
-        rc = log_walk_open(&store->transaction, topic->id, grant->upto + 1,
-                           &walk, error);
+        rc = log_walk_open(&store->transaction, topic->id, grant->upto + 1, &walk, error);
         if (rc == 0)
             rc = log_walk_next(&walk, &pair, error);
         log_walk_close(&walk);
@@ -140,22 +122,18 @@ static int grant_check_end(struct store *store,
 }
 
 /* Checks that the grant opens no key that is held. */
-static int grant_check_keys(struct store *store,
-                            const struct publisher_state *publisher,
-                            const struct command_grant *grant, int *ret_code,
-                            struct error *error)
+static int grant_check_keys(struct store *store, const struct publisher_state *publisher,
+                            const struct command_grant *grant, int *ret_code, struct error *error)
 {
     const struct progress *progress = &publisher->progress;
     if (publisher->ordering != ORDERING_KEY || grant->open_keys == NULL ||
-        progress->ordered_waits + progress->ordered_stuck + progress->parked ==
-            0)
+        progress->ordered_waits + progress->ordered_stuck + progress->parked == 0)
         return 0;
     for (uint32_t i = 0; i < grant->open_count; i++) {
         struct blocked_row row;
         if (grant->open_keys[i] == 0)
             continue;
-        int rc = blocked_get(&store->transaction, publisher->id,
-                             grant->open_keys[i], &row, error);
+        int rc = blocked_get(&store->transaction, publisher->id, grant->open_keys[i], &row, error);
         if (rc != 0 && rc != ERR_NOT_FOUND)
             return rc;
         if (blocked_holds(&row, publisher->on_poison)) {
@@ -166,12 +144,11 @@ static int grant_check_keys(struct store *store,
     return 0;
 }
 
-/* Checks that the proposer has seen exactly the messages that were discarded before
- * their turn. Only those have rows at or above `next`. */
-static int grant_check_discarded(struct store *store,
-                                 const struct publisher_state *publisher,
-                                 const struct command_grant *grant,
-                                 int *ret_code, struct error *error)
+/* Checks that the proposer has seen exactly the messages that were discarded before their turn.
+ * Only those have rows at or above `next`. */
+static int grant_check_discarded(struct store *store, const struct publisher_state *publisher,
+                                 const struct command_grant *grant, int *ret_code,
+                                 struct error *error)
 {
     struct cursor cursor = {0};
     struct key from = key_of_position(publisher->id, grant->from);
@@ -179,12 +156,10 @@ static int grant_check_discarded(struct store *store,
     uint32_t count = 0;
     int rc = 0;
     if (publisher->progress.ahead > 0)
-        rc =
-            cursor_open(&store->transaction, DATABASE_DELIVERY, &cursor, error);
+        rc = cursor_open(&store->transaction, DATABASE_DELIVERY, &cursor, error);
     if (rc == 0 && publisher->progress.ahead > 0)
         rc = cursor_seek(&cursor, key_slice(&from), error);
-    while (rc == 0 && publisher->progress.ahead > 0 &&
-           cursor_within(&cursor, key_slice(&prefix))) {
+    while (rc == 0 && publisher->progress.ahead > 0 && cursor_within(&cursor, key_slice(&prefix))) {
         uint32_t owner;
         uint64_t position;
         rc = key_read_position(cursor.key, &owner, &position);
@@ -192,8 +167,7 @@ static int grant_check_discarded(struct store *store,
             rc = record_error(error, rc, DATABASE_DELIVERY, cursor.key);
         if (rc != 0 || position > grant->upto)
             break;
-        if (count == grant->discarded_count ||
-            grant->discarded[count] != position) {
+        if (count == grant->discarded_count || grant->discarded[count] != position) {
             *ret_code = ERR_STALE;
             break;
         }
@@ -206,10 +180,8 @@ static int grant_check_discarded(struct store *store,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int grant_carry_out(struct store *store,
-                           struct publisher_state *publisher,
-                           const struct command_grant *grant,
-                           struct error *error)
+static int grant_carry_out(struct store *store, struct publisher_state *publisher,
+                           const struct command_grant *grant, struct error *error)
 {
     struct progress *progress = &publisher->progress;
     int rc = 0;
@@ -217,26 +189,24 @@ static int grant_carry_out(struct store *store,
         uint64_t key = grant->open_keys == NULL ? 0 : grant->open_keys[i];
         bool ordered = publisher->ordering == ORDERING_STRICT ||
                        (publisher->ordering == ORDERING_KEY && key != 0);
-        progress_add_open(progress,
-                          (struct open_position){.position = grant->open[i],
-                                                 .attempt = 1,
-                                                 .ordered = ordered,
-                                                 .key = ordered ? key : 0});
+        progress_add_open(progress, (struct open_position){.position = grant->open[i],
+                                                           .attempt = 1,
+                                                           .ordered = ordered,
+                                                           .key = ordered ? key : 0});
     }
     for (uint32_t i = 0; rc == 0 && i < grant->parked_count; i++)
-        rc = order_park(store, publisher, grant->parked_keys[i],
-                        grant->parked[i], error);
+        rc = order_park(store, publisher, grant->parked_keys[i], grant->parked[i], error);
     progress->next = grant->upto + 1;
     progress->passed += grant->examined;
     progress->ahead -= grant->discarded_count;
-    progress->filtered += grant->examined - grant->open_count -
-                          grant->parked_count - grant->discarded_count;
+    progress->filtered +=
+        grant->examined - grant->open_count - grant->parked_count - grant->discarded_count;
     machine_touch_publisher(store, publisher);
     return rc;
 }
 
-int apply_grant(struct store *store, const struct command *command,
-                struct command_result *result, struct error *error)
+int apply_grant(struct store *store, const struct command *command, struct command_result *result,
+                struct error *error)
 {
     struct command_grant grant;
     int rc = command_grant_decode(command->body, &store->arena, &grant);
@@ -245,22 +215,19 @@ int apply_grant(struct store *store, const struct command *command,
     result->code = grant_check(store, &grant);
     if (result->code != 0)
         return 0;
-    struct publisher_state *publisher =
-        machine_publisher(store, grant.publisher_id);
+    struct publisher_state *publisher = machine_publisher(store, grant.publisher_id);
     rc = grant_check_end(store, publisher, &grant, &result->code, error);
     if (rc == 0 && result->code == 0)
         rc = grant_check_keys(store, publisher, &grant, &result->code, error);
     if (rc == 0 && result->code == 0)
-        rc = grant_check_discarded(store, publisher, &grant, &result->code,
-                                   error);
+        rc = grant_check_discarded(store, publisher, &grant, &result->code, error);
     if (rc != 0 || result->code != 0)
         return rc;
     result->id = publisher->id;
     result->count = grant.open_count;
     rc = grant_carry_out(store, publisher, &grant, error);
     /* Every message below `next` must be readable from LMDB at any time. */
-    if (rc == 0 && store->gathered.count > 0 &&
-        grant.upto >= store->gathered.notes[0].id)
+    if (rc == 0 && store->gathered.count > 0 && grant.upto >= store->gathered.notes[0].id)
         rc = machine_write_messages(store, error);
     return rc;
 }
@@ -268,57 +235,51 @@ int apply_grant(struct store *store, const struct command *command,
 /* ---- Intent ---- */
 
 /* Positions that do not wait for a retry are left alone. */
-static int intend(struct store *store, struct publisher_state *publisher,
-                  uint64_t position, uint32_t *count, struct error *error)
+static int intend(struct store *store, struct publisher_state *publisher, uint64_t position,
+                  uint32_t *count, struct error *error)
 {
     struct delivery_row row;
     bool kept = false;
     if (progress_find_open(&publisher->progress, position) != NULL)
         return 0;
-    int rc = delivery_row_get(&store->transaction, publisher->id, position,
-                              &row, error);
+    int rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
     if (rc == ERR_NOT_FOUND || (rc == 0 && row.state != DELIVERY_RETRYING))
         return 0;
     if (rc == 0)
-        rc = delivery_row_open(&store->transaction, publisher->id, position,
-                               &row, &kept, error);
+        rc = delivery_row_open(&store->transaction, publisher->id, position, &row, &kept, error);
     if (rc == 0)
         rc = order_free(store, publisher, position, &row, error);
     if (rc != 0)
         return rc;
-    progress_add_open(&publisher->progress,
-                      (struct open_position){.position = position,
-                                             .attempt = row.attempts + 1,
-                                             .doubt = row.doubt,
-                                             .ordered = row.ordered,
-                                             .recorded = kept,
-                                             .key = row.key});
+    progress_add_open(&publisher->progress, (struct open_position){.position = position,
+                                                                   .attempt = row.attempts + 1,
+                                                                   .doubt = row.doubt,
+                                                                   .ordered = row.ordered,
+                                                                   .recorded = kept,
+                                                                   .key = row.key});
     publisher->progress.retrying--;
     (*count)++;
     return 0;
 }
 
-int apply_intent(struct store *store, const struct command *command,
-                 struct command_result *result, struct error *error)
+int apply_intent(struct store *store, const struct command *command, struct command_result *result,
+                 struct error *error)
 {
     struct command_positions intent;
     int rc = command_positions_decode(command->body, &store->arena, &intent);
     if (rc != 0)
         return command_error(error, rc, "intent");
-    struct publisher_state *publisher =
-        machine_publisher(store, intent.publisher_id);
+    struct publisher_state *publisher = machine_publisher(store, intent.publisher_id);
     if (publisher == NULL) {
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    if (publisher->paused ||
-        intent.count > BOUND_OPEN_POSITIONS - publisher->progress.open_count) {
+    if (publisher->paused || intent.count > BOUND_OPEN_POSITIONS - publisher->progress.open_count) {
         result->code = ERR_CONFLICT;
         return 0;
     }
     for (uint32_t i = 0; rc == 0 && i < intent.count; i++)
-        rc = intend(store, publisher, intent.positions[i], &result->count,
-                    error);
+        rc = intend(store, publisher, intent.positions[i], &result->count, error);
     result->id = publisher->id;
     if (result->count > 0)
         machine_touch_publisher(store, publisher);
@@ -327,18 +288,15 @@ int apply_intent(struct store *store, const struct command *command,
 
 /* ---- Withdraw, takeover ---- */
 
-int row_of_open(struct store *store, uint32_t publisher_id,
-                const struct open_position *open, struct delivery_row *ret_row,
-                struct error *error)
+int row_of_open(struct store *store, uint32_t publisher_id, const struct open_position *open,
+                struct delivery_row *ret_row, struct error *error)
 {
     *ret_row = (struct delivery_row){0};
     int rc = 0;
     if (open->recorded)
-        rc = delivery_row_get(&store->transaction, publisher_id, open->position,
-                              ret_row, error);
+        rc = delivery_row_get(&store->transaction, publisher_id, open->position, ret_row, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, ERR_CORRUPT,
-                         "database exc lacks position %llu of publisher %u",
+        return error_set(error, ERR_CORRUPT, "database exc lacks position %llu of publisher %u",
                          (unsigned long long)open->position, publisher_id);
     ret_row->doubt = open->doubt;
     ret_row->ordered = open->ordered;
@@ -358,8 +316,8 @@ static int withdraw(struct store *store, struct publisher_state *publisher,
     row.state = DELIVERY_RETRYING;
     row.attempts = open->attempt - 1;
     row.due_ms = store->proposed_ms;
-    rc = delivery_row_put(&store->transaction, machine_scratch(store),
-                          publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store), publisher->id,
+                          open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
     progress_remove_open(&publisher->progress, open);
@@ -374,15 +332,13 @@ int apply_withdraw(struct store *store, const struct command *command,
     int rc = command_positions_decode(command->body, &store->arena, &back);
     if (rc != 0)
         return command_error(error, rc, "withdraw");
-    struct publisher_state *publisher =
-        machine_publisher(store, back.publisher_id);
+    struct publisher_state *publisher = machine_publisher(store, back.publisher_id);
     if (publisher == NULL) {
         result->code = ERR_NOT_FOUND;
         return 0;
     }
     for (uint32_t i = 0; rc == 0 && i < back.count; i++) {
-        struct open_position *open =
-            progress_find_open(&publisher->progress, back.positions[i]);
+        struct open_position *open = progress_find_open(&publisher->progress, back.positions[i]);
         if (open == NULL)
             continue;
         rc = withdraw(store, publisher, open, error);
@@ -394,8 +350,7 @@ int apply_withdraw(struct store *store, const struct command *command,
     return rc;
 }
 
-static int park_ambiguous(struct store *store,
-                          struct publisher_state *publisher,
+static int park_ambiguous(struct store *store, struct publisher_state *publisher,
                           const struct open_position *open, struct error *error)
 {
     struct delivery_row row;
@@ -405,18 +360,16 @@ static int park_ambiguous(struct store *store,
     row.state = DELIVERY_AMBIGUOUS;
     row.doubt = true;
     row.attempts = open->attempt;
-    rc = delivery_row_put(&store->transaction, machine_scratch(store),
-                          publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store), publisher->id,
+                          open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
-    return rc == 0 ? replay_settled(store, &row, DELIVERY_AMBIGUOUS, error)
-                   : rc;
+    return rc == 0 ? replay_settled(store, &row, DELIVERY_AMBIGUOUS, error) : rc;
 }
 
-/* The old leader may or may not have sent its open messages. They are sent again
- * with a mark; under AT_MOST_ONCE they become ambiguous, and a user decides. */
-static int take_over(struct store *store, struct publisher_state *publisher,
-                     struct error *error)
+/* The old leader may or may not have sent its open messages. They are sent again with a mark; under
+ * AT_MOST_ONCE they become ambiguous, and a user decides. */
+static int take_over(struct store *store, struct publisher_state *publisher, struct error *error)
 {
     struct progress *progress = &publisher->progress;
     int rc = 0;
@@ -444,14 +397,12 @@ int apply_takeover(struct store *store, const struct command *command,
     if (rc != 0)
         return command_error(error, rc, "takeover");
     result->id = node_id;
-    rc = change_add_history(store,
-                            (struct history_row){.type = HISTORY_LEADER,
-                                                 .action = HISTORY_ELECTED,
-                                                 .node_id = node_id},
-                            error);
+    rc = change_add_history(
+        store,
+        (struct history_row){.type = HISTORY_LEADER, .action = HISTORY_ELECTED, .node_id = node_id},
+        error);
     struct publisher_state *publisher;
-    for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(
-                                          store, 0, &id)) != NULL;) {
+    for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
         if (publisher->progress.open_count == 0)
             continue;
         result->count += publisher->progress.open_count;

@@ -1,5 +1,5 @@
-/* Applies retention: removes messages that no publisher needs any more, with all
- * their rows. The publishers' counters stay as they are. */
+/* Applies retention: removes messages that no publisher needs any more, with all their rows. The
+ * publishers' counters stay as they are. */
 #include "storage/apply.h"
 #include "storage/change_log.h"
 #include "storage/delivery_row.h"
@@ -9,19 +9,15 @@
 
 /* ---- The publishers' rows ---- */
 
-static int delivery_row_forget(struct store *store, uint32_t publisher_id,
-                               uint64_t position, struct error *error)
+static int delivery_row_forget(struct store *store, uint32_t publisher_id, uint64_t position,
+                               struct error *error)
 {
     struct delivery_row row;
-    int rc = delivery_row_get(&store->transaction, publisher_id, position, &row,
-                              error);
+    int rc = delivery_row_get(&store->transaction, publisher_id, position, &row, error);
     if (rc != 0)
         return rc == ERR_NOT_FOUND ? 0 : rc;
-    rc = delivery_row_unindex(&store->transaction, publisher_id, position, &row,
-                              error);
-    return rc == 0 ? delivery_row_delete(&store->transaction, publisher_id,
-                                         position, error)
-                   : rc;
+    rc = delivery_row_unindex(&store->transaction, publisher_id, position, &row, error);
+    return rc == 0 ? delivery_row_delete(&store->transaction, publisher_id, position, error) : rc;
 }
 
 static int publishers_forget(struct store *store, const struct expiry *expiry,
@@ -33,8 +29,8 @@ static int publishers_forget(struct store *store, const struct expiry *expiry,
         for (uint32_t k = 0; rc == 0 && k < expiry->count; k++)
             rc = delivery_row_forget(store, id, positions[k], error);
         if (rc == 0)
-            rc = outcome_remove(&store->transaction, machine_scratch(store), id,
-                                positions, expiry->count, error);
+            rc = outcome_remove(&store->transaction, machine_scratch(store), id, positions,
+                                expiry->count, error);
     }
     return rc;
 }
@@ -50,20 +46,17 @@ struct run_change {
 };
 
 /* Reads the run that holds expired[0], and works out what is left of it. */
-static int run_plan(struct store *store, uint32_t topic_id,
-                    const struct expired *expired, uint32_t count,
-                    struct run_change *ret_change, struct error *error)
+static int run_plan(struct store *store, uint32_t topic_id, const struct expired *expired,
+                    uint32_t count, struct run_change *ret_change, struct error *error)
 {
     struct log_walk walk = {0};
     struct run_change *change = ret_change;
-    int rc = log_walk_open(&store->transaction, topic_id, expired[0].position,
-                           &walk, error);
+    int rc = log_walk_open(&store->transaction, topic_id, expired[0].position, &walk, error);
     change->count = 0;
     change->gone = 0;
     for (uint32_t i = 0; rc == 0 && i < walk.run.count; i++) {
         struct log_pair pair = log_run_pair(&walk.run, i);
-        if (change->gone < count &&
-            expired[change->gone].position == pair.position)
+        if (change->gone < count && expired[change->gone].position == pair.position)
             change->gone++;
         else
             change->pairs[change->count++] = pair;
@@ -76,23 +69,19 @@ static int run_plan(struct store *store, uint32_t topic_id,
     return rc;
 }
 
-static int runs_shorten(struct store *store, uint32_t topic_id,
-                        const struct expired *expired, uint32_t count,
-                        struct error *error)
+static int runs_shorten(struct store *store, uint32_t topic_id, const struct expired *expired,
+                        uint32_t count, struct error *error)
 {
     struct run_change change;
     while (count > 0) {
         int rc = run_plan(store, topic_id, expired, count, &change, error);
         if (rc == 0)
-            rc = record_delete(&store->transaction, DATABASE_LOG,
-                               key_slice(&change.key), error);
+            rc = record_delete(&store->transaction, DATABASE_LOG, key_slice(&change.key), error);
         if (rc == 0 && change.count > 0) {
-            struct key key =
-                key_of_position(topic_id, change.pairs[0].position);
+            struct key key = key_of_position(topic_id, change.pairs[0].position);
             log_run_encode(machine_scratch(store), change.pairs, change.count);
-            rc = record_insert(&store->transaction, DATABASE_LOG,
-                               key_slice(&key), encoder_slice(&store->scratch),
-                               error);
+            rc = record_insert(&store->transaction, DATABASE_LOG, key_slice(&key),
+                               encoder_slice(&store->scratch), error);
         }
         if (rc != 0)
             return rc;
@@ -102,8 +91,8 @@ static int runs_shorten(struct store *store, uint32_t topic_id,
     return 0;
 }
 
-static int first_left(struct store *store, uint32_t topic_id,
-                      uint64_t *ret_position, struct error *error)
+static int first_left(struct store *store, uint32_t topic_id, uint64_t *ret_position,
+                      struct error *error)
 {
     struct log_walk walk = {0};
     struct log_pair pair = {0};
@@ -117,23 +106,20 @@ static int first_left(struct store *store, uint32_t topic_id,
 
 /* ---- The command ---- */
 
-static int key_index_forget(struct store *store, const struct expiry *expiry,
-                            struct error *error)
+static int key_index_forget(struct store *store, const struct expiry *expiry, struct error *error)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < expiry->count; i++) {
         const struct expired *expired = &expiry->expired[i];
-        struct key key =
-            key_of_key_index(expiry->topic_id, expired->key, expired->position);
+        struct key key = key_of_key_index(expiry->topic_id, expired->key, expired->position);
         if (expired->key != 0)
-            rc = record_delete(&store->transaction, DATABASE_KEY_INDEX,
-                               key_slice(&key), error);
+            rc = record_delete(&store->transaction, DATABASE_KEY_INDEX, key_slice(&key), error);
     }
     return rc;
 }
 
-static int expire(struct store *store, struct topic_state *topic,
-                  const struct expiry *expiry, struct error *error)
+static int expire(struct store *store, struct topic_state *topic, const struct expiry *expiry,
+                  struct error *error)
 {
     uint64_t numbers[EXPIRE_MAX];
     uint64_t bytes = 0;
@@ -143,8 +129,7 @@ static int expire(struct store *store, struct topic_state *topic,
     if (rc == 0)
         rc = key_index_forget(store, expiry, error);
     if (rc == 0)
-        rc = runs_shorten(store, topic->id, expiry->expired, expiry->count,
-                          error);
+        rc = runs_shorten(store, topic->id, expiry->expired, expiry->count, error);
     for (uint32_t i = 0; i < expiry->count; i++)
         numbers[i] = expiry->expired[i].id;
     if (rc == 0)
@@ -157,36 +142,33 @@ static int expire(struct store *store, struct topic_state *topic,
     return rc;
 }
 
-static struct expiry_publisher *publishers_of(struct store *store,
-                                              const struct topic_state *topic,
+static struct expiry_publisher *publishers_of(struct store *store, const struct topic_state *topic,
                                               uint32_t *ret_count)
 {
     struct expiry_publisher *list =
         arena_take(&store->arena, (topic->row.publishers + 1) * sizeof *list);
     *ret_count = 0;
     struct publisher_state *publisher;
-    for (uint32_t id = 0;
-         (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
-        list[(*ret_count)++] = (struct expiry_publisher){
-            .id = id, .progress = &publisher->progress};
+    for (uint32_t id = 0; (publisher = machine_next_publisher(store, topic->id, &id)) != NULL;)
+        list[(*ret_count)++] =
+            (struct expiry_publisher){.id = id, .progress = &publisher->progress};
     return list;
 }
 
-/* Checks the cutoff against the topic's own retention. Only the proposer knows the
- * node's default. */
-static bool cutoff_allowed(const struct store *store,
-                           const struct topic_state *topic, uint64_t cutoff_ms)
+/* Checks the cutoff against the topic's own retention. Only the proposer knows the node's
+ * default. */
+static bool cutoff_allowed(const struct store *store, const struct topic_state *topic,
+                           uint64_t cutoff_ms)
 {
     struct topic_options options = {0};
     uint64_t now_ms = store->global.clock_ms;
-    if (topic_options_decode(topic->row.options, &options) != 0 ||
-        cutoff_ms > now_ms)
+    if (topic_options_decode(topic->row.options, &options) != 0 || cutoff_ms > now_ms)
         return false;
     return (now_ms - cutoff_ms) / 1000 >= options.retention_seconds;
 }
 
-int apply_expire(struct store *store, const struct command *command,
-                 struct command_result *result, struct error *error)
+int apply_expire(struct store *store, const struct command *command, struct command_result *result,
+                 struct error *error)
 {
     struct command_expire decoded;
     int rc = command_expire_decode(command->body, &decoded);
@@ -207,8 +189,7 @@ int apply_expire(struct store *store, const struct command *command,
         .clock_ms = store->global.clock_ms,
         .clock_set_ms = store->clock_set_ms,
         .bytes_max = UINT64_MAX,
-        .expired = arena_take(&store->arena,
-                              (EXPIRE_MAX + 1) * sizeof(struct expired)),
+        .expired = arena_take(&store->arena, (EXPIRE_MAX + 1) * sizeof(struct expired)),
     };
     expiry.publishers = publishers_of(store, topic, &expiry.publisher_count);
     /* Messages of this entry are still in memory only, and too young to expire. */

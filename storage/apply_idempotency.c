@@ -1,16 +1,14 @@
 /* Stores the results of requests with an idempotency key (idempotency.h).
  *
- * An expired key is ignored even if its rows still exist. Each request with a key
- * removes a few of the oldest expired ones, more than the one that it adds, so that
- * no other cleanup is needed. The log's clock never runs back, so `idem_time` has
- * the keys in the order of their arrival.
+ * An expired key is ignored even if its rows still exist. Each request with a key removes a few of
+ * the oldest expired ones, more than the one that it adds, so that no other cleanup is needed. The
+ * log's clock never runs back, so `idem_time` has the keys in the order of their arrival.
  *
- * During a commit, a key is new if neither the last commit nor a later request has
- * it. Its request then does not wait for the commit, and the removal of expired keys
- * is deferred.
+ * During a commit, a key is new if neither the last commit nor a later request has it. Its request
+ * then does not wait for the commit, and the removal of expired keys is deferred.
  *
- * Rows are written at once, not at the end of the entry, because the next command
- * may repeat the request. */
+ * Rows are written at once, not at the end of the entry, because the next command may repeat the
+ * request. */
 #include "storage/apply.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/idempotency.h"
@@ -20,30 +18,26 @@ enum {
     RECENT_KEYS_MAX = 16 * 1024, /* The limit of a linear search. */
 };
 
-static int forget(struct store *store, struct slice key, uint64_t until_ms,
-                  struct error *error)
+static int forget(struct store *store, struct slice key, uint64_t until_ms, struct error *error)
 {
     struct key time_key = key_of_idempotency_time(until_ms, key);
-    int rc =
-        record_delete(&store->transaction, DATABASE_IDEMPOTENCY, key, error);
+    int rc = record_delete(&store->transaction, DATABASE_IDEMPOTENCY, key, error);
     if (rc == 0)
-        rc = record_delete(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
-                           key_slice(&time_key), error);
+        rc = record_delete(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key),
+                           error);
     return rc;
 }
 
-/* Finds the oldest key that expires at or after `from_ms`, and copies its key in
- * `idem_time`, because the caller deletes that row. Errors: ERR_END. */
-static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key,
-                  struct error *error)
+/* Finds the oldest key that expires at or after `from_ms`, and copies its key in `idem_time`,
+ * because the caller deletes that row. Errors: ERR_END. */
+static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key, struct error *error)
 {
     struct key from = key_of_u64(from_ms);
     struct cursor cursor = {0};
-    int rc = cursor_open_at(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
-                            key_slice(&from), &cursor, error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&from),
+                            &cursor, error);
     if (rc == 0 && cursor.key.length > sizeof ret_key->bytes)
-        rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY_TIME,
-                          cursor.key);
+        rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY_TIME, cursor.key);
     if (rc == 0) {
         memcpy(ret_key->bytes, cursor.key.data, cursor.key.length);
         ret_key->length = cursor.key.length;
@@ -52,8 +46,7 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key,
     return rc;
 }
 
-static int forget_expired(struct store *store, uint64_t now_ms,
-                          struct error *error)
+static int forget_expired(struct store *store, uint64_t now_ms, struct error *error)
 {
     for (int i = 0; i < EXPIRED_A_REQUEST; i++) {
         struct key time_key;
@@ -64,8 +57,7 @@ static int forget_expired(struct store *store, uint64_t now_ms,
             return rc == ERR_END ? 0 : rc;
         rc = key_read_idempotency_time(key_slice(&time_key), &until_ms, &key);
         if (rc != 0)
-            return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME,
-                                key_slice(&time_key));
+            return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key));
         if (until_ms > now_ms)
             return 0;
         rc = forget(store, key, until_ms, error);
@@ -85,8 +77,7 @@ int idempotency_set_clock(struct store *store, struct error *error)
     while ((rc = oldest(store, from_ms, &time_key, error)) == 0) {
         rc = key_read_idempotency_time(key_slice(&time_key), &until_ms, &key);
         if (rc != 0)
-            return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME,
-                                key_slice(&time_key));
+            return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key));
         if (until_ms == UINT64_MAX) /* Keys of recovered messages come last. */
             return 0;
         rc = forget(store, key, until_ms, error);
@@ -97,24 +88,21 @@ int idempotency_set_clock(struct store *store, struct error *error)
 }
 
 /* Errors: ERR_NOT_FOUND. */
-static int find(struct transaction *transaction, struct slice key,
-                struct idempotency_row *ret_row, struct error *error)
+static int find(struct transaction *transaction, struct slice key, struct idempotency_row *ret_row,
+                struct error *error)
 {
     struct slice content;
-    int rc =
-        record_get(transaction, DATABASE_IDEMPOTENCY, key, &content, error);
+    int rc = record_get(transaction, DATABASE_IDEMPOTENCY, key, &content, error);
     if (rc != 0)
         return rc;
     rc = idempotency_row_decode(content, ret_row);
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_IDEMPOTENCY, key);
 }
 
-static void replay(const struct idempotency *request,
-                   const struct idempotency_row *row,
+static void replay(const struct idempotency *request, const struct idempotency_row *row,
                    struct command_result *result)
 {
-    if (memcmp(row->request_hash, request->request_hash,
-               sizeof row->request_hash) != 0) {
+    if (memcmp(row->request_hash, request->request_hash, sizeof row->request_hash) != 0) {
         result->code = ERR_CONFLICT;
         return;
     }
@@ -127,8 +115,7 @@ static void replay(const struct idempotency *request,
 
 static void recent_keys_add(struct recent_keys *keys, struct slice key)
 {
-    keys->hashes = memory_grow(keys->hashes, &keys->capacity, keys->count,
-                               sizeof *keys->hashes);
+    keys->hashes = memory_grow(keys->hashes, &keys->capacity, keys->count, sizeof *keys->hashes);
     keys->hashes[keys->count++] = key_hash(key);
 }
 
@@ -146,16 +133,14 @@ void idempotency_committed(struct store *store)
     struct recent_keys *keys = &store->recent_keys;
     keys->count -= keys->committing;
     if (keys->count > 0)
-        memmove(keys->hashes, keys->hashes + keys->committing,
-                keys->count * sizeof *keys->hashes);
+        memmove(keys->hashes, keys->hashes + keys->committing, keys->count * sizeof *keys->hashes);
     keys->committing = 0;
 }
 
-/* Looks the key up in the last commit. *ret_new is false if it is not certain that
- * the key is new. */
-static int check_last_commit(struct store *store, struct transaction *past,
-                             struct slice key, bool *ret_new,
-                             struct error *error)
+/* Looks the key up in the last commit. *ret_new is false if it is not certain that the key is
+ * new. */
+static int check_last_commit(struct store *store, struct transaction *past, struct slice key,
+                             bool *ret_new, struct error *error)
 {
     struct idempotency_row row = {0};
     uint64_t count = 0;
@@ -168,13 +153,11 @@ static int check_last_commit(struct store *store, struct transaction *past,
     return rc;
 }
 
-static int is_surely_new(struct store *store, struct slice key, bool *ret_new,
-                         struct error *error)
+static int is_surely_new(struct store *store, struct slice key, bool *ret_new, struct error *error)
 {
     struct transaction past;
     *ret_new = false;
-    if (store->transaction.deferred == NULL ||
-        store->recent_keys.count > RECENT_KEYS_MAX ||
+    if (store->transaction.deferred == NULL || store->recent_keys.count > RECENT_KEYS_MAX ||
         recent_keys_has(&store->recent_keys, key))
         return 0;
     int rc = transaction_begin(store->environment, false, &past, error);
@@ -187,15 +170,13 @@ static int is_surely_new(struct store *store, struct slice key, bool *ret_new,
 
 static void defer_forgetting(struct store *store, struct slice key)
 {
-    const struct deferred_write write = {.kind = DEFERRED_FORGETTING,
-                                         .key = key,
-                                         .value = {.length = sizeof(uint64_t)}};
+    const struct deferred_write write = {
+        .kind = DEFERRED_FORGETTING, .key = key, .value = {.length = sizeof(uint64_t)}};
     put_u64(deferred_add(&store->deferred, &write), store->global.clock_ms);
     store->hash_waits = true;
 }
 
-int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms,
-                       struct error *error)
+int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, struct error *error)
 {
     struct idempotency_row row;
     int rc = forget_expired(store, now_ms, error);
@@ -248,14 +229,12 @@ static int check(struct store *store, const struct idempotency *request,
     return rc;
 }
 
-/* The key of a recovered message does not expire, because its host may go on listing
- * the message. COMMAND_RECOVERY_FORGET removes it. */
-static uint64_t kept_until(const struct store *store,
-                           const struct idempotency *request)
+/* The key of a recovered message does not expire, because its host may go on listing the message.
+ * COMMAND_RECOVERY_FORGET removes it. */
+static uint64_t kept_until(const struct store *store, const struct idempotency *request)
 {
-    return request->route == IDEMPOTENT_RECOVERY
-               ? UINT64_MAX
-               : store->global.clock_ms + IDEMPOTENCY_KEPT_MS;
+    return request->route == IDEMPOTENT_RECOVERY ? UINT64_MAX
+                                                 : store->global.clock_ms + IDEMPOTENCY_KEPT_MS;
 }
 
 static int remember(struct store *store, const struct idempotency *request,
@@ -267,35 +246,30 @@ static int remember(struct store *store, const struct idempotency *request,
         .id = result->id,
         .count = result->count,
     };
-    if (store->level >= FEATURE_LEVEL_KEYS &&
-        request->route != IDEMPOTENT_RECOVERY)
+    if (store->level >= FEATURE_LEVEL_KEYS && request->route != IDEMPOTENT_RECOVERY)
         row.topic_id = result->topic_id;
-    struct key time_key =
-        key_of_idempotency_time(row.until_ms, key_slice(&key));
+    struct key time_key = key_of_idempotency_time(row.until_ms, key_slice(&key));
     memcpy(row.request_hash, request->request_hash, sizeof row.request_hash);
     recent_keys_add(&store->recent_keys, key_slice(&key));
     idempotency_row_encode(machine_scratch(store), &row);
-    int rc =
-        record_insert(&store->transaction, DATABASE_IDEMPOTENCY,
-                      key_slice(&key), encoder_slice(&store->scratch), error);
+    int rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY, key_slice(&key),
+                           encoder_slice(&store->scratch), error);
     if (rc == 0)
-        rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY_TIME,
-                           key_slice(&time_key), slice_of(NULL, 0), error);
+        rc = record_insert(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key),
+                           slice_of(NULL, 0), error);
     return rc;
 }
 
-int idempotency_apply(struct store *store, const struct command *command,
-                      apply_function *function, struct command_result *result,
-                      struct error *error)
+int idempotency_apply(struct store *store, const struct command *command, apply_function *function,
+                      struct command_result *result, struct error *error)
 {
     struct idempotency request;
     if ((command->flags & COMMAND_KEYED) == 0)
         return function(store, command, result, error);
     int rc = idempotency_decode(command->idempotency, &request);
     if (rc != 0)
-        return command_error(
-            error, rc,
-            command->type == COMMAND_MESSAGES ? "messages" : "replay start");
+        return command_error(error, rc,
+                             command->type == COMMAND_MESSAGES ? "messages" : "replay start");
     rc = check(store, &request, result, error);
     if (rc == 0 && result->code == 0)
         rc = function(store, command, result, error);

@@ -1,34 +1,30 @@
-/* Applies MESSAGES: allots ids and positions. The records stay in the entry,
- * and are copied once, at its end, to runs that all its commands share
- * (machine_flush.c). */
+/* Applies MESSAGES: allots ids and positions. The records stay in the entry, and are copied once,
+ * at its end, to runs that all its commands share (machine_flush.c). */
 #include "storage/apply.h"
 
 /* ---- Gathering ---- */
 
-static void gather(struct gathered *gathered, const struct message *message,
-                   struct slice record, uint64_t received_ms)
+static void gather(struct gathered *gathered, const struct message *message, struct slice record,
+                   uint64_t received_ms)
 {
     if (gathered->count == gathered->capacity) {
         size_t capacity = gathered->count == 0 ? 256 : 2 * gathered->count;
-        gathered->pieces = memory_resize(gathered->pieces,
-                                         capacity * sizeof(struct body_piece));
-        gathered->notes = memory_resize(
-            gathered->notes, capacity * sizeof(struct gathered_note));
+        gathered->pieces = memory_resize(gathered->pieces, capacity * sizeof(struct body_piece));
+        gathered->notes = memory_resize(gathered->notes, capacity * sizeof(struct gathered_note));
         gathered->capacity = capacity;
     }
-    gathered->notes[gathered->count] = (struct gathered_note){
-        .topic_id = message->topic_id,
-        .key = key_hash(message->key),
-        .schedule_ms = message->schedule_ms,
-        .has_attributes = message->attributes.length > 0};
+    gathered->notes[gathered->count] =
+        (struct gathered_note){.topic_id = message->topic_id,
+                               .key = key_hash(message->key),
+                               .schedule_ms = message->schedule_ms,
+                               .has_attributes = message->attributes.length > 0};
     gathered->pieces[gathered->count++] =
         (struct body_piece){.record = record, .received_ms = received_ms};
 }
 
-/* Gathers all messages of the command. *ret_code is ERR_NOT_FOUND if one has no
- * topic. */
-static int gather_all(struct store *store, struct slice records, uint32_t count,
-                      int *ret_code, struct error *error)
+/* Gathers all messages of the command. *ret_code is ERR_NOT_FOUND if one has no topic. */
+static int gather_all(struct store *store, struct slice records, uint32_t count, int *ret_code,
+                      struct error *error)
 {
     *ret_code = 0;
     for (uint32_t i = 0; i < count; i++) {
@@ -36,30 +32,25 @@ static int gather_all(struct store *store, struct slice records, uint32_t count,
         const uint8_t *begin = records.data;
         int rc = message_next(&records, &message);
         if (rc != 0)
-            return command_error(error, rc == ERR_END ? ERR_CORRUPT : rc,
-                                 "messages");
+            return command_error(error, rc == ERR_END ? ERR_CORRUPT : rc, "messages");
         if (machine_topic(store, message.topic_id) == NULL)
             *ret_code = ERR_NOT_FOUND;
-        gather(&store->gathered, &message,
-               slice_of(begin, (size_t)(records.data - begin)),
+        gather(&store->gathered, &message, slice_of(begin, (size_t)(records.data - begin)),
                store->global.clock_ms);
     }
-    return records.length == 0 ? 0
-                               : command_error(error, ERR_CORRUPT, "messages");
+    return records.length == 0 ? 0 : command_error(error, ERR_CORRUPT, "messages");
 }
 
-/* Returns whether the messages fit their topics' limits. All messages of a
- * command belong to one topic, so that all its bytes count. */
+/* Returns whether the messages fit their topics' limits. All messages of a command belong to one
+ * topic, so that all its bytes count. */
 static bool topics_have_room(struct store *store, size_t first, size_t bytes)
 {
     const struct gathered *gathered = &store->gathered;
     uint32_t seen = 0;
     for (size_t i = first; i < gathered->count; i++) {
         uint32_t id = gathered->notes[i].topic_id;
-        const struct topic_state *topic =
-            id == seen ? NULL : machine_topic(store, id);
-        if (topic != NULL && topic->bytes_max != 0 &&
-            topic->row.bytes + bytes > topic->bytes_max)
+        const struct topic_state *topic = id == seen ? NULL : machine_topic(store, id);
+        if (topic != NULL && topic->bytes_max != 0 && topic->row.bytes + bytes > topic->bytes_max)
             return false;
         seen = id;
     }
@@ -70,13 +61,12 @@ static bool topics_have_room(struct store *store, size_t first, size_t bytes)
 
 static void fresh_add(struct topic_state *topic, struct log_pair pair)
 {
-    topic->fresh = memory_grow(topic->fresh, &topic->fresh_capacity,
-                               topic->fresh_count, sizeof *topic->fresh);
+    topic->fresh =
+        memory_grow(topic->fresh, &topic->fresh_capacity, topic->fresh_count, sizeof *topic->fresh);
     topic->fresh[topic->fresh_count++] = pair;
 }
 
-void topic_place(struct store *store, struct topic_state *topic,
-                 struct log_pair pair)
+void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair)
 {
     fresh_add(topic, pair);
     topic->row.messages++;
@@ -86,10 +76,8 @@ void topic_place(struct store *store, struct topic_state *topic,
     machine_touch_topic(store, topic);
 }
 
-/* Allots an id. It is also the position, unless the message is scheduled for
- * later. */
-static void allot(struct store *store, struct gathered_note *note,
-                  const struct body_piece *piece)
+/* Allots an id. It is also the position, unless the message is scheduled for later. */
+static void allot(struct store *store, struct gathered_note *note, const struct body_piece *piece)
 {
     struct topic_state *topic = machine_topic(store, note->topic_id);
     note->id = store->global.next_message_id++;
@@ -100,12 +88,11 @@ static void allot(struct store *store, struct gathered_note *note,
         return;
     }
     note->position = note->id;
-    topic_place(store, topic,
-                (struct log_pair){.position = note->id, .id = note->id});
+    topic_place(store, topic, (struct log_pair){.position = note->id, .id = note->id});
 }
 
-static int take(struct store *store, const struct command *command,
-                struct command_result *result, struct error *error)
+static int take(struct store *store, const struct command *command, struct command_result *result,
+                struct error *error)
 {
     uint32_t count;
     struct slice records;

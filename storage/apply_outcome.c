@@ -1,14 +1,12 @@
-/* Applies the outcomes of open positions. A command's successes are written together
- * to the runs of `out`. A failure, or a success after several attempts, gets a row
- * with its attempts in `exc`. */
+/* Applies the outcomes of open positions. A command's successes are written together to the runs of
+ * `out`. A failure, or a success after several attempts, gets a row with its attempts in `exc`. */
 #include "storage/apply.h"
 #include "storage/delivery_row.h"
 #include "storage/failure.h"
 #include "storage/outcome.h"
 
 /* Returns the attempt with the store's own number and duplicate mark. */
-static struct attempt attempt_of(const struct outcome *outcome,
-                                 const struct open_position *open)
+static struct attempt attempt_of(const struct outcome *outcome, const struct open_position *open)
 {
     struct attempt attempt = outcome->attempt;
     attempt.number = open->attempt;
@@ -23,12 +21,9 @@ static bool counts(const struct outcome *outcome)
            outcome->state == DELIVERY_AMBIGUOUS;
 }
 
-static int delivery_row_record(struct store *store,
-                               struct publisher_state *publisher,
-                               const struct outcome *outcome,
-                               const struct open_position *open,
-                               const struct attempt *attempt,
-                               struct error *error)
+static int delivery_row_record(struct store *store, struct publisher_state *publisher,
+                               const struct outcome *outcome, const struct open_position *open,
+                               const struct attempt *attempt, struct error *error)
 {
     struct delivery_row row;
     int rc = row_of_open(store, publisher->id, open, &row, error);
@@ -41,8 +36,8 @@ static int delivery_row_record(struct store *store,
     row.holds = outcome->held ? row.holds + 1 : 0;
     if (outcome->state == DELIVERY_RETRYING)
         row.due_ms = outcome->next_attempt_ms;
-    rc = delivery_row_put(&store->transaction, machine_scratch(store),
-                          publisher->id, open->position, &row, error);
+    rc = delivery_row_put(&store->transaction, machine_scratch(store), publisher->id,
+                          open->position, &row, error);
     if (rc == 0)
         rc = order_hold(store, publisher, open->position, &row, error);
     if (rc == 0 && outcome->state != DELIVERY_RETRYING)
@@ -50,8 +45,7 @@ static int delivery_row_record(struct store *store,
     return rc;
 }
 
-static struct settled settled_of(const struct attempt *attempt,
-                                 uint64_t position, uint64_t now_ms)
+static struct settled settled_of(const struct attempt *attempt, uint64_t position, uint64_t now_ms)
 {
     return (struct settled){
         .position = position,
@@ -66,8 +60,7 @@ static struct settled settled_of(const struct attempt *attempt,
     };
 }
 
-static void count_flow(struct flow *flow, enum delivery_state state,
-                       const struct attempt *attempt)
+static void count_flow(struct flow *flow, enum delivery_state state, const struct attempt *attempt)
 {
     flow->delivered += state == DELIVERY_DELIVERED;
     flow->failed += state != DELIVERY_DELIVERED;
@@ -106,14 +99,11 @@ static int settle(struct store *store, struct publisher_state *publisher,
     uint64_t now_ms = store->global.clock_ms;
     int rc = 0;
     if (outcome->state == DELIVERY_DELIVERED)
-        store->settled[settling->delivered_count++] =
-            settled_of(&attempt, open->position, now_ms);
+        store->settled[settling->delivered_count++] = settled_of(&attempt, open->position, now_ms);
     else
         failures_note(&settling->failures, outcome->state, &attempt);
-    if (outcome->state != DELIVERY_DELIVERED || open->attempt > 1 ||
-        open->recorded)
-        rc = delivery_row_record(store, publisher, outcome, open, &attempt,
-                                 error);
+    if (outcome->state != DELIVERY_DELIVERED || open->attempt > 1 || open->recorded)
+        rc = delivery_row_record(store, publisher, outcome, open, &attempt, error);
     count_outcome(&publisher->progress, outcome->state, &attempt, now_ms);
     count_flow(&publisher->flow.since, outcome->state, &attempt);
     progress_remove_open(&publisher->progress, open);
@@ -128,16 +118,14 @@ int apply_outcomes(struct store *store, const struct command *command,
     int rc = command_outcomes_decode(command->body, &store->arena, &outcomes);
     if (rc != 0)
         return command_error(error, rc, "outcomes");
-    struct publisher_state *publisher =
-        machine_publisher(store, outcomes.publisher_id);
+    struct publisher_state *publisher = machine_publisher(store, outcomes.publisher_id);
     if (publisher == NULL) {
         result->code = ERR_NOT_FOUND;
         return 0;
     }
     for (uint32_t i = 0; rc == 0 && i < outcomes.count; i++) {
         const struct outcome *outcome = &outcomes.outcomes[i];
-        struct open_position *open =
-            progress_find_open(&publisher->progress, outcome->position);
+        struct open_position *open = progress_find_open(&publisher->progress, outcome->position);
         if (open == NULL)
             continue;
         rc = settle(store, publisher, outcome, open, &settling, error);
@@ -147,11 +135,9 @@ int apply_outcomes(struct store *store, const struct command *command,
     if (result->count > 0)
         machine_touch_publisher(store, publisher);
     if (rc == 0 && settling.delivered_count > 0)
-        rc = machine_put_outcomes(store, publisher->id,
-                                  settling.delivered_count, error);
+        rc = machine_put_outcomes(store, publisher->id, settling.delivered_count, error);
     if (rc == 0)
-        rc = failures_put(&settling.failures, &store->transaction,
-                          machine_scratch(store), publisher->id,
-                          store->global.clock_ms, error);
+        rc = failures_put(&settling.failures, &store->transaction, machine_scratch(store),
+                          publisher->id, store->global.clock_ms, error);
     return rc;
 }

@@ -1,5 +1,5 @@
-/* Removes the rows of deleted publishers and topics in bounded steps, so that no
- * entry delays the others. */
+/* Removes the rows of deleted publishers and topics in bounded steps, so that no entry delays the
+ * others. */
 #include "storage/apply.h"
 #include "storage/log_walk.h"
 
@@ -21,16 +21,13 @@ static uint32_t settled_in(enum database database, const struct cursor *cursor)
 }
 
 /* Deletes up to `rows` rows with this prefix. If it deletes fewer, none are left. */
-static int purge_database(struct store *store, enum database database,
-                          struct key prefix, uint32_t rows, uint32_t *ret_gone,
-                          struct error *error)
+static int purge_database(struct store *store, enum database database, struct key prefix,
+                          uint32_t rows, uint32_t *ret_gone, struct error *error)
 {
     struct cursor cursor = {0};
     uint32_t gone = 0;
-    int rc = cursor_open_at(&store->transaction, database, key_slice(&prefix),
-                            &cursor, error);
-    while (rc == 0 && gone < rows &&
-           cursor_within(&cursor, key_slice(&prefix))) {
+    int rc = cursor_open_at(&store->transaction, database, key_slice(&prefix), &cursor, error);
+    while (rc == 0 && gone < rows && cursor_within(&cursor, key_slice(&prefix))) {
         settlements_undo(&store->settlements, settled_in(database, &cursor));
         rc = cursor_delete(&cursor, error);
         if (rc == 0) {
@@ -43,8 +40,8 @@ static int purge_database(struct store *store, enum database database,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int purge_step(struct store *store, struct key prefix, uint32_t rows,
-                      uint32_t *ret_gone, struct error *error)
+static int purge_step(struct store *store, struct key prefix, uint32_t rows, uint32_t *ret_gone,
+                      struct error *error)
 {
     uint32_t left = rows;
     for (size_t i = 0; i < sizeof purged / sizeof purged[0]; i++) {
@@ -64,9 +61,8 @@ struct purge {
 };
 
 /* Decodes the command. The result is ERR_NOT_FOUND if nothing is left to purge. */
-static int purge_find(struct store *store, const struct command *command,
-                      enum database database, struct purge *ret,
-                      struct command_result *result, struct error *error)
+static int purge_find(struct store *store, const struct command *command, enum database database,
+                      struct purge *ret, struct command_result *result, struct error *error)
 {
     struct purge purge;
     struct slice content;
@@ -74,8 +70,7 @@ static int purge_find(struct store *store, const struct command *command,
     if (rc != 0)
         return command_error(error, rc, "purge");
     struct key key = key_of_u32(purge.id);
-    rc = record_get(&store->transaction, database, key_slice(&key), &content,
-                    error);
+    rc = record_get(&store->transaction, database, key_slice(&key), &content, error);
     if (rc == ERR_NOT_FOUND) {
         result->code = ERR_NOT_FOUND;
         return 0;
@@ -89,8 +84,8 @@ static int purge_find(struct store *store, const struct command *command,
     return 0;
 }
 
-int apply_purge(struct store *store, const struct command *command,
-                struct command_result *result, struct error *error)
+int apply_purge(struct store *store, const struct command *command, struct command_result *result,
+                struct error *error)
 {
     struct purge purge;
     int rc = purge_find(store, command, DATABASE_PURGE, &purge, result, error);
@@ -99,8 +94,7 @@ int apply_purge(struct store *store, const struct command *command,
     struct key key = key_of_u32(purge.id);
     rc = purge_step(store, key, purge.rows, &result->count, error);
     if (rc == 0 && result->count < purge.rows)
-        rc = record_delete(&store->transaction, DATABASE_PURGE, key_slice(&key),
-                           error);
+        rc = record_delete(&store->transaction, DATABASE_PURGE, key_slice(&key), error);
     return rc;
 }
 
@@ -114,16 +108,15 @@ struct run_ids {
 };
 
 /* Reads the topic's first run. Errors: ERR_END. */
-static int first_run(struct store *store, uint32_t topic_id,
-                     struct run_ids *ret_run, struct error *error)
+static int first_run(struct store *store, uint32_t topic_id, struct run_ids *ret_run,
+                     struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(topic_id);
     struct log_run run;
     uint32_t owner;
     uint64_t first;
-    int rc = cursor_open_at(&store->transaction, DATABASE_LOG,
-                            key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_LOG, key_slice(&prefix), &cursor, error);
     if (rc == 0 && !cursor_within(&cursor, key_slice(&prefix)))
         rc = ERR_END;
     if (rc == 0) {
@@ -150,31 +143,28 @@ static int by_number(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-int messages_remove(struct store *store, uint64_t *ids, uint32_t count,
-                    uint64_t *ret_bytes, struct error *error)
+int messages_remove(struct store *store, uint64_t *ids, uint32_t count, uint64_t *ret_bytes,
+                    struct error *error)
 {
     int rc = 0;
     qsort(ids, count, sizeof *ids, by_number);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct key key = key_of_u64(ids[i]);
         struct slice content;
-        rc = record_get(&store->transaction, DATABASE_RELEASED, key_slice(&key),
-                        &content, error);
+        rc = record_get(&store->transaction, DATABASE_RELEASED, key_slice(&key), &content, error);
         if (rc == 0)
-            rc = record_delete(&store->transaction, DATABASE_RELEASED,
-                               key_slice(&key), error);
+            rc = record_delete(&store->transaction, DATABASE_RELEASED, key_slice(&key), error);
         else if (rc == ERR_NOT_FOUND)
             rc = 0;
     }
-    return rc == 0 ? body_remove(&store->transaction, store->level,
-                                 machine_scratch(store), ids, count, ret_bytes,
-                                 error)
+    return rc == 0 ? body_remove(&store->transaction, store->level, machine_scratch(store), ids,
+                                 count, ret_bytes, error)
                    : rc;
 }
 
 /* Removes whole runs until at least `rows` messages are gone. */
-static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows,
-                      uint32_t *ret_gone, struct error *error)
+static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows, uint32_t *ret_gone,
+                      struct error *error)
 {
     uint32_t gone = 0;
     int rc = 0;
@@ -184,8 +174,7 @@ static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows,
         if (rc == 0)
             rc = messages_remove(store, run.ids, run.count, NULL, error);
         if (rc == 0)
-            rc = record_delete(&store->transaction, DATABASE_LOG,
-                               key_slice(&run.key), error);
+            rc = record_delete(&store->transaction, DATABASE_LOG, key_slice(&run.key), error);
         if (rc == 0)
             gone += run.count;
     }
@@ -193,9 +182,8 @@ static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int purge_scheduled(struct store *store, uint32_t topic_id,
-                           uint32_t rows, uint32_t *ret_gone,
-                           struct error *error)
+static int purge_scheduled(struct store *store, uint32_t topic_id, uint32_t rows,
+                           uint32_t *ret_gone, struct error *error)
 {
     uint64_t ids[RUN_POSITIONS_MAX];
     struct cursor cursor = {0};
@@ -204,10 +192,9 @@ static int purge_scheduled(struct store *store, uint32_t topic_id,
     uint32_t gone = 0;
     if (rows > RUN_POSITIONS_MAX)
         rows = RUN_POSITIONS_MAX;
-    int rc = cursor_open_at(&store->transaction, DATABASE_SCHEDULE,
-                            key_slice(&prefix), &cursor, error);
-    while (rc == 0 && gone < rows &&
-           cursor_within(&cursor, key_slice(&prefix))) {
+    int rc =
+        cursor_open_at(&store->transaction, DATABASE_SCHEDULE, key_slice(&prefix), &cursor, error);
+    while (rc == 0 && gone < rows && cursor_within(&cursor, key_slice(&prefix))) {
         rc = key_read_due(cursor.key, &due_ms, &ids[gone]);
         if (rc != 0)
             rc = record_error(error, rc, DATABASE_SCHEDULE, cursor.key);
@@ -225,9 +212,8 @@ static int purge_scheduled(struct store *store, uint32_t topic_id,
     return messages_remove(store, ids, gone, NULL, error);
 }
 
-static int topic_purge_step(struct store *store, uint32_t topic_id,
-                            uint32_t rows, uint32_t *ret_gone,
-                            struct error *error)
+static int topic_purge_step(struct store *store, uint32_t topic_id, uint32_t rows,
+                            uint32_t *ret_gone, struct error *error)
 {
     uint32_t gone;
     int rc = purge_runs(store, topic_id, rows, ret_gone, error);
@@ -235,11 +221,10 @@ static int topic_purge_step(struct store *store, uint32_t topic_id,
         rc = purge_scheduled(store, topic_id, rows - *ret_gone, &gone, error);
         *ret_gone += gone;
     }
-    static const enum database by_topic[] = {DATABASE_KEY_INDEX,
-                                             DATABASE_SCHEDULED_ID};
+    static const enum database by_topic[] = {DATABASE_KEY_INDEX, DATABASE_SCHEDULED_ID};
     for (int i = 0; rc == 0 && i < 2 && *ret_gone < rows; i++) {
-        rc = purge_database(store, by_topic[i], key_of_u32(topic_id),
-                            rows - *ret_gone, &gone, error);
+        rc = purge_database(store, by_topic[i], key_of_u32(topic_id), rows - *ret_gone, &gone,
+                            error);
         *ret_gone += gone;
     }
     return rc;
@@ -250,14 +235,12 @@ int apply_topic_purge(struct store *store, const struct command *command,
                       struct command_result *result, struct error *error)
 {
     struct purge purge;
-    int rc =
-        purge_find(store, command, DATABASE_TOPIC_PURGE, &purge, result, error);
+    int rc = purge_find(store, command, DATABASE_TOPIC_PURGE, &purge, result, error);
     if (rc != 0 || result->code != 0)
         return rc;
     struct key key = key_of_u32(purge.id);
     rc = topic_purge_step(store, purge.id, purge.rows, &result->count, error);
     if (rc == 0 && result->count == 0 && purge.rows > 0)
-        rc = record_delete(&store->transaction, DATABASE_TOPIC_PURGE,
-                           key_slice(&key), error);
+        rc = record_delete(&store->transaction, DATABASE_TOPIC_PURGE, key_slice(&key), error);
     return rc;
 }

@@ -1,5 +1,5 @@
-/* Gives scheduled messages their positions: when they are due, or when a user
- * discards them earlier. */
+/* Gives scheduled messages their positions: when they are due, or when a user discards them
+ * earlier. */
 #include "storage/apply.h"
 
 struct due {
@@ -7,19 +7,16 @@ struct due {
     uint64_t id;
 };
 
-/* Collects the due messages before any is released, because a release deletes its
- * index row. */
-static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
-                       struct due *list, uint32_t count_max,
-                       uint32_t *ret_count, struct error *error)
+/* Collects the due messages before any is released, because a release deletes its index row. */
+static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms, struct due *list,
+                       uint32_t count_max, uint32_t *ret_count, struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(topic_id);
     uint32_t count = 0;
-    int rc = cursor_open_at(&store->transaction, DATABASE_SCHEDULE,
-                            key_slice(&prefix), &cursor, error);
-    while (rc == 0 && count < count_max &&
-           cursor_within(&cursor, key_slice(&prefix))) {
+    int rc =
+        cursor_open_at(&store->transaction, DATABASE_SCHEDULE, key_slice(&prefix), &cursor, error);
+    while (rc == 0 && count < count_max && cursor_within(&cursor, key_slice(&prefix))) {
         struct due *due = &list[count];
         rc = key_read_due(cursor.key, &due->due_ms, &due->id);
         if (rc != 0)
@@ -34,8 +31,7 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int key_of_message(struct store *store, uint64_t id, uint64_t *ret_key,
-                          struct error *error)
+static int key_of_message(struct store *store, uint64_t id, uint64_t *ret_key, struct error *error)
 {
     struct body_reader reader = {0};
     struct message message;
@@ -51,8 +47,8 @@ static int key_of_message(struct store *store, uint64_t id, uint64_t *ret_key,
     return rc;
 }
 
-static int release_one(struct store *store, struct topic_state *topic,
-                       const struct due *due, struct error *error)
+static int release_one(struct store *store, struct topic_state *topic, const struct due *due,
+                       struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     struct key schedule = key_of_schedule(topic->id, due->due_ms, due->id);
@@ -61,12 +57,10 @@ static int release_one(struct store *store, struct topic_state *topic,
     uint64_t position = store->global.next_message_id++;
     int rc = key_of_message(store, due->id, &hash, error);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_SCHEDULE, key_slice(&schedule),
-                           error);
+        rc = record_delete(transaction, DATABASE_SCHEDULE, key_slice(&schedule), error);
     schedule = key_of_position(topic->id, due->id);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_SCHEDULED_ID,
-                           key_slice(&schedule), error);
+        rc = record_delete(transaction, DATABASE_SCHEDULED_ID, key_slice(&schedule), error);
     if (rc != 0)
         return rc;
     encoder_u64(machine_scratch(store), position);
@@ -74,19 +68,16 @@ static int release_one(struct store *store, struct topic_state *topic,
                        encoder_slice(&store->scratch), error);
     struct key index = key_of_key_index(topic->id, hash, position);
     if (rc == 0 && hash != 0)
-        rc = record_insert(transaction, DATABASE_KEY_INDEX, key_slice(&index),
-                           slice_of(NULL, 0), error);
-    topic_place(store, topic,
-                (struct log_pair){.position = position, .id = due->id});
+        rc = record_insert(transaction, DATABASE_KEY_INDEX, key_slice(&index), slice_of(NULL, 0),
+                           error);
+    topic_place(store, topic, (struct log_pair){.position = position, .id = due->id});
     topic->row.scheduled--;
     return rc;
 }
 
-/* Sets the due time to now, because searches and retention rely on times that rise
- * with the position. It stays later than the arrival, which shows that the position
- * is not the id. */
-int release_early(struct store *store, uint64_t id, uint64_t *ret_position,
-                  struct error *error)
+/* Sets the due time to now, because searches and retention rely on times that rise with the
+ * position. It stays later than the arrival, which shows that the position is not the id. */
+int release_early(struct store *store, uint64_t id, uint64_t *ret_position, struct error *error)
 {
     struct body_reader reader = {0};
     struct message message;
@@ -99,18 +90,16 @@ int release_early(struct store *store, uint64_t id, uint64_t *ret_position,
     uint64_t now_ms = store->global.clock_ms;
     struct due due = {.due_ms = message.schedule_ms, .id = id};
     *ret_position = store->global.next_message_id;
-    rc =
-        release_one(store, machine_topic(store, message.topic_id), &due, error);
+    rc = release_one(store, machine_topic(store, message.topic_id), &due, error);
     if (rc != 0)
         return rc;
     if (now_ms <= message.received_ms)
         now_ms = message.received_ms + 1;
-    return body_reschedule(&store->transaction, machine_scratch(store), id,
-                           now_ms, error);
+    return body_reschedule(&store->transaction, machine_scratch(store), id, now_ms, error);
 }
 
-int apply_release(struct store *store, const struct command *command,
-                  struct command_result *result, struct error *error)
+int apply_release(struct store *store, const struct command *command, struct command_result *result,
+                  struct error *error)
 {
     struct command_release release;
     struct due list[RELEASE_MAX];
@@ -130,8 +119,7 @@ int apply_release(struct store *store, const struct command *command,
     /* A message that this entry has scheduled may be due already. */
     rc = machine_write_messages(store, error);
     if (rc == 0)
-        rc = due_collect(store, topic->id, release.upto_ms, list,
-                         release.count_max, &count, error);
+        rc = due_collect(store, topic->id, release.upto_ms, list, release.count_max, &count, error);
     result->id = topic->id;
     result->count = count;
     result->position = count > 0 ? store->global.next_message_id : 0;

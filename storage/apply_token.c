@@ -1,5 +1,5 @@
-/* Creates and revokes tokens. There are few of them and they change seldom, so each
- * command scans them all. */
+/* Creates and revokes tokens. There are few of them and they change seldom, so each command scans
+ * them all. */
 #include "storage/apply.h"
 
 struct token_scan {
@@ -10,13 +10,12 @@ struct token_scan {
     bool there;
 };
 
-static int scan_tokens(struct store *store, struct slice name, uint32_t id,
-                       struct token_scan *ret, struct error *error)
+static int scan_tokens(struct store *store, struct slice name, uint32_t id, struct token_scan *ret,
+                       struct error *error)
 {
     struct cursor cursor = {0};
     *ret = (struct token_scan){0};
-    int rc = cursor_open_at(&store->transaction, DATABASE_TOKEN,
-                            slice_of(NULL, 0), &cursor, error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_TOKEN, slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
         struct token token;
         uint32_t each = 0;
@@ -51,8 +50,7 @@ int apply_token_create(struct store *store, const struct command *command,
     rc = scan_tokens(store, token.name, 0, &tokens, error);
     if (rc != 0)
         return rc;
-    if (!token_name_is_valid(token.name) ||
-        store->global.next_token_id > UINT32_MAX)
+    if (!token_name_is_valid(token.name) || store->global.next_token_id > UINT32_MAX)
         result->code = ERR_INVALID;
     else if (tokens.taken)
         result->code = ERR_EXISTS;
@@ -69,8 +67,7 @@ int apply_token_create(struct store *store, const struct command *command,
                          encoder_slice(&store->scratch), error);
 }
 
-/* The last admin token cannot be revoked while others exist, because nobody could
- * manage those. */
+/* The last admin token cannot be revoked while others exist, because nobody could manage those. */
 int apply_token_revoke(struct store *store, const struct command *command,
                        struct command_result *result, struct error *error)
 {
@@ -84,13 +81,11 @@ int apply_token_revoke(struct store *store, const struct command *command,
         return rc;
     if (!tokens.there)
         result->code = ERR_NOT_FOUND;
-    else if (tokens.found.role == ROLE_ADMIN && tokens.admins == 1 &&
-             tokens.count > 1)
+    else if (tokens.found.role == ROLE_ADMIN && tokens.admins == 1 && tokens.count > 1)
         result->code = ERR_CONFLICT;
     if (result->code != 0)
         return 0;
     result->id = id;
     struct key key = key_of_u32(id);
-    return record_delete(&store->transaction, DATABASE_TOKEN, key_slice(&key),
-                         error);
+    return record_delete(&store->transaction, DATABASE_TOKEN, key_slice(&key), error);
 }

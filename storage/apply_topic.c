@@ -1,12 +1,10 @@
 /* Creates, changes and deletes topics. */
 #include "storage/apply.h"
 
-static int name_taken(struct store *store, struct slice name, bool *ret_taken,
-                      struct error *error)
+static int name_taken(struct store *store, struct slice name, bool *ret_taken, struct error *error)
 {
     struct slice content;
-    int rc = record_get(&store->transaction, DATABASE_TOPIC_NAME, name,
-                        &content, error);
+    int rc = record_get(&store->transaction, DATABASE_TOPIC_NAME, name, &content, error);
     *ret_taken = rc == 0;
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -85,20 +83,18 @@ int apply_topic_update(struct store *store, const struct command *command,
 
 /* ---- Delete ---- */
 
-static int publishers_drop(struct store *store, uint32_t topic_id,
-                           struct error *error)
+static int publishers_drop(struct store *store, uint32_t topic_id, struct error *error)
 {
     struct publisher_state *publisher;
     int rc = 0;
-    for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(
-                                          store, topic_id, &id)) != NULL;)
+    for (uint32_t id = 0;
+         rc == 0 && (publisher = machine_next_publisher(store, topic_id, &id)) != NULL;)
         rc = publisher_drop(store, publisher, error);
     return rc == 0 ? replays_cancel(store, error) : rc;
 }
 
 /* Writes the entry's messages first, so that the purge finds them. */
-static int topic_drop(struct store *store, struct topic_state *topic,
-                      struct error *error)
+static int topic_drop(struct store *store, struct topic_state *topic, struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     struct topic_options options;
@@ -109,13 +105,12 @@ static int topic_drop(struct store *store, struct topic_state *topic,
     if (rc == 0 && topic_options_decode(topic->row.options, &options) != 0)
         rc = error_set(error, ERR_CORRUPT, "options of topic %u", topic->id);
     if (rc == 0)
-        rc = record_delete(transaction, DATABASE_TOPIC_NAME, options.name,
-                           error);
+        rc = record_delete(transaction, DATABASE_TOPIC_NAME, options.name, error);
     if (rc == 0)
         rc = record_delete(transaction, DATABASE_TOPIC, key_slice(&key), error);
     if (rc == 0)
-        rc = record_insert(transaction, DATABASE_TOPIC_PURGE, key_slice(&key),
-                           slice_of(NULL, 0), error);
+        rc = record_insert(transaction, DATABASE_TOPIC_PURGE, key_slice(&key), slice_of(NULL, 0),
+                           error);
     machine_drop_topic(store, topic);
     return rc;
 }
@@ -132,8 +127,7 @@ int apply_topic_delete(struct store *store, const struct command *command,
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    if (!deletion.force &&
-        (topic->row.publishers > 0 || topic->row.scheduled > 0)) {
+    if (!deletion.force && (topic->row.publishers > 0 || topic->row.scheduled > 0)) {
         result->code = ERR_CONFLICT;
         return 0;
     }

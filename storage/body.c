@@ -1,5 +1,5 @@
-/* A message's bytes are copied once, from the entry to the pages that LMDB will
- * write, and are hashed there. A reader verifies only the chunks that it reads. */
+/* A message's bytes are copied once, from the entry to the pages that LMDB will write, and are
+ * hashed there. A reader verifies only the chunks that it reads. */
 #include "storage/body.h"
 
 #include "storage/model/command.h"
@@ -27,24 +27,21 @@ static enum database chunk_database(uint32_t number)
 static int writer_next(struct run_writer *writer, struct error *error)
 {
     struct key key = key_of_chunk(writer->first_id, writer->number);
-    writer->length =
-        writer->left < writer->chunk_bytes ? writer->left : writer->chunk_bytes;
+    writer->length = writer->left < writer->chunk_bytes ? writer->left : writer->chunk_bytes;
     writer->left -= writer->length;
     writer->filled = 0;
-    return record_reserve(writer->transaction, chunk_database(writer->number),
-                          key_slice(&key), writer->length, writer->newest,
-                          &writer->chunk, error);
+    return record_reserve(writer->transaction, chunk_database(writer->number), key_slice(&key),
+                          writer->length, writer->newest, &writer->chunk, error);
 }
 
 static void writer_seal(struct run_writer *writer)
 {
     struct key key = key_of_chunk(writer->first_id, writer->number);
-    record_seal(writer->transaction, chunk_database(writer->number),
-                key_slice(&key), writer->chunk, writer->length);
+    record_seal(writer->transaction, chunk_database(writer->number), key_slice(&key), writer->chunk,
+                writer->length);
 }
 
-static int writer_add(struct run_writer *writer, struct slice bytes,
-                      struct error *error)
+static int writer_add(struct run_writer *writer, struct slice bytes, struct error *error)
 {
     while (bytes.length > 0) {
         size_t room = writer->length - writer->filled;
@@ -63,22 +60,21 @@ static int writer_add(struct run_writer *writer, struct slice bytes,
     return 0;
 }
 
-/* Returns how many pieces fit into one run. A message above RUN_MESSAGE_BYTES gets a
- * run of its own. */
-static uint32_t run_fit(const struct body_piece *pieces, size_t count,
-                        uint32_t count_max, size_t *ret_bytes)
+/* Returns how many pieces fit into one run. A message above RUN_MESSAGE_BYTES gets a run of its
+ * own. */
+static uint32_t run_fit(const struct body_piece *pieces, size_t count, uint32_t count_max,
+                        size_t *ret_bytes)
 {
     size_t bytes = pieces[0].record.length;
     uint32_t fit = 1;
-    while (fit < count && fit < count_max &&
-           bytes + pieces[fit].record.length <= RUN_MESSAGE_BYTES)
+    while (fit < count && fit < count_max && bytes + pieces[fit].record.length <= RUN_MESSAGE_BYTES)
         bytes += pieces[fit++].record.length;
     *ret_bytes = bytes;
     return fit;
 }
 
-static int run_put(struct run_writer *writer, const struct body_piece *pieces,
-                   uint32_t count, struct error *error)
+static int run_put(struct run_writer *writer, const struct body_piece *pieces, uint32_t count,
+                   struct error *error)
 {
     size_t header = message_run_header_size(count);
     uint32_t end = 0;
@@ -97,10 +93,9 @@ static int run_put(struct run_writer *writer, const struct body_piece *pieces,
         put_u64(received, pieces[i].received_ms);
         rc = writer_add(writer, slice_of(received, sizeof received), error);
         if (rc == 0)
-            rc = writer_add(writer,
-                            slice_of(record.data + sizeof received,
-                                     record.length - sizeof received),
-                            error);
+            rc = writer_add(
+                writer, slice_of(record.data + sizeof received, record.length - sizeof received),
+                error);
     }
     if (rc == 0)
         writer_seal(writer);
@@ -114,14 +109,12 @@ int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
     while (count > 0) {
         size_t bytes;
         uint32_t fit =
-            run_fit(pieces, count,
-                    cut ? RUN_CHUNKED_MESSAGES_MAX : RUN_MESSAGES_MAX, &bytes);
-        struct run_writer writer = {
-            .transaction = transaction,
-            .first_id = first_id,
-            .newest = true,
-            .chunk_bytes = cut ? RUN_CHUNK_BYTES : SIZE_MAX,
-            .left = message_run_header_size(fit) + bytes};
+            run_fit(pieces, count, cut ? RUN_CHUNKED_MESSAGES_MAX : RUN_MESSAGES_MAX, &bytes);
+        struct run_writer writer = {.transaction = transaction,
+                                    .first_id = first_id,
+                                    .newest = true,
+                                    .chunk_bytes = cut ? RUN_CHUNK_BYTES : SIZE_MAX,
+                                    .left = message_run_header_size(fit) + bytes};
         int rc = run_put(&writer, pieces, fit, error);
         if (rc != 0)
             return rc;
@@ -137,16 +130,14 @@ int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
 static int gone_get(struct body_reader *reader, struct error *error)
 {
     struct key key = key_of_u64(reader->first_id);
-    int rc = record_get(reader->transaction, DATABASE_GONE, key_slice(&key),
-                        &reader->gone, error);
+    int rc = record_get(reader->transaction, DATABASE_GONE, key_slice(&key), &reader->gone, error);
     if (rc == ERR_NOT_FOUND) {
         reader->gone = slice_of(NULL, 0);
         return 0;
     }
     return rc != 0 || reader->gone.length == (reader->run.count + 7) / 8
                ? rc
-               : record_error(error, ERR_CORRUPT, DATABASE_GONE,
-                              key_slice(&key));
+               : record_error(error, ERR_CORRUPT, DATABASE_GONE, key_slice(&key));
 }
 
 /* Makes the run under the cursor the current one. */
@@ -183,14 +174,12 @@ int body_run_from(struct body_reader *reader, uint64_t id, struct error *error)
 
 static bool holds(const struct body_reader *reader, uint64_t id)
 {
-    return reader->has_run && id >= reader->first_id &&
-           id - reader->first_id < reader->run.count;
+    return reader->has_run && id >= reader->first_id && id - reader->first_id < reader->run.count;
 }
 
 static bool is_gone(const struct body_reader *reader, uint32_t index)
 {
-    return (reader->gone.length > 0 &&
-            (reader->gone.data[index / 8] >> index % 8 & 1) != 0) ||
+    return (reader->gone.length > 0 && (reader->gone.data[index / 8] >> index % 8 & 1) != 0) ||
            message_run_place(&reader->run, index).length == 0;
 }
 
@@ -205,8 +194,8 @@ static uint32_t run_chunks(const struct message_run *run)
 
 /* ---- Reading ---- */
 
-int body_reader_open(struct transaction *transaction,
-                     struct body_reader *reader, struct error *error)
+int body_reader_open(struct transaction *transaction, struct body_reader *reader,
+                     struct error *error)
 {
     *reader = (struct body_reader){.transaction = transaction};
     return cursor_open(transaction, DATABASE_MESSAGE, &reader->cursor, error);
@@ -220,23 +209,19 @@ void body_reader_close(struct body_reader *reader)
 }
 
 /* Reads a later chunk of the current run. */
-static int chunk_get(struct body_reader *reader, uint32_t number,
-                     struct error *error)
+static int chunk_get(struct body_reader *reader, uint32_t number, struct error *error)
 {
     struct key key = key_of_chunk(reader->first_id, number);
     if (reader->chunk_number == number)
         return 0;
     reader->chunk_number = 0;
-    int rc = record_get(reader->transaction, DATABASE_CHUNK, key_slice(&key),
-                        &reader->chunk, error);
+    int rc =
+        record_get(reader->transaction, DATABASE_CHUNK, key_slice(&key), &reader->chunk, error);
     size_t before = (size_t)number * RUN_CHUNK_BYTES;
-    size_t left = message_run_header_size(reader->run.count) +
-                  reader->run.records_bytes - before;
+    size_t left = message_run_header_size(reader->run.count) + reader->run.records_bytes - before;
     if (rc == ERR_NOT_FOUND ||
-        (rc == 0 && reader->chunk.length !=
-                        (left < RUN_CHUNK_BYTES ? left : RUN_CHUNK_BYTES)))
-        return error_set(error, ERR_CORRUPT,
-                         "database msg lacks chunk %u of run %llu", number,
+        (rc == 0 && reader->chunk.length != (left < RUN_CHUNK_BYTES ? left : RUN_CHUNK_BYTES)))
+        return error_set(error, ERR_CORRUPT, "database msg lacks chunk %u of run %llu", number,
                          (unsigned long long)reader->first_id);
     if (rc == 0)
         reader->chunk_number = number;
@@ -274,19 +259,16 @@ static int content_get(struct body_reader *reader, size_t from, size_t length,
     return 0;
 }
 
-/* Makes the message's run the current one, and finds the record in it. Errors:
- * ERR_NOT_FOUND. */
-static int find(struct body_reader *reader, uint64_t id, size_t *ret_from,
-                size_t *ret_length, struct error *error)
+/* Makes the message's run the current one, and finds the record in it. Errors: ERR_NOT_FOUND. */
+static int find(struct body_reader *reader, uint64_t id, size_t *ret_from, size_t *ret_length,
+                struct error *error)
 {
     int rc = holds(reader, id) ? 0 : body_run_at(reader, id, error);
     if (rc != 0 && rc != ERR_END)
         return rc;
-    if (rc == ERR_END || !holds(reader, id) ||
-        is_gone(reader, (uint32_t)(id - reader->first_id)))
+    if (rc == ERR_END || !holds(reader, id) || is_gone(reader, (uint32_t)(id - reader->first_id)))
         return ERR_NOT_FOUND;
-    struct run_place place =
-        message_run_place(&reader->run, (uint32_t)(id - reader->first_id));
+    struct run_place place = message_run_place(&reader->run, (uint32_t)(id - reader->first_id));
     *ret_from = message_run_header_size(reader->run.count) + place.begin;
     *ret_length = place.length;
     return 0;
@@ -295,12 +277,12 @@ static int find(struct body_reader *reader, uint64_t id, size_t *ret_from,
 static int malformed(struct body_reader *reader, int rc, struct error *error)
 {
     return rc == 0 ? 0
-                   : record_error(error, rc == ERR_END ? ERR_CORRUPT : rc,
-                                  DATABASE_MESSAGE, reader->cursor.key);
+                   : record_error(error, rc == ERR_END ? ERR_CORRUPT : rc, DATABASE_MESSAGE,
+                                  reader->cursor.key);
 }
 
-int body_get(struct body_reader *reader, uint64_t id, struct message *ret,
-             struct slice *ret_record, struct error *error)
+int body_get(struct body_reader *reader, uint64_t id, struct message *ret, struct slice *ret_record,
+             struct error *error)
 {
     size_t from = 0;
     size_t length = 0;
@@ -320,8 +302,7 @@ int body_get(struct body_reader *reader, uint64_t id, struct message *ret,
     return malformed(reader, rc, error);
 }
 
-int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret,
-                  struct error *error)
+int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret, struct error *error)
 {
     size_t from = 0;
     size_t length = 0;
@@ -358,8 +339,8 @@ static uint64_t bytes_left(const struct body_reader *reader)
     return left;
 }
 
-int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id,
-                  uint64_t *bytes, struct error *error)
+int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id, uint64_t *bytes,
+                  struct error *error)
 {
     bool counted = holds(reader, id);
     size_t from = 0;
@@ -382,8 +363,8 @@ int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id,
     return 0;
 }
 
-/* A run from which messages are removed. Its facts are copied, because a write
- * invalidates everything that was read. */
+/* A run from which messages are removed. Its facts are copied, because a write invalidates
+ * everything that was read. */
 struct removal {
     struct transaction *transaction;
     struct encoder *scratch;
@@ -396,9 +377,8 @@ struct removal {
     uint64_t left;       /* Bytes of the records that stay. */
 };
 
-static void removal_begin(struct removal *removal,
-                          const struct body_reader *reader, const uint64_t *ids,
-                          size_t count)
+static void removal_begin(struct removal *removal, const struct body_reader *reader,
+                          const uint64_t *ids, size_t count)
 {
     size_t at = 0;
     removal->first_id = reader->first_id;
@@ -421,10 +401,8 @@ static void removal_begin(struct removal *removal,
     }
 }
 
-/* Encodes the run without the removed records. Their entries in the table stay, with
- * length 0. */
-static int encode_rest(struct removal *removal, struct body_reader *reader,
-                       struct error *error)
+/* Encodes the run without the removed records. Their entries in the table stay, with length 0. */
+static int encode_rest(struct removal *removal, struct body_reader *reader, struct error *error)
 {
     uint32_t count = reader->run.count;
     size_t header = message_run_header_size(count);
@@ -437,11 +415,9 @@ static int encode_rest(struct removal *removal, struct body_reader *reader,
         struct run_place place = message_run_place(&reader->run, i);
         struct slice record = {0};
         if ((removal->gone[i / 8] >> i % 8 & 1) == 0)
-            rc = content_get(reader, header + place.begin, place.length,
-                             &record, error);
+            rc = content_get(reader, header + place.begin, place.length, &record, error);
         encoder_bytes(out, record);
-        put_u32(out->data + message_run_header_size(i),
-                (uint32_t)(out->length - header));
+        put_u32(out->data + message_run_header_size(i), (uint32_t)(out->length - header));
     }
     return rc;
 }
@@ -451,18 +427,15 @@ static int run_delete(const struct removal *removal, struct error *error)
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < removal->chunks; i++) {
         struct key key = key_of_chunk(removal->first_id, i);
-        rc = record_delete(removal->transaction, chunk_database(i),
-                           key_slice(&key), error);
+        rc = record_delete(removal->transaction, chunk_database(i), key_slice(&key), error);
     }
     struct key key = key_of_u64(removal->first_id);
     if (rc == 0 && removal->marked)
-        rc = record_delete(removal->transaction, DATABASE_GONE, key_slice(&key),
-                           error);
+        rc = record_delete(removal->transaction, DATABASE_GONE, key_slice(&key), error);
     return rc;
 }
 
-static int run_put_rest(const struct removal *removal, bool cut,
-                        struct error *error)
+static int run_put_rest(const struct removal *removal, bool cut, struct error *error)
 {
     struct slice content = encoder_slice(removal->scratch);
     struct run_writer writer = {.transaction = removal->transaction,
@@ -478,15 +451,13 @@ static int run_put_rest(const struct removal *removal, bool cut,
 }
 
 /* Removes messages from the current run, and closes the reader. */
-static int run_remove(struct removal *removal, uint32_t level,
-                      struct body_reader *reader, const uint64_t *ids,
-                      size_t count, struct error *error)
+static int run_remove(struct removal *removal, uint32_t level, struct body_reader *reader,
+                      const uint64_t *ids, size_t count, struct error *error)
 {
     bool cut = level >= FEATURE_LEVEL_CHUNKS;
     int rc = 0;
     removal_begin(removal, reader, ids, count);
-    bool again = removal->left > 0 &&
-                 (!cut || needs_rewrite(&reader->run, removal->left));
+    bool again = removal->left > 0 && (!cut || needs_rewrite(&reader->run, removal->left));
     if (removal->removed > 0 && again)
         rc = encode_rest(removal, reader, error);
     body_reader_close(reader);
@@ -503,16 +474,14 @@ static int run_remove(struct removal *removal, uint32_t level,
                       slice_of(removal->gone, removal->gone_bytes), error);
 }
 
-int body_remove(struct transaction *transaction, uint32_t level,
-                struct encoder *scratch, const uint64_t *ids, size_t count,
-                uint64_t *ret_bytes, struct error *error)
+int body_remove(struct transaction *transaction, uint32_t level, struct encoder *scratch,
+                const uint64_t *ids, size_t count, uint64_t *ret_bytes, struct error *error)
 {
     uint64_t bytes = 0;
     size_t i = 0;
     int rc = 0;
     while (rc == 0 && i < count) {
-        struct removal removal = {.transaction = transaction,
-                                  .scratch = scratch};
+        struct removal removal = {.transaction = transaction, .scratch = scratch};
         struct body_reader reader = {0};
         uint64_t end = 0;
         rc = body_reader_open(transaction, &reader, error);
@@ -520,8 +489,7 @@ int body_remove(struct transaction *transaction, uint32_t level,
             rc = body_run_at(&reader, ids[i], error);
         if (rc == 0 && holds(&reader, ids[i])) {
             end = reader.first_id + reader.run.count;
-            rc =
-                run_remove(&removal, level, &reader, ids + i, count - i, error);
+            rc = run_remove(&removal, level, &reader, ids + i, count - i, error);
         }
         body_reader_close(&reader);
         bytes += removal.removed;
@@ -539,24 +507,22 @@ int body_remove(struct transaction *transaction, uint32_t level,
 /* ---- Changing ---- */
 
 /* Overwrites the bytes of a chunk at offset `from`. */
-static int chunk_patch(struct transaction *transaction, struct encoder *scratch,
-                       struct key key, uint32_t number, size_t from,
-                       struct slice bytes, struct error *error)
+static int chunk_patch(struct transaction *transaction, struct encoder *scratch, struct key key,
+                       uint32_t number, size_t from, struct slice bytes, struct error *error)
 {
     struct slice chunk;
-    int rc = record_get(transaction, chunk_database(number), key_slice(&key),
-                        &chunk, error);
+    int rc = record_get(transaction, chunk_database(number), key_slice(&key), &chunk, error);
     if (rc != 0)
         return rc;
     scratch->length = 0;
     encoder_bytes(scratch, chunk);
     memcpy(scratch->data + from, bytes.data, bytes.length);
-    return record_put(transaction, chunk_database(number), key_slice(&key),
-                      encoder_slice(scratch), error);
+    return record_put(transaction, chunk_database(number), key_slice(&key), encoder_slice(scratch),
+                      error);
 }
 
-int body_reschedule(struct transaction *transaction, struct encoder *scratch,
-                    uint64_t id, uint64_t schedule_ms, struct error *error)
+int body_reschedule(struct transaction *transaction, struct encoder *scratch, uint64_t id,
+                    uint64_t schedule_ms, struct error *error)
 {
     struct body_reader reader = {0};
     size_t from = 0;
@@ -570,8 +536,7 @@ int body_reschedule(struct transaction *transaction, struct encoder *scratch,
     from += MESSAGE_SCHEDULE_OFFSET;
     if (rc == 0 && length < MESSAGE_SCHEDULE_OFFSET + sizeof time)
         rc = malformed(&reader, ERR_CORRUPT, error);
-    size_t chunk_bytes =
-        run_chunks(&reader.run) == 1 ? SIZE_MAX : RUN_CHUNK_BYTES;
+    size_t chunk_bytes = run_chunks(&reader.run) == 1 ? SIZE_MAX : RUN_CHUNK_BYTES;
     uint64_t first_id = reader.first_id;
     body_reader_close(&reader);
     while (rc == 0 && bytes.length > 0) {
@@ -579,8 +544,8 @@ int body_reschedule(struct transaction *transaction, struct encoder *scratch,
         size_t at = from % chunk_bytes;
         size_t room = chunk_bytes - at;
         size_t part = bytes.length < room ? bytes.length : room;
-        rc = chunk_patch(transaction, scratch, key_of_chunk(first_id, number),
-                         number, at, slice_of(bytes.data, part), error);
+        rc = chunk_patch(transaction, scratch, key_of_chunk(first_id, number), number, at,
+                         slice_of(bytes.data, part), error);
         bytes = slice_of(bytes.data + part, bytes.length - part);
         from += part;
     }

@@ -77,20 +77,16 @@ static void topic_entry_free(struct topic_entry *entry)
 
 /* ---- Publishers by place ---- */
 
-static struct slice place_of(const struct publisher_options *options,
-                             struct arena *arena)
+static struct slice place_of(const struct publisher_options *options, struct arena *arena)
 {
-    return options->type == PUBLISHER_HTTP
-               ? target_place(options->target, arena)
-               : options->target;
+    return options->type == PUBLISHER_HTTP ? target_place(options->target, arena) : options->target;
 }
 
-/* Adds the entry after the first one with its place, if there is one. The store
- * allows several spellings of one target. */
+/* Adds the entry after the first one with its place, if there is one. The store allows several
+ * spellings of one target. */
 static void enter_place(struct catalog *catalog, struct publisher_entry *entry)
 {
-    struct publisher_entry **first =
-        tsearch(entry, &catalog->places, compare_places);
+    struct publisher_entry **first = tsearch(entry, &catalog->places, compare_places);
     assert(first != NULL);
     entry->same = NULL;
     if (*first == entry)
@@ -101,8 +97,7 @@ static void enter_place(struct catalog *catalog, struct publisher_entry *entry)
 
 static void leave_place(struct catalog *catalog, struct publisher_entry *entry)
 {
-    struct publisher_entry **at =
-        tfind(entry, &catalog->places, compare_places);
+    struct publisher_entry **at = tfind(entry, &catalog->places, compare_places);
     assert(at != NULL);
     if (*at == entry && entry->same == NULL) {
         tdelete(entry, &catalog->places, compare_places);
@@ -125,14 +120,12 @@ void catalog_free(struct catalog *catalog)
     if (catalog == NULL)
         return;
     struct topic_entry *topic;
-    for (uint32_t id = 0;
-         (topic = table_next(&catalog->topics, &id)) != NULL;) {
+    for (uint32_t id = 0; (topic = table_next(&catalog->topics, &id)) != NULL;) {
         tdelete(topic, &catalog->names, compare_names);
         topic_entry_free(topic);
     }
     struct publisher_entry *publisher;
-    for (uint32_t id = 0;
-         (publisher = table_next(&catalog->publishers, &id)) != NULL;) {
+    for (uint32_t id = 0; (publisher = table_next(&catalog->publishers, &id)) != NULL;) {
         leave_place(catalog, publisher);
         publisher_entry_free(publisher);
     }
@@ -142,8 +135,7 @@ void catalog_free(struct catalog *catalog)
 }
 
 /* Copies the new texts before it frees the old ones: they may be the same. */
-static void keep_topic_options(struct topic_entry *entry,
-                               const struct topic_options *options)
+static void keep_topic_options(struct topic_entry *entry, const struct topic_options *options)
 {
     struct arena texts = {0};
     struct topic_options kept = *options;
@@ -168,20 +160,18 @@ static void add_topic(struct catalog *catalog, const struct topic *topic)
     (void)found;
 }
 
-static void set_pause(struct publisher_entry *entry, bool paused,
-                      struct slice reason, struct slice who, uint64_t since_ms)
+static void set_pause(struct publisher_entry *entry, bool paused, struct slice reason,
+                      struct slice who, uint64_t since_ms)
 {
     struct publisher *publisher = &entry->visible.publisher;
     arena_close(&entry->pause);
     publisher->paused = paused;
     publisher->paused_ms = paused ? since_ms : 0;
     publisher->pause_reason = arena_copy(&entry->pause, reason);
-    publisher->paused_by =
-        paused ? arena_copy(&entry->pause, who) : slice_of(NULL, 0);
+    publisher->paused_by = paused ? arena_copy(&entry->pause, who) : slice_of(NULL, 0);
 }
 
-static void keep_options(struct publisher_entry *entry,
-                         const struct publisher_options *options)
+static void keep_options(struct publisher_entry *entry, const struct publisher_options *options)
 {
     struct arena texts = {0};
     struct publisher_options kept = *options;
@@ -192,11 +182,10 @@ static void keep_options(struct publisher_entry *entry,
     entry->place = place_of(&entry->visible.publisher.options, &entry->texts);
 }
 
-static void add_publisher(struct catalog *catalog,
-                          const struct publisher *publisher, uint64_t start)
+static void add_publisher(struct catalog *catalog, const struct publisher *publisher,
+                          uint64_t start)
 {
-    struct topic_entry *topic =
-        table_get(&catalog->topics, publisher->topic_id);
+    struct topic_entry *topic = table_get(&catalog->topics, publisher->topic_id);
     assert(topic != NULL);
     struct publisher_entry *entry = memory_new_zeroed(1, sizeof *entry);
     struct publisher *kept = &entry->visible.publisher;
@@ -204,16 +193,15 @@ static void add_publisher(struct catalog *catalog,
     kept->topic = topic->topic.options.name;
     keep_options(entry, &publisher->options);
     entry->visible.start = start;
-    set_pause(entry, publisher->paused, publisher->pause_reason,
-              publisher->paused_by, publisher->paused_ms);
+    set_pause(entry, publisher->paused, publisher->pause_reason, publisher->paused_by,
+              publisher->paused_ms);
     table_set(&catalog->publishers, publisher->id, entry);
     enter_place(catalog, entry);
     TAILQ_INSERT_TAIL(&topic->publishers, entry, link);
     topic->topic.publishers++;
 }
 
-static int load_topics(struct catalog *catalog, struct view *view,
-                       struct error *error)
+static int load_topics(struct catalog *catalog, struct view *view, struct error *error)
 {
     struct arena arena = {0};
     uint32_t after = 0;
@@ -221,8 +209,7 @@ static int load_topics(struct catalog *catalog, struct view *view,
     int rc;
     do {
         struct topic *topics;
-        rc = query_topics(view, after, BOUND_LIST_LIMIT, &arena, &topics,
-                          &count, error);
+        rc = query_topics(view, after, BOUND_LIST_LIMIT, &arena, &topics, &count, error);
         for (uint32_t i = 0; rc == 0 && i < count; i++) {
             add_topic(catalog, &topics[i]);
             after = topics[i].id;
@@ -232,8 +219,7 @@ static int load_topics(struct catalog *catalog, struct view *view,
     return rc;
 }
 
-static int load_publishers(struct catalog *catalog, struct view *view,
-                           struct error *error)
+static int load_publishers(struct catalog *catalog, struct view *view, struct error *error)
 {
     struct arena arena = {0};
     uint32_t after = 0;
@@ -241,8 +227,7 @@ static int load_publishers(struct catalog *catalog, struct view *view,
     int rc;
     do {
         struct publisher_view *views;
-        rc = query_publishers(view, 0, after, BOUND_LIST_LIMIT, &arena, &views,
-                              &count, error);
+        rc = query_publishers(view, 0, after, BOUND_LIST_LIMIT, &arena, &views, &count, error);
         for (uint32_t i = 0; rc == 0 && i < count; i++) {
             add_publisher(catalog, &views[i].publisher, 0);
             after = views[i].publisher.id;
@@ -252,8 +237,7 @@ static int load_publishers(struct catalog *catalog, struct view *view,
     return rc;
 }
 
-int catalog_load(struct catalog *catalog, struct view *view,
-                 struct error *error)
+int catalog_load(struct catalog *catalog, struct view *view, struct error *error)
 {
     catalog->applied_index = view_applied_index(view);
     int rc = query_identity(view, &catalog->identity, error);
@@ -274,8 +258,7 @@ static void apply_topic(struct catalog *catalog, const struct applied *applied)
     add_topic(catalog, &topic);
 }
 
-static void apply_publisher(struct catalog *catalog,
-                            const struct applied *applied)
+static void apply_publisher(struct catalog *catalog, const struct applied *applied)
 {
     const struct command_publisher_create *create = &applied->publisher_create;
     const struct command_result *result = applied->result;
@@ -298,8 +281,7 @@ static void drop_publisher(struct catalog *catalog, uint32_t id)
     struct publisher_entry *entry = table_get(&catalog->publishers, id);
     if (entry == NULL)
         return;
-    struct topic_entry *topic =
-        table_get(&catalog->topics, entry->visible.publisher.topic_id);
+    struct topic_entry *topic = table_get(&catalog->topics, entry->visible.publisher.topic_id);
     TAILQ_REMOVE(&topic->publishers, entry, link);
     topic->topic.publishers--;
     leave_place(catalog, entry);
@@ -312,8 +294,7 @@ static void apply_update(struct catalog *catalog, const struct applied *applied)
 {
     const struct command_publisher_update *update = &applied->publisher_update;
     struct publisher_options options = update->options;
-    struct publisher_entry *entry =
-        table_get(&catalog->publishers, update->publisher_id);
+    struct publisher_entry *entry = table_get(&catalog->publishers, update->publisher_id);
     if (entry == NULL)
         return;
     if (update->rotate)
@@ -325,8 +306,7 @@ static void apply_update(struct catalog *catalog, const struct applied *applied)
     entry->visible.publisher.updated_ms = applied->result->time_ms;
 }
 
-static void apply_topic_update(struct catalog *catalog,
-                               const struct command_topic_update *update)
+static void apply_topic_update(struct catalog *catalog, const struct command_topic_update *update)
 {
     struct topic_entry *entry = table_get(&catalog->topics, update->topic_id);
     if (entry == NULL)
@@ -354,8 +334,7 @@ static void apply_topic_delete(struct catalog *catalog, uint32_t topic_id)
 }
 
 /* Counts scheduled messages that got positions, beginning at `position`. */
-static void released(struct catalog *catalog, uint32_t topic_id,
-                     uint64_t position, uint32_t count)
+static void released(struct catalog *catalog, uint32_t topic_id, uint64_t position, uint32_t count)
 {
     struct topic_entry *entry = table_get(&catalog->topics, topic_id);
     if (count > 0)
@@ -370,28 +349,24 @@ static void released(struct catalog *catalog, uint32_t topic_id,
 static void apply_pause(struct catalog *catalog, const struct applied *applied)
 {
     const struct command_pause *pause = &applied->pause;
-    struct publisher_entry *entry =
-        table_get(&catalog->publishers, pause->publisher_id);
+    struct publisher_entry *entry = table_get(&catalog->publishers, pause->publisher_id);
     if (entry == NULL)
         return;
     const struct publisher *publisher = &entry->visible.publisher;
     set_pause(entry, pause->paused, pause->reason, applied->who,
-              publisher->paused ? publisher->paused_ms
-                                : applied->result->time_ms);
+              publisher->paused ? publisher->paused_ms : applied->result->time_ms);
 }
 
-/* Counts new messages, which all belong to one topic. The position of a message
- * is its id, unless it is scheduled for later. */
-static void apply_messages(struct catalog *catalog,
-                           const struct applied *applied)
+/* Counts new messages, which all belong to one topic. The position of a message is its id, unless
+ * it is scheduled for later. */
+static void apply_messages(struct catalog *catalog, const struct applied *applied)
 {
     const struct message *messages = applied->messages.all;
     uint32_t count = applied->messages.count;
     if (count == 0)
         return;
     catalog->next_id = messages[0].id + count;
-    struct topic_entry *entry =
-        table_get(&catalog->topics, messages[0].topic_id);
+    struct topic_entry *entry = table_get(&catalog->topics, messages[0].topic_id);
     for (uint32_t i = 0; entry != NULL && i < count; i++) {
         if (message_is_later(&messages[i])) {
             entry->topic.scheduled++;
@@ -443,12 +418,10 @@ void catalog_apply(struct catalog *catalog, const struct applied *applied)
         apply_messages(catalog, applied);
         break;
     case COMMAND_RELEASE:
-        released(catalog, (uint32_t)result->id, result->position,
-                 result->count);
+        released(catalog, (uint32_t)result->id, result->position, result->count);
         break;
     case COMMAND_DISCARD:
-        released(catalog, result->topic_id, result->position,
-                 result->position != 0);
+        released(catalog, result->topic_id, result->position, result->position != 0);
         break;
     default:
         break;
@@ -472,8 +445,7 @@ uint64_t catalog_next_id(const struct catalog *catalog)
     return catalog->next_id;
 }
 
-const struct topic *catalog_topic_named(const struct catalog *catalog,
-                                        struct slice name)
+const struct topic *catalog_topic_named(const struct catalog *catalog, struct slice name)
 {
     struct topic key = {.options.name = name};
     void *found = tfind(&key, &catalog->names, compare_names);
@@ -485,22 +457,20 @@ const struct topic *catalog_topic(const struct catalog *catalog, uint32_t id)
     return table_get(&catalog->topics, id);
 }
 
-const struct catalog_publisher *catalog_publisher(const struct catalog *catalog,
-                                                  uint32_t id)
+const struct catalog_publisher *catalog_publisher(const struct catalog *catalog, uint32_t id)
 {
     return table_get(&catalog->publishers, id);
 }
 
-const struct catalog_publisher *
-catalog_publisher_same(const struct catalog *catalog, uint32_t topic_id,
-                       const struct publisher_options *options, uint32_t but_id)
+const struct catalog_publisher *catalog_publisher_same(const struct catalog *catalog,
+                                                       uint32_t topic_id,
+                                                       const struct publisher_options *options,
+                                                       uint32_t but_id)
 {
     struct arena arena = {0};
-    struct publisher_entry key = {
-        .visible.publisher = {.topic_id = topic_id, .options = *options},
-        .place = place_of(options, &arena)};
-    struct publisher_entry *const *first =
-        tfind(&key, &catalog->places, compare_places);
+    struct publisher_entry key = {.visible.publisher = {.topic_id = topic_id, .options = *options},
+                                  .place = place_of(options, &arena)};
+    struct publisher_entry *const *first = tfind(&key, &catalog->places, compare_places);
     const struct publisher_entry *found = first == NULL ? NULL : *first;
     if (found != NULL && found->visible.publisher.id == but_id)
         found = found->same;
@@ -508,21 +478,19 @@ catalog_publisher_same(const struct catalog *catalog, uint32_t topic_id,
     return found == NULL ? NULL : &found->visible;
 }
 
-const struct topic *catalog_next_topic(const struct catalog *catalog,
-                                       uint32_t *id)
+const struct topic *catalog_next_topic(const struct catalog *catalog, uint32_t *id)
 {
     return table_next(&catalog->topics, id);
 }
 
-const struct catalog_publisher *
-catalog_next_publisher(const struct catalog *catalog, uint32_t *id)
+const struct catalog_publisher *catalog_next_publisher(const struct catalog *catalog, uint32_t *id)
 {
     return table_next(&catalog->publishers, id);
 }
 
-const struct catalog_publisher *
-catalog_next_of_topic(const struct catalog *catalog, uint32_t topic_id,
-                      const struct catalog_publisher *after)
+const struct catalog_publisher *catalog_next_of_topic(const struct catalog *catalog,
+                                                      uint32_t topic_id,
+                                                      const struct catalog_publisher *after)
 {
     const struct topic_entry *topic = table_get(&catalog->topics, topic_id);
     if (topic == NULL)

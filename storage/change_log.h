@@ -1,7 +1,7 @@
 /* change_log.h - records each change once, for the history and for the audit log.
  *
- * change_apply() looks at a command's subject before and after the command, and derives the
- * rows of both views from that. The functions that apply commands know neither of them.
+ * change_apply() looks at a command's subject before and after the command, and derives the rows of
+ * both views from that. The functions that apply commands know neither of them.
  *
  *     view       databases      key                        rows
  *     history    hist, histc    log index, number in it    model/history.h
@@ -20,18 +20,16 @@
 /* The id of a history row has this many bits for its number within a log entry. */
 enum { HISTORY_NUMBER_BITS = 14 };
 
-/* Applies a command with `function`, and records what it has changed. Only signed commands get
- * an audit row. */
-int change_apply(struct store *store, const struct command *command,
-                 apply_function *function, struct command_result *result,
-                 struct error *error);
+/* Applies a command with `function`, and records what it has changed. Only signed commands get an
+ * audit row. */
+int change_apply(struct store *store, const struct command *command, apply_function *function,
+                 struct command_result *result, struct error *error);
 /* Adds a row to the history, with the time of the log's clock. Its texts may borrow from the
  * store. */
-int change_add_history(struct store *store, struct history_row row,
-                       struct error *error);
+int change_add_history(struct store *store, struct history_row row, struct error *error);
 /* Adds messages that retention has removed to the topic's audit row of today. */
-int change_add_expired(struct store *store, struct topic_state *topic,
-                       uint32_t count, struct error *error);
+int change_add_expired(struct store *store, struct topic_state *topic, uint32_t count,
+                       struct error *error);
 
 /* ---- change_snapshot.c ---- */
 
@@ -53,12 +51,10 @@ struct change_snapshot {
 };
 
 /* Fills a zeroed snapshot. */
-int change_snapshot_take(struct store *store,
-                         const struct change_subject *subject,
+int change_snapshot_take(struct store *store, const struct change_subject *subject,
                          struct change_snapshot *snapshot, struct error *error);
 /* Decodes the options of a topic that exists; the texts are in the command's arena. */
-int change_snapshot_topic(struct store *store, uint32_t topic_id,
-                          struct topic_options *ret_options,
+int change_snapshot_topic(struct store *store, uint32_t topic_id, struct topic_options *ret_options,
                           struct error *error);
 
 #endif

@@ -4,24 +4,20 @@
 #include "storage/delivery_row.h"
 #include "storage/position.h"
 
-int change_snapshot_topic(struct store *store, uint32_t topic_id,
-                          struct topic_options *ret_options,
+int change_snapshot_topic(struct store *store, uint32_t topic_id, struct topic_options *ret_options,
                           struct error *error)
 {
-    struct slice fields =
-        arena_copy(&store->arena, machine_topic(store, topic_id)->row.options);
+    struct slice fields = arena_copy(&store->arena, machine_topic(store, topic_id)->row.options);
     if (topic_options_decode(fields, ret_options) != 0)
         return error_set(error, ERR_CORRUPT, "options of topic %u", topic_id);
     return 0;
 }
 
-static int snapshot_topic(struct store *store,
-                          const struct change_subject *subject,
+static int snapshot_topic(struct store *store, const struct change_subject *subject,
                           struct change_snapshot *snapshot, struct encoder *out,
                           struct error *error)
 {
-    const struct topic_state *topic =
-        machine_topic(store, (uint32_t)subject->id);
+    const struct topic_state *topic = machine_topic(store, (uint32_t)subject->id);
     if (topic == NULL)
         return 0;
     int rc = change_snapshot_topic(store, topic->id, &snapshot->topic, error);
@@ -30,39 +26,31 @@ static int snapshot_topic(struct store *store,
     return rc;
 }
 
-static int snapshot_publisher(struct store *store,
-                              const struct change_subject *subject,
-                              struct change_snapshot *snapshot,
-                              struct encoder *out, struct error *error)
+static int snapshot_publisher(struct store *store, const struct change_subject *subject,
+                              struct change_snapshot *snapshot, struct encoder *out,
+                              struct error *error)
 {
-    const struct publisher_state *publisher =
-        machine_publisher(store, (uint32_t)subject->id);
+    const struct publisher_state *publisher = machine_publisher(store, (uint32_t)subject->id);
     if (publisher == NULL)
         return 0;
-    int rc =
-        publisher_row_get(store, publisher->id, &snapshot->publisher, error);
+    int rc = publisher_row_get(store, publisher->id, &snapshot->publisher, error);
     if (rc == 0)
-        rc = change_snapshot_topic(store, publisher->topic_id, &snapshot->topic,
-                                   error);
+        rc = change_snapshot_topic(store, publisher->topic_id, &snapshot->topic, error);
     if (rc != 0)
         return rc;
     snapshot->circuit_open = publisher->progress.circuit.state == CIRCUIT_OPEN;
     struct publisher_row row = snapshot->publisher;
     const struct topic_state *topic = machine_topic(store, row.topic_id);
-    publisher_options_mask(&row.options, slice_text(SECRET_MASK),
-                           &store->arena);
-    row.options.client_certificate =
-        client_certificate_description(row.options.client_certificate);
-    encoder_u64(out,
-                progress_backlog(&publisher->progress, topic->row.messages));
+    publisher_options_mask(&row.options, slice_text(SECRET_MASK), &store->arena);
+    row.options.client_certificate = client_certificate_description(row.options.client_certificate);
+    encoder_u64(out, progress_backlog(&publisher->progress, topic->row.messages));
     publisher_row_encode(out, &row);
     return 0;
 }
 
 /* Finds the state of a delivery. Returns false if a retry or discard cannot change it. */
-static bool state_at(struct store *store,
-                     const struct publisher_state *publisher, uint64_t position,
-                     enum delivery_state *ret_state, int *ret_rc,
+static bool state_at(struct store *store, const struct publisher_state *publisher,
+                     uint64_t position, enum delivery_state *ret_state, int *ret_rc,
                      struct error *error)
 {
     struct delivery_row row;
@@ -70,8 +58,7 @@ static bool state_at(struct store *store,
     *ret_state = DELIVERY_SCHEDULED;
     if (position == 0)
         return true;
-    *ret_rc = delivery_row_get(&store->transaction, publisher->id, position,
-                               &row, error);
+    *ret_rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
     if (*ret_rc == 0) {
         *ret_state = row.state;
         return true;
@@ -83,8 +70,7 @@ static bool state_at(struct store *store,
     return position >= publisher->progress.next;
 }
 
-static int snapshot_message(struct store *store,
-                            const struct change_subject *subject,
+static int snapshot_message(struct store *store, const struct change_subject *subject,
                             struct encoder *out, struct error *error)
 {
     struct message_place place;
@@ -97,11 +83,9 @@ static int snapshot_message(struct store *store,
     if (rc == ERR_NOT_FOUND)
         return 0;
     for (uint32_t id = 0;
-         rc == 0 && (publisher = machine_next_publisher(store, place.topic_id,
-                                                        &id)) != NULL;) {
+         rc == 0 && (publisher = machine_next_publisher(store, place.topic_id, &id)) != NULL;) {
         enum delivery_state state;
-        if ((place.position != 0 &&
-             place.position < publisher->progress.start) ||
+        if ((place.position != 0 && place.position < publisher->progress.start) ||
             (subject->publisher_id != 0 && subject->publisher_id != id) ||
             count == BOUND_AUDIT_DELIVERIES ||
             !state_at(store, publisher, place.position, &state, &rc, error))
@@ -113,29 +97,25 @@ static int snapshot_message(struct store *store,
     return rc;
 }
 
-static int snapshot_replay(struct store *store,
-                           const struct change_subject *subject,
+static int snapshot_replay(struct store *store, const struct change_subject *subject,
                            struct encoder *out, struct error *error)
 {
     struct key key = key_of_u32((uint32_t)subject->id);
     struct slice content;
-    int rc = record_get(&store->transaction, DATABASE_REPLAY, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&store->transaction, DATABASE_REPLAY, key_slice(&key), &content, error);
     if (rc == 0)
         encoder_bytes(out, content);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int snapshot_token(struct store *store,
-                          const struct change_subject *subject,
+static int snapshot_token(struct store *store, const struct change_subject *subject,
                           struct change_snapshot *snapshot, struct encoder *out,
                           struct error *error)
 {
     struct token token;
     struct key key = key_of_u32((uint32_t)subject->id);
     struct slice content;
-    int rc = record_get(&store->transaction, DATABASE_TOKEN, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&store->transaction, DATABASE_TOKEN, key_slice(&key), &content, error);
     if (rc == ERR_NOT_FOUND)
         return 0;
     if (rc == 0)
@@ -148,8 +128,7 @@ static int snapshot_token(struct store *store,
     return 0;
 }
 
-int change_snapshot_take(struct store *store,
-                         const struct change_subject *subject,
+int change_snapshot_take(struct store *store, const struct change_subject *subject,
                          struct change_snapshot *snapshot, struct error *error)
 {
     struct encoder out = {0};

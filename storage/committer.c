@@ -3,8 +3,7 @@
 #include <assert.h>
 #include <sys/prctl.h>
 
-void committer_open(struct committer *committer,
-                    struct environment *environment)
+void committer_open(struct committer *committer, struct environment *environment)
 {
     *committer = (struct committer){.environment = environment};
     pthread_mutex_init(&committer->mutex, NULL);
@@ -25,8 +24,7 @@ static void commit(struct committer *committer)
 {
     if (committer->transaction.txn == NULL)
         return;
-    committer->rc =
-        transaction_commit(&committer->transaction, &committer->error);
+    committer->rc = transaction_commit(&committer->transaction, &committer->error);
     if (committer->rc == 0)
         environment_drop_cache(committer->environment);
 }
@@ -34,9 +32,8 @@ static void commit(struct committer *committer)
 static void begin(struct committer *committer)
 {
     if (committer->rc == 0)
-        committer->rc =
-            transaction_begin(committer->environment, true,
-                              &committer->transaction, &committer->error);
+        committer->rc = transaction_begin(committer->environment, true, &committer->transaction,
+                                          &committer->error);
 }
 
 /* ---- The thread ---- */
@@ -50,8 +47,7 @@ static void change(struct committer *committer, enum committer_state state)
 }
 
 /* Waits while the state is one of these two. */
-static enum committer_state await(struct committer *committer,
-                                  enum committer_state one,
+static enum committer_state await(struct committer *committer, enum committer_state one,
                                   enum committer_state other)
 {
     pthread_mutex_lock(&committer->mutex);
@@ -76,21 +72,18 @@ static void *committer_main(void *argument)
     return NULL;
 }
 
-void committer_start(struct committer *committer, void (*done)(void *context),
-                     void *context)
+void committer_start(struct committer *committer, void (*done)(void *context), void *context)
 {
     committer->done = done;
     committer->context = context;
     committer->state = COMMITTER_IDLE;
     committer->threaded = true;
-    int rc =
-        pthread_create(&committer->thread, NULL, committer_main, committer);
+    int rc = pthread_create(&committer->thread, NULL, committer_main, committer);
     assert(rc == 0);
     (void)rc;
 }
 
-void committer_stop(struct committer *committer,
-                    struct transaction *transaction)
+void committer_stop(struct committer *committer, struct transaction *transaction)
 {
     if (!committer->threaded)
         return;
@@ -105,8 +98,7 @@ void committer_stop(struct committer *committer,
 
 /* ---- The writer's side ---- */
 
-void committer_give(struct committer *committer,
-                    struct transaction *transaction)
+void committer_give(struct committer *committer, struct transaction *transaction)
 {
     committer->transaction.txn = transaction->txn;
     transaction->txn = NULL;
@@ -122,8 +114,8 @@ bool committer_done(struct committer *committer)
     return done;
 }
 
-static int hand_back(struct committer *committer,
-                     struct transaction *transaction, struct error *error)
+static int hand_back(struct committer *committer, struct transaction *transaction,
+                     struct error *error)
 {
     transaction->txn = committer->transaction.txn;
     transaction->databases = committer->transaction.databases;
@@ -143,8 +135,8 @@ int committer_take(struct committer *committer, struct transaction *transaction,
     return hand_back(committer, transaction, error);
 }
 
-int committer_begin(struct committer *committer,
-                    struct transaction *transaction, struct error *error)
+int committer_begin(struct committer *committer, struct transaction *transaction,
+                    struct error *error)
 {
     if (committer->threaded) {
         change(committer, COMMITTER_BUSY);

@@ -7,10 +7,9 @@
  *     (applies on, deferred.h)
  *     committer_take()      <--
  *
- * LMDB's write lock belongs to the thread that begins a transaction. So one thread
- * begins and ends all transactions, and the writer uses them in between. Until
- * committer_start(), that thread is the caller's own: a commit then runs inside
- * committer_take(), and everything is deterministic.
+ * LMDB's write lock belongs to the thread that begins a transaction. So one thread begins and ends
+ * all transactions, and the writer uses them in between. Until committer_start(), that thread is
+ * the caller's own: a commit then runs inside committer_take(), and everything is deterministic.
  * Thread: the store's writer, for all functions. */
 #ifndef POSTOFFICE_STORAGE_COMMITTER_H
 #define POSTOFFICE_STORAGE_COMMITTER_H
@@ -41,29 +40,24 @@ struct committer {
     struct error error;
 };
 
-void committer_open(struct committer *committer,
-                    struct environment *environment);
+void committer_open(struct committer *committer, struct environment *environment);
 /* Aborts a transaction that was given and not taken. */
 void committer_close(struct committer *committer);
 
-/* Starts the thread; calls `done` on it after each commit. No transaction may be
- * open. */
-void committer_start(struct committer *committer, void (*done)(void *context),
-                     void *context);
+/* Starts the thread; calls `done` on it after each commit. No transaction may be open. */
+void committer_start(struct committer *committer, void (*done)(void *context), void *context);
 /* Aborts the open transaction and ends the thread. Without one, does nothing. */
-void committer_stop(struct committer *committer,
-                    struct transaction *transaction);
+void committer_stop(struct committer *committer, struct transaction *transaction);
 
 /* Begins a transaction and waits for it. */
-int committer_begin(struct committer *committer,
-                    struct transaction *transaction, struct error *error);
+int committer_begin(struct committer *committer, struct transaction *transaction,
+                    struct error *error);
 /* Hands the transaction over to be committed. */
-void committer_give(struct committer *committer,
-                    struct transaction *transaction);
+void committer_give(struct committer *committer, struct transaction *transaction);
 /* Returns whether committer_take() would return at once. */
 bool committer_done(struct committer *committer);
-/* Waits for the commit and returns its error. The transaction is then the next one,
- * or is not open if there is no thread. */
+/* Waits for the commit and returns its error. The transaction is then the next one, or is not open
+ * if there is no thread. */
 int committer_take(struct committer *committer, struct transaction *transaction,
                    struct error *error);
 

@@ -1,16 +1,14 @@
-/* copy.h - the whole state as one stream, for a member that is rebuilt and for
- * backups.
+/* copy.h - the whole state as one stream, for a member that is rebuilt and for backups.
  *
- * A copy has the records, not LMDB's pages. So it is compact and does not depend on
- * LMDB's file format, and its receiver can verify it by computing the state hash.
- * copy_format.h describes the bytes.
+ * A copy has the records, not LMDB's pages. So it is compact and does not depend on LMDB's file
+ * format, and its receiver can verify it by computing the state hash. copy_format.h describes the
+ * bytes.
  *
  *     view --> copy_send() --> write(bytes) ... copy_loader_take(bytes) --> store
  *
- * Neither end knows files or sockets: the caller passes the bytes. Each needs less
- * than 200 MB of memory for a state of any size.
- * Thread: one at a time for each sender and each loader; any for
- * copy_loader_progress(). */
+ * Neither end knows files or sockets: the caller passes the bytes. Each needs less than 200 MB of
+ * memory for a state of any size.
+ * Thread: one at a time for each sender and each loader; any for copy_loader_progress(). */
 #ifndef POSTOFFICE_STORAGE_COPY_H
 #define POSTOFFICE_STORAGE_COPY_H
 
@@ -33,29 +31,25 @@ struct copy_head {
 enum { COPY_ORIGIN_MAX = 64 * 1024 };
 
 /* Writes all of the bytes, which are borrowed, or fails. */
-typedef int (*copy_write)(void *context, struct slice bytes,
-                          struct error *error);
+typedef int (*copy_write)(void *context, struct slice bytes, struct error *error);
 
-/* Sends the view's state in pieces of up to 1 MiB. `origin` (up to COPY_ORIGIN_MAX)
- * is opaque to this module. The view pins pages of the store until it ends, so do
- * not let a slow receiver hold it. Errors: those of `write`, ERR_CORRUPT (names a
- * damaged record), ERR_IO. */
-int copy_send(struct view *view, uint64_t created_ms, struct slice origin,
-              copy_write write, void *context, struct error *error);
+/* Sends the view's state in pieces of up to 1 MiB. `origin` (up to COPY_ORIGIN_MAX) is opaque to
+ * this module. The view pins pages of the store until it ends, so do not let a slow receiver hold
+ * it. Errors: those of `write`, ERR_CORRUPT (names a damaged record), ERR_IO. */
+int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
+              void *context, struct error *error);
 
 struct copy_loader;
 
-/* Makes a new store in `directory`, which must be missing or empty. If it is NULL,
- * the stream is only verified. Errors: those of store_open(), and ERR_EXISTS. */
-int copy_loader_new(const char *directory, uint64_t map_bytes,
-                    struct copy_loader **ret_loader, struct error *error);
+/* Makes a new store in `directory`, which must be missing or empty. If it is NULL, the stream is
+ * only verified. Errors: those of store_open(), and ERR_EXISTS. */
+int copy_loader_new(const char *directory, uint64_t map_bytes, struct copy_loader **ret_loader,
+                    struct error *error);
 
-/* Takes the next bytes of the stream, in pieces of any size. The first error is
- * final. ERR_CORRUPT: the stream is damaged or is not a copy. ERR_VERSION: a newer
- * version made it, which the message names. ERR_IO, ERR_NO_SPACE: the store cannot
- * be written. */
-int copy_loader_take(struct copy_loader *loader, struct slice bytes,
-                     struct error *error);
+/* Takes the next bytes of the stream, in pieces of any size. The first error is final. ERR_CORRUPT:
+ * the stream is damaged or is not a copy. ERR_VERSION: a newer version made it, which the message
+ * names. ERR_IO, ERR_NO_SPACE: the store cannot be written. */
+int copy_loader_take(struct copy_loader *loader, struct slice bytes, struct error *error);
 
 /* Returns whether the stream has ended. No byte may follow then. */
 bool copy_loader_ended(const struct copy_loader *loader);
@@ -63,8 +57,8 @@ bool copy_loader_ended(const struct copy_loader *loader);
 /* Returns the header, or NULL if it has not arrived. It lives as long as the loader. */
 const struct copy_head *copy_loader_head(const struct copy_loader *loader);
 
-/* Verifies that nothing is missing, and syncs the store. Only then can store_open()
- * open it. Errors: ERR_CORRUPT if the stream was cut off. */
+/* Verifies that nothing is missing, and syncs the store. Only then can store_open() open it.
+ * Errors: ERR_CORRUPT if the stream was cut off. */
 int copy_loader_finish(struct copy_loader *loader, struct error *error);
 
 /* Leaves an unfinished store's files to the caller. NULL is fine. */

@@ -13,38 +13,32 @@ static_assert(COPY_ORIGIN_MAX + 1024 < COPY_PAYLOAD_MAX, "a head is one frame");
 
 /* ---- Frames ---- */
 
-static uint64_t frame_check(const uint8_t *header, uint64_t number,
-                            struct slice payload)
+static uint64_t frame_check(const uint8_t *header, uint64_t number, struct slice payload)
 {
     uint64_t seed = XXH3_64bits_withSeed(header, CHECK_AT, number);
     return XXH3_64bits_withSeed(payload.data, payload.length, seed);
 }
 
-void copy_frame_encode(uint8_t header[COPY_FRAME_HEADER_SIZE],
-                       const struct copy_frame *frame, uint64_t number,
-                       const uint8_t *payload)
+void copy_frame_encode(uint8_t header[COPY_FRAME_HEADER_SIZE], const struct copy_frame *frame,
+                       uint64_t number, const uint8_t *payload)
 {
     put_u32(header, frame->length);
     header[4] = frame->kind;
     header[5] = frame->database;
     header[6] = frame->flags;
     header[7] = 0;
-    put_u64(header + CHECK_AT,
-            frame_check(header, number, slice_of(payload, frame->length)));
+    put_u64(header + CHECK_AT, frame_check(header, number, slice_of(payload, frame->length)));
 }
 
-int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                      struct copy_frame *ret_frame)
+int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE], struct copy_frame *ret_frame)
 {
-    *ret_frame = (struct copy_frame){.length = get_u32(header),
-                                     .kind = header[4],
-                                     .database = header[5],
-                                     .flags = header[6]};
+    *ret_frame = (struct copy_frame){
+        .length = get_u32(header), .kind = header[4], .database = header[5], .flags = header[6]};
     return ret_frame->length <= COPY_PAYLOAD_MAX ? 0 : ERR_CORRUPT;
 }
 
-bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                         uint64_t number, struct slice payload)
+bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE], uint64_t number,
+                         struct slice payload)
 {
     return get_u64(header + CHECK_AT) == frame_check(header, number, payload);
 }
@@ -73,14 +67,13 @@ DEFINE_ENCODER(copy_head_encode, struct copy_head, copy_head_serialize)
 static int refuse_newer(struct slice version, struct error *error)
 {
     return error_set(error, ERR_VERSION,
-                     "it was made by version %.*s, and this is version %s, "
-                     "which does not know its format: use the newer one",
-                     (int)(version.length < 40 ? version.length : 40),
-                     (const char *)version.data, POSTOFFICE_VERSION);
+                     "it was made by version %.*s, and this is version %s, which does not know its "
+                     "format: use the newer one",
+                     (int)(version.length < 40 ? version.length : 40), (const char *)version.data,
+                     POSTOFFICE_VERSION);
 }
 
-int copy_head_decode(struct slice payload, struct copy_head *ret_head,
-                     struct error *error)
+int copy_head_decode(struct slice payload, struct copy_head *ret_head, struct error *error)
 {
     struct decoder in = decoder_of(payload);
     struct serializer s = {.in = &in};
@@ -102,15 +95,13 @@ static int writer_flush(struct copy_writer *writer, struct error *error)
     struct copy_frame *frame = &writer->frame;
     copy_frame_encode(writer->bytes, frame, writer->number++,
                       writer->bytes + COPY_FRAME_HEADER_SIZE);
-    struct slice bytes =
-        slice_of(writer->bytes, COPY_FRAME_HEADER_SIZE + frame->length);
+    struct slice bytes = slice_of(writer->bytes, COPY_FRAME_HEADER_SIZE + frame->length);
     frame->length = 0;
     return writer->write(writer->context, bytes, error);
 }
 
 /* A full frame is written only when more bytes follow. */
-static int writer_put(struct copy_writer *writer, struct slice bytes,
-                      struct error *error)
+static int writer_put(struct copy_writer *writer, struct slice bytes, struct error *error)
 {
     struct copy_frame *frame = &writer->frame;
     while (bytes.length > 0) {
@@ -121,8 +112,7 @@ static int writer_put(struct copy_writer *writer, struct slice bytes,
         }
         size_t room = COPY_PAYLOAD_MAX - frame->length;
         size_t part = bytes.length < room ? bytes.length : room;
-        memcpy(writer->bytes + COPY_FRAME_HEADER_SIZE + frame->length,
-               bytes.data, part);
+        memcpy(writer->bytes + COPY_FRAME_HEADER_SIZE + frame->length, bytes.data, part);
         frame->length += (uint32_t)part;
         bytes = slice_of(bytes.data + part, bytes.length - part);
     }
@@ -138,9 +128,8 @@ static int write_whole(struct copy_writer *writer, enum copy_frame_kind kind,
     return rc == 0 ? writer_flush(writer, error) : rc;
 }
 
-int copy_writer_begin(struct copy_writer *writer, copy_write write,
-                      void *context, const struct copy_head *head,
-                      struct error *error)
+int copy_writer_begin(struct copy_writer *writer, copy_write write, void *context,
+                      const struct copy_head *head, struct error *error)
 {
     struct encoder payload = {0};
     *writer = (struct copy_writer){.write = write, .context = context};
@@ -154,8 +143,8 @@ int copy_writer_begin(struct copy_writer *writer, copy_write write,
     return write_whole(writer, COPY_FRAME_HEAD, &payload, error);
 }
 
-int copy_writer_add(struct copy_writer *writer, enum database database,
-                    struct slice key, struct slice value, struct error *error)
+int copy_writer_add(struct copy_writer *writer, enum database database, struct slice key,
+                    struct slice value, struct error *error)
 {
     struct copy_frame *frame = &writer->frame;
     uint8_t header[COPY_RECORD_HEADER_SIZE];

@@ -11,14 +11,14 @@
  *              content and check, as the store has them (record.h).
  *     END      records u64
  *
- * The check is XXH3_64 over the payload. Its seed is the hash of the frame's first
- * eight bytes, whose seed is the frame's number, so that the check also finds frames
- * that are missing or out of order. Databases are sent by number, records by key.
+ * The check is XXH3_64 over the payload. Its seed is the hash of the frame's first eight bytes,
+ * whose seed is the frame's number, so that the check also finds frames that are missing or out of
+ * order. Databases are sent by number, records by key.
  *
- * Every format must begin like this one, up to the version, so that the error for a
- * newer copy can name its version. Databases outside the state hash can be added
- * without a new feature level (schema.h). Their frames are marked as derived, and a
- * receiver skips them if it does not know the database.
+ * Every format must begin like this one, up to the version, so that the error for a newer copy can
+ * name its version. Databases outside the state hash can be added without a new feature level
+ * (schema.h). Their frames are marked as derived, and a receiver skips them if it does not know the
+ * database.
  * Thread: the caller's. */
 #ifndef POSTOFFICE_STORAGE_COPY_FORMAT_H
 #define POSTOFFICE_STORAGE_COPY_FORMAT_H
@@ -51,20 +51,16 @@ struct copy_frame {
     uint8_t flags;
 };
 
-void copy_frame_encode(uint8_t header[COPY_FRAME_HEADER_SIZE],
-                       const struct copy_frame *frame, uint64_t number,
-                       const uint8_t *payload);
+void copy_frame_encode(uint8_t header[COPY_FRAME_HEADER_SIZE], const struct copy_frame *frame,
+                       uint64_t number, const uint8_t *payload);
 /* Errors: ERR_CORRUPT if the length is too large. */
-int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                      struct copy_frame *ret_frame);
-bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE],
-                         uint64_t number, struct slice payload);
+int copy_frame_decode(const uint8_t header[COPY_FRAME_HEADER_SIZE], struct copy_frame *ret_frame);
+bool copy_frame_is_valid(const uint8_t header[COPY_FRAME_HEADER_SIZE], uint64_t number,
+                         struct slice payload);
 
 void copy_head_encode(struct encoder *out, const struct copy_head *head);
-/* Borrows from the payload. Errors: ERR_CORRUPT; ERR_VERSION, whose message names
- * both versions. */
-int copy_head_decode(struct slice payload, struct copy_head *ret_head,
-                     struct error *error);
+/* Borrows from the payload. Errors: ERR_CORRUPT; ERR_VERSION, whose message names both versions. */
+int copy_head_decode(struct slice payload, struct copy_head *ret_head, struct error *error);
 
 /* Gathers frames and writes them. */
 struct copy_writer {
@@ -77,12 +73,11 @@ struct copy_writer {
 };
 
 /* Writes the magic and the header. Close the writer also after an error. */
-int copy_writer_begin(struct copy_writer *writer, copy_write write,
-                      void *context, const struct copy_head *head,
-                      struct error *error);
+int copy_writer_begin(struct copy_writer *writer, copy_write write, void *context,
+                      const struct copy_head *head, struct error *error);
 /* Adds a record; `value` ends with its checksum. */
-int copy_writer_add(struct copy_writer *writer, enum database database,
-                    struct slice key, struct slice value, struct error *error);
+int copy_writer_add(struct copy_writer *writer, enum database database, struct slice key,
+                    struct slice value, struct error *error);
 int copy_writer_end(struct copy_writer *writer, struct error *error);
 void copy_writer_close(struct copy_writer *writer);
 

@@ -1,6 +1,5 @@
-/* Records are appended to their databases in order, and commits are not synced one
- * by one. `meta` is written last, after a sync; until then store_open() refuses the
- * directory. */
+/* Records are appended to their databases in order, and commits are not synced one by one. `meta`
+ * is written last, after a sync; until then store_open() refuses the directory. */
 #include "storage/copy_reader.h"
 #include "storage/environment.h"
 #include "storage/meta.h"
@@ -34,8 +33,8 @@ static int commit(struct copy_loader *loader, struct error *error)
     return rc;
 }
 
-static int store_record(void *context, enum database database, struct slice key,
-                        struct slice value, struct error *error)
+static int store_record(void *context, enum database database, struct slice key, struct slice value,
+                        struct error *error)
 {
     struct copy_loader *loader = context;
     int rc = 0;
@@ -44,8 +43,7 @@ static int store_record(void *context, enum database database, struct slice key,
     if (loader->pending > 0 && loader->pending + value.length > COMMIT_BYTES)
         rc = commit(loader, error);
     if (rc == 0 && loader->transaction.txn == NULL)
-        rc = transaction_begin(loader->environment, true, &loader->transaction,
-                               error);
+        rc = transaction_begin(loader->environment, true, &loader->transaction, error);
     if (rc == 0)
         rc = record_append(&loader->transaction, database, key, value, error);
     loader->pending += key.length + value.length;
@@ -60,9 +58,7 @@ static int must_be_empty(const char *directory, struct error *error)
     const struct dirent *entry;
     int rc = 0;
     if (listing == NULL)
-        return errno == ENOENT
-                   ? 0
-                   : error_system(error, errno, "open %s", directory);
+        return errno == ENOENT ? 0 : error_system(error, errno, "open %s", directory);
     while (rc == 0 && (entry = readdir(listing)) != NULL)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             rc = error_set(error, ERR_EXISTS, "%s is not empty", directory);
@@ -70,8 +66,8 @@ static int must_be_empty(const char *directory, struct error *error)
     return rc;
 }
 
-int copy_loader_new(const char *directory, uint64_t map_bytes,
-                    struct copy_loader **ret_loader, struct error *error)
+int copy_loader_new(const char *directory, uint64_t map_bytes, struct copy_loader **ret_loader,
+                    struct error *error)
 {
     struct environment_options options = {
         .map_bytes = map_bytes, .end = DATABASE_COUNT, .unsynced = true};
@@ -100,12 +96,10 @@ void copy_loader_free(struct copy_loader *loader)
     free(loader);
 }
 
-int copy_loader_take(struct copy_loader *loader, struct slice bytes,
-                     struct error *error)
+int copy_loader_take(struct copy_loader *loader, struct slice bytes, struct error *error)
 {
     struct copy_reader *reader = &loader->reader;
-    if (loader->failure.code == 0 &&
-        copy_reader_take(reader, bytes, &loader->failure) == 0) {
+    if (loader->failure.code == 0 && copy_reader_take(reader, bytes, &loader->failure) == 0) {
         atomic_fetch_add(&loader->bytes, bytes.length);
         atomic_store(&loader->records, reader->records);
         atomic_store(&loader->about, reader->head.bytes);
@@ -128,17 +122,15 @@ const struct copy_head *copy_loader_head(const struct copy_loader *loader)
 static int complete(struct copy_loader *loader, struct error *error)
 {
     const struct copy_head *head = &loader->reader.head;
-    struct applied_row applied = {.index = head->applied,
-                                  .hash_low = head->hash.low,
-                                  .hash_high = head->hash.high};
+    struct applied_row applied = {
+        .index = head->applied, .hash_low = head->hash.low, .hash_high = head->hash.high};
     int rc = 0;
     if (loader->transaction.txn != NULL)
         rc = commit(loader, error);
     if (rc == 0)
         rc = environment_sync(loader->environment, error);
     if (rc == 0)
-        rc = transaction_begin(loader->environment, true, &loader->transaction,
-                               error);
+        rc = transaction_begin(loader->environment, true, &loader->transaction, error);
     if (rc == 0)
         rc = meta_fill(&loader->transaction, head->level, &applied, error);
     if (rc == 0)
@@ -152,8 +144,7 @@ int copy_loader_finish(struct copy_loader *loader, struct error *error)
     if (failure->code == 0 && !loader->reader.ended)
         error_set(failure, ERR_CORRUPT, "it is cut off after %llu bytes",
                   (unsigned long long)atomic_load(&loader->bytes));
-    if (failure->code == 0 && loader->environment != NULL &&
-        complete(loader, failure) == 0) {
+    if (failure->code == 0 && loader->environment != NULL && complete(loader, failure) == 0) {
         environment_close(loader->environment);
         loader->environment = NULL;
     }

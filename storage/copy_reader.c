@@ -7,8 +7,7 @@
 
 #include <stdlib.h>
 
-void copy_reader_open(struct copy_reader *reader, copy_record record,
-                      void *context)
+void copy_reader_open(struct copy_reader *reader, copy_record record, void *context)
 {
     *reader = (struct copy_reader){.record = record, .context = context};
     reader->bytes = memory_new(COPY_FRAME_HEADER_SIZE + COPY_PAYLOAD_MAX);
@@ -39,8 +38,7 @@ static int key_compare(struct slice a, struct slice b)
 }
 
 /* Also refuses a record that comes twice. */
-static int check_order(struct copy_reader *reader, struct slice key,
-                       struct error *error)
+static int check_order(struct copy_reader *reader, struct slice key, struct error *error)
 {
     struct key *last = &reader->last_key;
     if (last->length > 0 && key_compare(key_slice(last), key) >= 0)
@@ -50,17 +48,14 @@ static int check_order(struct copy_reader *reader, struct slice key,
     return 0;
 }
 
-static int take_record(struct copy_reader *reader, enum database database,
-                       struct slice key, struct slice value,
-                       struct error *error)
+static int take_record(struct copy_reader *reader, enum database database, struct slice key,
+                       struct slice value, struct error *error)
 {
-    struct slice content =
-        slice_of(value.data, value.length - RECORD_CHECK_SIZE);
+    struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     struct state_hash term = state_hash_term((uint8_t)database, key, content);
     if (get_u64(content.data + content.length) != term.low)
         return error_set(error, ERR_CORRUPT,
-                         "the checksum of a record of database %s does not "
-                         "match",
+                         "the checksum of a record of database %s does not match",
                          database_name(database));
     if (database_replicated(database))
         state_hash_add(&reader->hash, term);
@@ -68,21 +63,20 @@ static int take_record(struct copy_reader *reader, enum database database,
 }
 
 /* Removes the first record from the input. Errors: ERR_END if it is incomplete. */
-static int next_record(struct copy_reader *reader, uint8_t database,
-                       struct slice *input, struct error *error)
+static int next_record(struct copy_reader *reader, uint8_t database, struct slice *input,
+                       struct error *error)
 {
     if (input->length < COPY_RECORD_HEADER_SIZE)
         return ERR_END;
     size_t key_length = get_u16(input->data);
     size_t value_length = get_u32(input->data + 2);
-    if (key_length == 0 || key_length > KEY_SIZE_MAX ||
-        value_length < RECORD_CHECK_SIZE || value_length > BOUND_RECORD_BYTES)
+    if (key_length == 0 || key_length > KEY_SIZE_MAX || value_length < RECORD_CHECK_SIZE ||
+        value_length > BOUND_RECORD_BYTES)
         return malformed(error);
     size_t length = COPY_RECORD_HEADER_SIZE + key_length + value_length;
     if (input->length < length)
         return ERR_END;
-    struct slice key =
-        slice_of(input->data + COPY_RECORD_HEADER_SIZE, key_length);
+    struct slice key = slice_of(input->data + COPY_RECORD_HEADER_SIZE, key_length);
     struct slice value = slice_of(key.data + key_length, value_length);
     *input = slice_of(input->data + length, input->length - length);
     reader->records++;
@@ -92,8 +86,8 @@ static int next_record(struct copy_reader *reader, uint8_t database,
     return take_record(reader, (enum database)database, key, value, error);
 }
 
-static int take_records(struct copy_reader *reader, uint8_t database,
-                        struct slice payload, struct error *error)
+static int take_records(struct copy_reader *reader, uint8_t database, struct slice payload,
+                        struct error *error)
 {
     struct encoder *rest = &reader->rest;
     struct slice input = payload;
@@ -117,20 +111,16 @@ static int take_records(struct copy_reader *reader, uint8_t database,
     return 0;
 }
 
-static int records_frame(struct copy_reader *reader,
-                         const struct copy_frame *frame, struct slice payload,
-                         struct error *error)
+static int records_frame(struct copy_reader *reader, const struct copy_frame *frame,
+                         struct slice payload, struct error *error)
 {
     bool derived = frame->flags == COPY_FRAME_DERIVED;
     uint8_t database = frame->database;
-    if ((!derived && frame->flags != 0) ||
-        (!derived && database >= DATABASE_COUNT))
-        return error_set(error, ERR_VERSION,
-                         "it has records that this version does not know");
+    if ((!derived && frame->flags != 0) || (!derived && database >= DATABASE_COUNT))
+        return error_set(error, ERR_VERSION, "it has records that this version does not know");
     if (database < reader->rest_database || database == DATABASE_META ||
         (database != reader->rest_database && reader->rest.length > 0) ||
-        (database < DATABASE_COUNT &&
-         derived == database_replicated((enum database)database)))
+        (database < DATABASE_COUNT && derived == database_replicated((enum database)database)))
         return malformed(error);
     if (database != reader->rest_database)
         reader->last_key.length = 0;
@@ -140,29 +130,24 @@ static int records_frame(struct copy_reader *reader,
 
 /* ---- Frames ---- */
 
-static int head_frame(struct copy_reader *reader, struct slice payload,
-                      struct error *error)
+static int head_frame(struct copy_reader *reader, struct slice payload, struct error *error)
 {
     reader->head_bytes = memory_new(payload.length + 1);
     memcpy(reader->head_bytes, payload.data, payload.length);
-    return copy_head_decode(slice_of(reader->head_bytes, payload.length),
-                            &reader->head, error);
+    return copy_head_decode(slice_of(reader->head_bytes, payload.length), &reader->head, error);
 }
 
-static int end_frame(struct copy_reader *reader, struct slice payload,
-                     struct error *error)
+static int end_frame(struct copy_reader *reader, struct slice payload, struct error *error)
 {
     struct decoder in = decoder_of(payload);
     uint64_t records = decoder_u64(&in);
     if (!decoder_done(&in) || reader->rest.length > 0)
         return malformed(error);
     if (records != reader->records)
-        return error_set(
-            error, ERR_CORRUPT, "it has %llu records instead of %llu",
-            (unsigned long long)reader->records, (unsigned long long)records);
+        return error_set(error, ERR_CORRUPT, "it has %llu records instead of %llu",
+                         (unsigned long long)reader->records, (unsigned long long)records);
     if (!state_hash_equal(reader->hash, reader->head.hash))
-        return error_set(error, ERR_CORRUPT,
-                         "its records do not add up to its state hash");
+        return error_set(error, ERR_CORRUPT, "its records do not add up to its state hash");
     reader->ended = true;
     return 0;
 }
@@ -171,13 +156,10 @@ static int take_frame(struct copy_reader *reader, struct error *error)
 {
     struct copy_frame frame;
     (void)copy_frame_decode(reader->bytes, &frame);
-    struct slice payload =
-        slice_of(reader->bytes + COPY_FRAME_HEADER_SIZE, frame.length);
+    struct slice payload = slice_of(reader->bytes + COPY_FRAME_HEADER_SIZE, frame.length);
     bool first = reader->number == 0;
     if (!copy_frame_is_valid(reader->bytes, reader->number++, payload))
-        return error_set(error, ERR_CORRUPT,
-                         "the checksum of frame %llu does "
-                         "not match",
+        return error_set(error, ERR_CORRUPT, "the checksum of frame %llu does not match",
                          (unsigned long long)reader->number);
     if (first != (frame.kind == COPY_FRAME_HEAD))
         return malformed(error);
@@ -189,22 +171,18 @@ static int take_frame(struct copy_reader *reader, struct error *error)
     case COPY_FRAME_END:
         return end_frame(reader, payload, error);
     }
-    return error_set(error, ERR_VERSION,
-                     "it has frames that this version does not know");
+    return error_set(error, ERR_VERSION, "it has frames that this version does not know");
 }
 
 /* Finds how many bytes the next magic, frame header or frame needs. */
-static int bytes_wanted(const struct copy_reader *reader, size_t *ret_wanted,
-                        struct error *error)
+static int bytes_wanted(const struct copy_reader *reader, size_t *ret_wanted, struct error *error)
 {
     struct copy_frame frame;
     *ret_wanted = reader->begun ? COPY_FRAME_HEADER_SIZE : COPY_MAGIC_SIZE;
     if (!reader->begun || reader->length < COPY_FRAME_HEADER_SIZE)
         return 0;
     if (copy_frame_decode(reader->bytes, &frame) != 0)
-        return error_set(error, ERR_CORRUPT,
-                         "the length of frame %llu is "
-                         "impossible",
+        return error_set(error, ERR_CORRUPT, "the length of frame %llu is impossible",
                          (unsigned long long)reader->number + 1);
     *ret_wanted += frame.length;
     return 0;
@@ -215,12 +193,10 @@ static int take_magic(struct copy_reader *reader, struct error *error)
     reader->begun = true;
     if (memcmp(reader->bytes, COPY_MAGIC, COPY_MAGIC_SIZE) == 0)
         return 0;
-    return error_set(error, ERR_CORRUPT,
-                     "it is not a copy of Postoffice's state");
+    return error_set(error, ERR_CORRUPT, "it is not a copy of Postoffice's state");
 }
 
-int copy_reader_take(struct copy_reader *reader, struct slice bytes,
-                     struct error *error)
+int copy_reader_take(struct copy_reader *reader, struct slice bytes, struct error *error)
 {
     size_t wanted;
     int rc = 0;
@@ -239,8 +215,7 @@ int copy_reader_take(struct copy_reader *reader, struct slice bytes,
             break;
         /* A frame's header says how many more bytes belong to it. */
         bool begun = reader->begun;
-        if (begun && (rc = bytes_wanted(reader, &wanted, error)) == 0 &&
-            reader->length < wanted)
+        if (begun && (rc = bytes_wanted(reader, &wanted, error)) == 0 && reader->length < wanted)
             continue;
         if (rc == 0)
             rc = begun ? take_frame(reader, error) : take_magic(reader, error);

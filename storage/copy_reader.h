@@ -1,8 +1,8 @@
 /* copy_reader.h - parses a copy (copy.h) and verifies that it is complete.
  *
- * Each frame is checked before it is used, each record against its own checksum, and
- * all records together against the state hash. Records are passed on in order:
- * databases by number, keys ascending.
+ * Each frame is checked before it is used, each record against its own checksum, and all records
+ * together against the state hash. Records are passed on in order: databases by number, keys
+ * ascending.
  * Thread: the caller's. */
 #ifndef POSTOFFICE_STORAGE_COPY_READER_H
 #define POSTOFFICE_STORAGE_COPY_READER_H
@@ -10,9 +10,8 @@
 #include "storage/copy_format.h"
 
 /* Gets each record of a known database; the slices are borrowed. */
-typedef int (*copy_record)(void *context, enum database database,
-                           struct slice key, struct slice value,
-                           struct error *error);
+typedef int (*copy_record)(void *context, enum database database, struct slice key,
+                           struct slice value, struct error *error);
 
 struct copy_reader {
     copy_record record;
@@ -31,11 +30,9 @@ struct copy_reader {
     uint8_t rest_database;
 };
 
-void copy_reader_open(struct copy_reader *reader, copy_record record,
-                      void *context);
+void copy_reader_open(struct copy_reader *reader, copy_record record, void *context);
 /* The first error is final. */
-int copy_reader_take(struct copy_reader *reader, struct slice bytes,
-                     struct error *error);
+int copy_reader_take(struct copy_reader *reader, struct slice bytes, struct error *error);
 void copy_reader_close(struct copy_reader *reader);
 
 #endif

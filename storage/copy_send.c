@@ -1,5 +1,5 @@
-/* Moving the cursor verifies each record, so that a damaged one ends the copy
- * here and never reaches another node. */
+/* Moving the cursor verifies each record, so that a damaged one ends the copy here and never
+ * reaches another node. */
 #include "storage/copy_format.h"
 #include "storage/view.h"
 
@@ -8,8 +8,7 @@ static int estimate(struct view *view, uint64_t *ret_bytes, struct error *error)
     *ret_bytes = 0;
     for (int i = 0; i < DATABASE_COUNT; i++) {
         uint64_t bytes;
-        int rc =
-            record_space(&view->transaction, (enum database)i, &bytes, error);
+        int rc = record_space(&view->transaction, (enum database)i, &bytes, error);
         if (rc != 0)
             return rc;
         *ret_bytes += bytes;
@@ -17,15 +16,13 @@ static int estimate(struct view *view, uint64_t *ret_bytes, struct error *error)
     return 0;
 }
 
-static int send_database(struct copy_writer *writer, struct view *view,
-                         enum database database, struct error *error)
+static int send_database(struct copy_writer *writer, struct view *view, enum database database,
+                         struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open_at(&view->transaction, database, slice_of(NULL, 0),
-                            &cursor, error);
+    int rc = cursor_open_at(&view->transaction, database, slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
-        rc = copy_writer_add(writer, database, cursor.key,
-                             cursor_value(&cursor), error);
+        rc = copy_writer_add(writer, database, cursor.key, cursor_value(&cursor), error);
         if (rc == 0)
             rc = cursor_next(&cursor, error);
     }
@@ -33,8 +30,8 @@ static int send_database(struct copy_writer *writer, struct view *view,
     return rc == ERR_END ? 0 : rc;
 }
 
-int copy_send(struct view *view, uint64_t created_ms, struct slice origin,
-              copy_write write, void *context, struct error *error)
+int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
+              void *context, struct error *error)
 {
     struct copy_writer writer = {0};
     struct cluster_identity identity;

@@ -12,8 +12,7 @@ enum {
 
 static void make_room(struct deferred *deferred, size_t length)
 {
-    size_t capacity =
-        deferred->capacity == 0 ? FIRST_CAPACITY : deferred->capacity;
+    size_t capacity = deferred->capacity == 0 ? FIRST_CAPACITY : deferred->capacity;
     while (capacity - deferred->length < length)
         capacity *= 2;
     if (capacity == deferred->capacity)
@@ -22,8 +21,7 @@ static void make_room(struct deferred *deferred, size_t length)
     deferred->capacity = capacity;
 }
 
-uint8_t *deferred_add(struct deferred *deferred,
-                      const struct deferred_write *write)
+uint8_t *deferred_add(struct deferred *deferred, const struct deferred_write *write)
 {
     size_t head = sizeof *write + write->key.length;
     make_room(deferred, head + write->value.length);
@@ -34,8 +32,7 @@ uint8_t *deferred_add(struct deferred *deferred,
     return at + head;
 }
 
-bool deferred_next(const struct deferred *deferred, size_t *at,
-                   struct deferred_write *ret_write)
+bool deferred_next(const struct deferred *deferred, size_t *at, struct deferred_write *ret_write)
 {
     if (*at == deferred->length)
         return false;

@@ -1,9 +1,8 @@
 /* deferred.h - writes that wait in memory while a commit is under way.
  *
- * A transaction that is being committed takes no more writes. What is applied
- * meanwhile is collected here, in order, and written to the next transaction. The
- * list holds plain records, and operations that must read the store but whose result
- * is already known (machine_write_deferred()).
+ * A transaction that is being committed takes no more writes. What is applied meanwhile is
+ * collected here, in order, and written to the next transaction. The list holds plain records, and
+ * operations that must read the store but whose result is already known (machine_write_deferred()).
  * Thread: the store's writer. */
 #ifndef POSTOFFICE_STORAGE_DEFERRED_H
 #define POSTOFFICE_STORAGE_DEFERRED_H
@@ -32,13 +31,11 @@ struct deferred_write {
     struct slice value; /* Borrowed from the list. */
 };
 
-/* Adds a write with a copy of its key. Only the value's length is used: returns room
- * for the value, which the caller fills before it adds another write. */
-uint8_t *deferred_add(struct deferred *deferred,
-                      const struct deferred_write *write);
+/* Adds a write with a copy of its key. Only the value's length is used: returns room for the value,
+ * which the caller fills before it adds another write. */
+uint8_t *deferred_add(struct deferred *deferred, const struct deferred_write *write);
 /* Reads the write at *at and advances *at. Returns false at the end. */
-bool deferred_next(const struct deferred *deferred, size_t *at,
-                   struct deferred_write *ret_write);
+bool deferred_next(const struct deferred *deferred, size_t *at, struct deferred_write *ret_write);
 /* Empties the list. */
 void deferred_reset(struct deferred *deferred);
 void deferred_close(struct deferred *deferred);

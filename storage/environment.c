@@ -26,18 +26,16 @@
 #include <unistd.h>
 
 enum {
-    /* The limit of concurrent read transactions: enough for the workers and for
-     * other processes that read the store. */
+    /* The limit of concurrent read transactions: enough for the workers and for other processes
+     * that read the store. */
     READERS_MAX = 256,
     FILE_MODE = 0600,
     DIRECTORY_MODE = 0700,
     /* The size of LMDB's two meta pages, with the smallest page size. */
     HEADER_BYTES_MIN = 2 * 4096,
-    /* A write that fails with less free space than this has failed for lack of
-     * space. */
+    /* A write that fails with less free space than this has failed for lack of space. */
     FULL_BELOW_BYTES = 1 << 20,
-    /* How much of the file's end stays in the page cache, and how much is dropped at
-     * a time. */
+    /* How much of the file's end stays in the page cache, and how much is dropped at a time. */
     CACHED_BYTES = 128 * 1024 * 1024,
     DROP_BYTES = 8 * 1024 * 1024,
 };
@@ -93,8 +91,8 @@ static int directory_sync(const char *path, struct error *error)
     return rc;
 }
 
-/* Syncs the directory's entry even if it exists: its creator may have been killed
- * before its own sync. */
+/* Syncs the directory's entry even if it exists: its creator may have been killed before its own
+ * sync. */
 static int directory_make(const char *path, struct error *error)
 {
     if (mkdir(path, DIRECTORY_MODE) != 0 && errno != EEXIST)
@@ -106,9 +104,8 @@ static int directory_make(const char *path, struct error *error)
     return rc;
 }
 
-/* Prepares the data file, if there is one. LMDB creates it by writing two meta
- * pages; if the process was killed in between, the file is emptied, because
- * LMDB would refuse it. */
+/* Prepares the data file, if there is one. LMDB creates it by writing two meta pages; if the
+ * process was killed in between, the file is emptied, because LMDB would refuse it. */
 static int data_file_prepare(const char *directory, struct error *error)
 {
     char *path = memory_new(strlen(directory) + sizeof "/data.mdb");
@@ -117,8 +114,7 @@ static int data_file_prepare(const char *directory, struct error *error)
     struct stat stat;
     int rc = 0;
     if (file >= 0) {
-        if (fstat(file, &stat) != 0 ||
-            (stat.st_size < HEADER_BYTES_MIN && ftruncate(file, 0) != 0))
+        if (fstat(file, &stat) != 0 || (stat.st_size < HEADER_BYTES_MIN && ftruncate(file, 0) != 0))
             rc = error_system(error, errno, "prepare data.mdb");
         if (rc == 0)
             rc = page_cache_drop(file, "data.mdb", error);
@@ -153,22 +149,20 @@ static int file_fill(MDB_env *env, struct error *error)
 
 /* ---- Databases ---- */
 
-static int databases_open(struct environment *environment, MDB_txn *txn,
-                          unsigned flags)
+static int databases_open(struct environment *environment, MDB_txn *txn, unsigned flags)
 {
     for (int i = environment->first; i < environment->end; i++) {
-        int rc = mdb_dbi_open(txn, database_name((enum database)i), flags,
-                              &environment->databases[i]);
+        int rc =
+            mdb_dbi_open(txn, database_name((enum database)i), flags, &environment->databases[i]);
         if (rc != 0)
             return rc;
     }
     return 0;
 }
 
-/* Existing databases are opened by a read transaction, so that looking at a
- * store never waits for the process that writes it. */
-static int databases_find_or_make(struct environment *environment,
-                                  struct error *error)
+/* Existing databases are opened by a read transaction, so that looking at a store never waits for
+ * the process that writes it. */
+static int databases_find_or_make(struct environment *environment, struct error *error)
 {
     MDB_txn *txn;
     int rc = mdb_txn_begin(environment->env, NULL, MDB_RDONLY, &txn);
@@ -193,31 +187,26 @@ static int databases_find_or_make(struct environment *environment,
 /* ---- The environment ---- */
 
 static int env_open(struct environment *environment, const char *directory,
-                    const struct environment_options *options,
-                    struct error *error)
+                    const struct environment_options *options, struct error *error)
 {
     uint64_t map_bytes = options->map_bytes;
     uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
     int rc = mdb_env_create(&environment->env);
     if (rc == 0)
-        rc = mdb_env_set_mapsize(environment->env,
-                                 map_bytes - map_bytes % page_bytes);
+        rc = mdb_env_set_mapsize(environment->env, map_bytes - map_bytes % page_bytes);
     if (rc == 0)
-        rc = mdb_env_set_maxdbs(environment->env,
-                                (MDB_dbi)(options->end - options->first));
+        rc = mdb_env_set_maxdbs(environment->env, (MDB_dbi)(options->end - options->first));
     if (rc == 0)
         rc = mdb_env_set_maxreaders(environment->env, READERS_MAX);
-    /* MDB_NOTLS lets a view move between threads. With MDB_NOMETASYNC a commit syncs
-     * its data pages and the previous commit's meta page; a power cut may undo the
-     * newest commit as a whole. So each commit costs one disk flush instead of two,
-     * and makes the previous one durable. */
+    /* MDB_NOTLS lets a view move between threads. With MDB_NOMETASYNC a commit syncs its data pages
+     * and the previous commit's meta page; a power cut may undo the newest commit as a whole. So
+     * each commit costs one disk flush instead of two, and makes the previous one durable. */
     if (rc == 0)
         rc = mdb_env_open(environment->env, directory,
-                          options->unsynced ? MDB_NOTLS | MDB_NOSYNC
-                                            : MDB_NOTLS | MDB_NOMETASYNC,
+                          options->unsynced ? MDB_NOTLS | MDB_NOSYNC : MDB_NOTLS | MDB_NOMETASYNC,
                           FILE_MODE);
-    /* LMDB lets this descriptor survive exec(). A process that restarts in place would
-     * keep the space of a store that it has deleted. */
+    /* LMDB lets this descriptor survive exec(). A process that restarts in place would keep the
+     * space of a store that it has deleted. */
     int file;
     if (rc == 0 && mdb_env_get_fd(environment->env, &file) == 0)
         fcntl(file, F_SETFD, FD_CLOEXEC);
@@ -230,8 +219,7 @@ int environment_sync(struct environment *environment, struct error *error)
     return rc == 0 ? 0 : environment_error(error, rc, "sync the environment");
 }
 
-int environment_open(const char *directory,
-                     const struct environment_options *options,
+int environment_open(const char *directory, const struct environment_options *options,
                      struct environment **ret_environment, struct error *error)
 {
     struct environment *environment = memory_new_zeroed(1, sizeof *environment);
@@ -290,8 +278,8 @@ static int count_free_pages(MDB_txn *txn, uint64_t *ret_pages)
     return 0;
 }
 
-int environment_space(struct environment *environment,
-                      struct store_space *ret_space, struct error *error)
+int environment_space(struct environment *environment, struct store_space *ret_space,
+                      struct error *error)
 {
     MDB_txn *txn;
     MDB_envinfo info;
@@ -312,8 +300,8 @@ int environment_space(struct environment *environment,
     return 0;
 }
 
-/* The kernel drops only pages that are not mapped. So the B-tree stays, and messages
- * that were written but never read are dropped. */
+/* The kernel drops only pages that are not mapped. So the B-tree stays, and messages that were
+ * written but never read are dropped. */
 void environment_drop_cache(struct environment *environment)
 {
     MDB_envinfo info;
@@ -323,24 +311,21 @@ void environment_drop_cache(struct environment *environment)
     mdb_env_stat(environment->env, &stat);
     uint64_t end = (info.me_last_pgno + 1) * stat.ms_psize;
     uint64_t from = environment->dropped_bytes;
-    if (end < from + CACHED_BYTES + DROP_BYTES ||
-        mdb_env_get_fd(environment->env, &fd) != 0)
+    if (end < from + CACHED_BYTES + DROP_BYTES || mdb_env_get_fd(environment->env, &fd) != 0)
         return;
     environment->dropped_bytes = end - CACHED_BYTES;
     /* This is only advice, so a failure does no harm. */
-    (void)posix_fadvise(fd, (off_t)from,
-                        (off_t)(environment->dropped_bytes - from),
+    (void)posix_fadvise(fd, (off_t)from, (off_t)(environment->dropped_bytes - from),
                         POSIX_FADV_DONTNEED);
 }
 
 /* ---- Transactions ---- */
 
-int transaction_begin(struct environment *environment, bool write,
-                      struct transaction *transaction, struct error *error)
+int transaction_begin(struct environment *environment, bool write, struct transaction *transaction,
+                      struct error *error)
 {
     *transaction = (struct transaction){.databases = environment->databases};
-    int rc = mdb_txn_begin(environment->env, NULL, write ? 0 : MDB_RDONLY,
-                           &transaction->txn);
+    int rc = mdb_txn_begin(environment->env, NULL, write ? 0 : MDB_RDONLY, &transaction->txn);
     if (rc == 0)
         return 0;
     transaction->txn = NULL;

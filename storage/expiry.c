@@ -20,9 +20,8 @@ static bool is_old(const struct expiry *expiry, uint64_t time_ms)
 
 /* Finds out whether the publisher no longer needs the message. */
 static int is_done(struct transaction *transaction, const struct expiry *expiry,
-                   const struct expiry_publisher *publisher,
-                   const struct expired *message, bool *ret_done,
-                   struct error *error)
+                   const struct expiry_publisher *publisher, const struct expired *message,
+                   bool *ret_done, struct error *error)
 {
     struct progress *progress = publisher->progress;
     uint64_t position = message->position;
@@ -30,14 +29,11 @@ static int is_done(struct transaction *transaction, const struct expiry *expiry,
     struct settled item;
     bool parked = false;
     *ret_done = position < progress->start;
-    if (*ret_done || position >= progress->next ||
-        progress_find_open(progress, position) != NULL)
+    if (*ret_done || position >= progress->next || progress_find_open(progress, position) != NULL)
         return 0;
-    int rc =
-        delivery_row_get(transaction, publisher->id, position, &row, error);
+    int rc = delivery_row_get(transaction, publisher->id, position, &row, error);
     if (rc == 0)
-        *ret_done = (row.state == DELIVERY_DELIVERED ||
-                     row.state == DELIVERY_DISCARDED) &&
+        *ret_done = (row.state == DELIVERY_DELIVERED || row.state == DELIVERY_DISCARDED) &&
                     is_old(expiry, row.since_ms);
     if (rc != ERR_NOT_FOUND)
         return rc;
@@ -46,38 +42,31 @@ static int is_done(struct transaction *transaction, const struct expiry *expiry,
         *ret_done = is_old(expiry, item.processed_ms);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = parked_is(transaction, progress, publisher->id, message->key, position,
-                   &parked, error);
+    rc = parked_is(transaction, progress, publisher->id, message->key, position, &parked, error);
     *ret_done = rc == 0 && !parked;
     return rc;
 }
 
-static int all_done(struct transaction *transaction,
-                    const struct expiry *expiry, const struct expired *message,
-                    bool *ret_done, struct error *error)
+static int all_done(struct transaction *transaction, const struct expiry *expiry,
+                    const struct expired *message, bool *ret_done, struct error *error)
 {
     *ret_done = true;
     for (uint32_t i = 0; *ret_done && i < expiry->publisher_count; i++) {
-        int rc = is_done(transaction, expiry, &expiry->publishers[i], message,
-                         ret_done, error);
+        int rc = is_done(transaction, expiry, &expiry->publishers[i], message, ret_done, error);
         if (rc != 0)
             return rc;
     }
     return 0;
 }
 
-static bool too_young(const struct expiry *expiry,
-                      const struct message *message)
+static bool too_young(const struct expiry *expiry, const struct message *message)
 {
-    return !is_old(expiry, message->received_ms) ||
-           !is_old(expiry, message->schedule_ms);
+    return !is_old(expiry, message->received_ms) || !is_old(expiry, message->schedule_ms);
 }
 
-/* Adds the message if it has expired. Returns ERR_END if it is too young, like all
- * later ones. */
+/* Adds the message if it has expired. Returns ERR_END if it is too young, like all later ones. */
 static int look_at(struct transaction *transaction, struct body_reader *reader,
-                   struct expiry *expiry, struct log_pair pair,
-                   struct error *error)
+                   struct expiry *expiry, struct log_pair pair, struct error *error)
 {
     struct message message;
     bool done;
@@ -95,8 +84,8 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
     if (rc != 0)
         return rc;
     struct expired *expired = &expiry->expired[expiry->count];
-    *expired = (struct expired){
-        .position = pair.position, .id = pair.id, .key = key_hash(message.key)};
+    *expired =
+        (struct expired){.position = pair.position, .id = pair.id, .key = key_hash(message.key)};
     rc = all_done(transaction, expiry, expired, &done, error);
     if (rc == 0 && done) {
         expiry->count++;
@@ -105,8 +94,7 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
     return rc;
 }
 
-int expiry_scan(struct transaction *transaction, struct expiry *expiry,
-                struct error *error)
+int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct error *error)
 {
     struct log_walk walk = {0};
     struct body_reader reader = {0};
@@ -117,8 +105,7 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry,
     expiry->examined_upto = 0;
     expiry->next = 0;
     expiry->bytes = 0;
-    int rc = log_walk_open(transaction, expiry->topic_id, expiry->from, &walk,
-                           error);
+    int rc = log_walk_open(transaction, expiry->topic_id, expiry->from, &walk, error);
     if (rc == 0)
         rc = body_reader_open(transaction, &reader, error);
     for (uint32_t i = 0; rc == 0; i++) {

@@ -1,8 +1,7 @@
-/* flow.h - counts the traffic of each publisher and topic between two calls of
- * flows_take().
+/* flow.h - counts the traffic of each publisher and topic between two calls of flows_take().
  *
- * Publishing costs nothing per publisher, because a publisher's arrivals follow from
- * its topic's counter (progress.h).
+ * Publishing costs nothing per publisher, because a publisher's arrivals follow from its topic's
+ * counter (progress.h).
  * Thread: the store's writer. */
 #ifndef POSTOFFICE_STORAGE_FLOW_H
 #define POSTOFFICE_STORAGE_FLOW_H
@@ -32,8 +31,8 @@ struct flow_state {
     uint64_t backlog;  /* The value at the last flows_take(). */
 };
 
-/* The topics that have changed since the last flows_take(), or whose publishers
- * have. Idle topics cost nothing. */
+/* The topics that have changed since the last flows_take(), or whose publishers have. Idle topics
+ * cost nothing. */
 struct flowing {
     uint32_t *ids;
     size_t count;
@@ -44,8 +43,8 @@ struct flowing {
 void flows_note(struct store *store, struct topic_state *topic);
 /* Starts counting, after the store was opened. */
 void flows_begin(struct store *store);
-/* Returns the flows that had traffic or whose backlog has changed, and their number.
- * The caller frees them. */
+/* Returns the flows that had traffic or whose backlog has changed, and their number. The caller
+ * frees them. */
 struct flow *flows_take(struct store *store, uint32_t *ret_count);
 
 #endif

@@ -1,5 +1,5 @@
-/* Opens, closes and reads the index. Its own state is one row, which each batch
- * writes in its transaction. */
+/* Opens, closes and reads the index. Its own state is one row, which each batch writes in its
+ * transaction. */
 #include "index_internal.h"
 
 #include "storage/view.h"
@@ -18,8 +18,8 @@
 
 enum { STATE_SIZE = 64 };
 
-/* Reads a short file, such as the id of the machine's boot. Within one boot,
- * unsynced writes survive a killed process. The text is empty on failure. */
+/* Reads a short file, such as the id of the machine's boot. Within one boot, unsynced writes
+ * survive a killed process. The text is empty on failure. */
 static void read_file(const char *path, char text[STATE_SIZE])
 {
     text[0] = '\0';
@@ -31,8 +31,7 @@ static void read_file(const char *path, char text[STATE_SIZE])
     close(fd);
 }
 
-static int write_state(const char *directory, const char *text,
-                       struct error *error)
+static int write_state(const char *directory, const char *text, struct error *error)
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/state", directory);
@@ -47,8 +46,8 @@ static int write_state(const char *directory, const char *text,
     return rc;
 }
 
-/* Returns whether the writes of a killed process have reached the disk. The kernel
- * reports a failed write to the next process that syncs. */
+/* Returns whether the writes of a killed process have reached the disk. The kernel reports a failed
+ * write to the next process that syncs. */
 static bool data_syncs(const char *directory)
 {
     char path[PATH_MAX];
@@ -68,8 +67,7 @@ static bool files_usable(const char *directory, const char *boot)
     snprintf(path, sizeof path, "%s/state", directory);
     read_file(path, state);
     return strcmp(state, STATE_CLOSED) == 0 ||
-           (boot[0] != '\0' && strcmp(state, boot) == 0 &&
-            data_syncs(directory));
+           (boot[0] != '\0' && strcmp(state, boot) == 0 && data_syncs(directory));
 }
 
 static void remove_files(const char *directory)
@@ -84,19 +82,17 @@ static void remove_files(const char *directory)
 
 /* ---- Open and close ---- */
 
-static int environment_try(struct index *index, uint64_t map_bytes,
-                           struct error *error)
+static int environment_try(struct index *index, uint64_t map_bytes, struct error *error)
 {
     struct environment_options options = {.map_bytes = map_bytes,
                                           .first = INDEX_DATABASE_FIRST,
                                           .end = INDEX_DATABASE_END,
                                           .unsynced = true};
-    return environment_open(index->directory, &options, &index->environment,
-                            error);
+    return environment_open(index->directory, &options, &index->environment, error);
 }
 
-int index_open(const char *directory, uint64_t map_bytes,
-               struct index **ret_index, struct error *error)
+int index_open(const char *directory, uint64_t map_bytes, struct index **ret_index,
+               struct error *error)
 {
     struct index *index = memory_new_zeroed(1, sizeof *index);
     char boot[STATE_SIZE];
@@ -158,8 +154,7 @@ uint64_t index_upto(const struct index *index)
 
 /* ---- The state row ---- */
 
-static void index_state_serialize(struct serializer *s,
-                                  struct index_state *state)
+static void index_state_serialize(struct serializer *s, struct index_state *state)
 {
     uint32_t format = INDEX_FORMAT;
     serialize_u32(s, &format);
@@ -168,17 +163,14 @@ static void index_state_serialize(struct serializer *s,
     serialize_u64(s, &state->applied_index);
     serialize_u64(s, &state->upto);
 }
-static DEFINE_ENCODER(index_state_encode, struct index_state,
-                      index_state_serialize)
-static DEFINE_DECODER(index_state_decode, struct index_state,
-                      index_state_serialize)
+static DEFINE_ENCODER(index_state_encode, struct index_state, index_state_serialize)
+static DEFINE_DECODER(index_state_decode, struct index_state, index_state_serialize)
 
-int index_state_get(struct transaction *transaction,
-                    struct index_state *ret_state, struct error *error)
+int index_state_get(struct transaction *transaction, struct index_state *ret_state,
+                    struct error *error)
 {
     struct slice content;
-    int rc = record_get(transaction, INDEX_META, slice_text(STATE_KEY),
-                        &content, error);
+    int rc = record_get(transaction, INDEX_META, slice_text(STATE_KEY), &content, error);
     return rc != 0 ? rc : index_state_decode(content, ret_state);
 }
 
@@ -188,21 +180,18 @@ int index_state_put(struct index *index, struct transaction *transaction,
     struct encoder *out = &index->scratch;
     out->length = 0;
     index_state_encode(out, state);
-    return record_put(transaction, INDEX_META, slice_text(STATE_KEY),
-                      encoder_slice(out), error);
+    return record_put(transaction, INDEX_META, slice_text(STATE_KEY), encoder_slice(out), error);
 }
 
 /* ---- Views ---- */
 
-int index_view_begin(struct index *index, struct index_view *ret_view,
-                     struct error *error)
+int index_view_begin(struct index *index, struct index_view *ret_view, struct error *error)
 {
     struct index_state state = {0};
     *ret_view = (struct index_view){.upto = 0};
     if (!atomic_load(&index->trusted))
         return 0;
-    int rc = transaction_begin(index->environment, false,
-                               &ret_view->transaction, error);
+    int rc = transaction_begin(index->environment, false, &ret_view->transaction, error);
     if (rc == 0)
         rc = index_state_get(&ret_view->transaction, &state, error);
     ret_view->upto = state.upto;
@@ -214,15 +203,14 @@ void index_view_end(struct index_view *view)
     transaction_abort(&view->transaction);
 }
 
-int index_has_field(struct index_view *view, uint32_t topic_id,
-                    struct slice pointer, bool *ret_has, struct error *error)
+int index_has_field(struct index_view *view, uint32_t topic_id, struct slice pointer, bool *ret_has,
+                    struct error *error)
 {
     struct key key = key_of_u32(topic_id);
     struct slice list;
     struct slice text;
     *ret_has = false;
-    int rc = record_get(&view->transaction, INDEX_FIELD, key_slice(&key), &list,
-                        error);
+    int rc = record_get(&view->transaction, INDEX_FIELD, key_slice(&key), &list, error);
     while (rc == 0 && text_list_next(&list, &text) == 0)
         *ret_has |= slice_equal(text, pointer);
     return rc == ERR_NOT_FOUND ? 0 : rc;

@@ -24,14 +24,14 @@ struct index_batch {
     bool obsolete; /* The existing index must be discarded. */
 };
 
-/* Takes the store's feed. Call it before the view begins, which must see all
- * messages of the feed. */
+/* Takes the store's feed. Call it before the view begins, which must see all messages of the
+ * feed. */
 void index_take_feed(struct index *index, struct store *store);
 /* Drops the feed after a failure, so that the next step reads the store. */
 void index_forget_feed(struct index *index);
 
-/* Collects the terms of the messages after state.upto. *ret_more says that the batch
- * filled up before the end. */
+/* Collects the terms of the messages after state.upto. *ret_more says that the batch filled up
+ * before the end. */
 int index_gather(struct index *index, struct index_batch *batch, bool *ret_more,
                  struct error *error);
 

@@ -1,5 +1,5 @@
-/* Terms come from the store's feed where possible. The message itself is read where
- * the feed has a gap, and in topics with indexed fields. */
+/* Terms come from the store's feed where possible. The message itself is read where the feed has a
+ * gap, and in topics with indexed fields. */
 #include "storage/index_batch.h"
 
 #include "storage/machine.h"
@@ -23,23 +23,20 @@ static bool batch_full(const struct index_batch *batch)
 }
 
 /* Returns NULL if the topic was deleted; its messages are not indexed. */
-static const struct indexed_topic *find_topic(const struct index_batch *batch,
-                                              uint32_t topic_id)
+static const struct indexed_topic *find_topic(const struct index_batch *batch, uint32_t topic_id)
 {
-    return batch->topics->count == 0
-               ? NULL
-               : bsearch(&topic_id, batch->topics->all, batch->topics->count,
-                         sizeof *batch->topics->all, topic_order);
+    return batch->topics->count == 0 ? NULL
+                                     : bsearch(&topic_id, batch->topics->all, batch->topics->count,
+                                               sizeof *batch->topics->all, topic_order);
 }
 
-static void take_message(struct index_batch *batch,
-                         const struct message *message)
+static void take_message(struct index_batch *batch, const struct message *message)
 {
     struct arena scratch = {0};
     const struct indexed_topic *topic = find_topic(batch, message->topic_id);
     if (topic != NULL)
-        batch->count += term_entries(message, topic->fields, &scratch,
-                                     batch->entries + batch->count);
+        batch->count +=
+            term_entries(message, topic->fields, &scratch, batch->entries + batch->count);
     arena_close(&scratch);
     batch->messages++;
     batch->bytes += message->payload.length;
@@ -47,12 +44,10 @@ static void take_message(struct index_batch *batch,
 }
 
 /* Adds the messages of the reader's current run. */
-static int take_run(struct index_batch *batch, struct body_reader *reader,
-                    struct error *error)
+static int take_run(struct index_batch *batch, struct body_reader *reader, struct error *error)
 {
     uint64_t end = reader->first_id + reader->run.count;
-    uint64_t id = reader->first_id > batch->state.upto ? reader->first_id
-                                                       : batch->state.upto + 1;
+    uint64_t id = reader->first_id > batch->state.upto ? reader->first_id : batch->state.upto + 1;
     int rc = 0;
     for (; rc == 0 && id < end && !batch_full(batch); id++) {
         struct message message;
@@ -65,10 +60,8 @@ static int take_run(struct index_batch *batch, struct body_reader *reader,
     return rc;
 }
 
-/* Reads the run that holds the next message, or else the following run. Errors:
- * ERR_END. */
-static int read_run(struct index_batch *batch, struct body_reader *reader,
-                    struct error *error)
+/* Reads the run that holds the next message, or else the following run. Errors: ERR_END. */
+static int read_run(struct index_batch *batch, struct body_reader *reader, struct error *error)
 {
     uint64_t upto = batch->state.upto;
     int rc = body_run_at(reader, upto + 1, error);
@@ -97,13 +90,11 @@ static const struct term_span *next_span(struct index *index, uint64_t upto)
     return NULL;
 }
 
-static void take_terms(struct index *index, struct index_batch *batch,
-                       bool of_use)
+static void take_terms(struct index *index, struct index_batch *batch, bool of_use)
 {
     const struct term_entry *entries = index->fed.entries;
     uint64_t id = entries[index->fed_entry].id;
-    while (index->fed_entry < index->fed.entry_count &&
-           entries[index->fed_entry].id == id) {
+    while (index->fed_entry < index->fed.entry_count && entries[index->fed_entry].id == id) {
         if (of_use && id > batch->state.upto)
             batch->entries[batch->count++] = entries[index->fed_entry];
         index->fed_entry++;
@@ -111,14 +102,12 @@ static void take_terms(struct index *index, struct index_batch *batch,
 }
 
 /* Adds as much of the span as fits into the batch. */
-static void take_span(struct index *index, struct index_batch *batch,
-                      const struct term_span *span)
+static void take_span(struct index *index, struct index_batch *batch, const struct term_span *span)
 {
     const struct term_batch *fed = &index->fed;
     uint64_t end = span->first_id + span->count;
     bool known = find_topic(batch, span->topic_id) != NULL;
-    while (index->fed_entry < fed->entry_count &&
-           fed->entries[index->fed_entry].id < end) {
+    while (index->fed_entry < fed->entry_count && fed->entries[index->fed_entry].id < end) {
         if (batch_full(batch)) {
             end = fed->entries[index->fed_entry].id;
             break;
@@ -128,12 +117,10 @@ static void take_span(struct index *index, struct index_batch *batch,
     batch->state.upto = end - 1;
 }
 
-static bool feed_is_complete(const struct index_batch *batch,
-                             const struct term_span *span)
+static bool feed_is_complete(const struct index_batch *batch, const struct term_span *span)
 {
     const struct indexed_topic *topic = find_topic(batch, span->topic_id);
-    return span->first_id <= batch->state.upto + 1 &&
-           (topic == NULL || topic->fields->count == 0);
+    return span->first_id <= batch->state.upto + 1 && (topic == NULL || topic->fields->count == 0);
 }
 
 void index_forget_feed(struct index *index)
@@ -150,8 +137,7 @@ void index_take_feed(struct index *index, struct store *store)
         return;
     bool caught_up = index->caught_up;
     index_forget_feed(index);
-    index->caught_up =
-        term_feed_take(&store->term_feed, &index->fed) && caught_up;
+    index->caught_up = term_feed_take(&store->term_feed, &index->fed) && caught_up;
 }
 
 int index_gather(struct index *index, struct index_batch *batch, bool *ret_more,
@@ -168,8 +154,7 @@ int index_gather(struct index *index, struct index_batch *batch, bool *ret_more,
             continue;
         }
         rc = read_run(batch, &reader, error);
-        if (rc == ERR_END &&
-            span != NULL) { /* The span's messages were removed already. */
+        if (rc == ERR_END && span != NULL) { /* The span's messages were removed already. */
             batch->state.upto = span->first_id + span->count - 1;
             rc = 0;
         }

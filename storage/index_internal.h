@@ -1,5 +1,5 @@
-/* index_internal.h - shared by the files of the index, and the view that a
- * search reads. Thread: as in index.h. */
+/* index_internal.h - shared by the files of the index, and the view that a search reads. Thread: as
+ * in index.h. */
 #ifndef POSTOFFICE_STORAGE_INDEX_INTERNAL_H
 #define POSTOFFICE_STORAGE_INDEX_INTERNAL_H
 
@@ -23,8 +23,7 @@ struct indexed_topic {
     const struct term_fields *fields;
 };
 
-/* All topics with their indexed fields. They are kept from step to step, until one
- * changes. */
+/* All topics with their indexed fields. They are kept from step to step, until one changes. */
 struct known_topics {
     struct indexed_topic *all; /* Ascending by id. */
     size_t count;
@@ -46,18 +45,17 @@ struct index {
     struct known_topics topics;
     struct key sweep_from; /* Empty: from the beginning. */
     uint64_t unswept;      /* Runs written since the last sweep. */
-    /* Taken from the store's feed. Everything before the two positions is
-     * indexed. */
+    /* Taken from the store's feed. Everything before the two positions is indexed. */
     struct term_batch fed;
     size_t fed_span;
     size_t fed_entry;
     bool caught_up; /* The feed has everything that is not indexed yet. */
 };
 
-/* Errors: ERR_NOT_FOUND if the index is empty; ERR_CORRUPT, without a message,
- * for another format. */
-int index_state_get(struct transaction *transaction,
-                    struct index_state *ret_state, struct error *error);
+/* Errors: ERR_NOT_FOUND if the index is empty; ERR_CORRUPT, without a message, for another
+ * format. */
+int index_state_get(struct transaction *transaction, struct index_state *ret_state,
+                    struct error *error);
 int index_state_put(struct index *index, struct transaction *transaction,
                     const struct index_state *state, struct error *error);
 
@@ -67,12 +65,10 @@ struct index_view {
     uint64_t upto; /* Last indexed message; 0: none. */
 };
 /* Begins a view. An index that is not trusted yet appears empty. */
-int index_view_begin(struct index *index, struct index_view *ret_view,
-                     struct error *error);
+int index_view_begin(struct index *index, struct index_view *ret_view, struct error *error);
 void index_view_end(struct index_view *view);
-/* Sets *ret_has if all messages of the topic up to `upto` are indexed by this
- * pointer. */
-int index_has_field(struct index_view *view, uint32_t topic_id,
-                    struct slice pointer, bool *ret_has, struct error *error);
+/* Sets *ret_has if all messages of the topic up to `upto` are indexed by this pointer. */
+int index_has_field(struct index_view *view, uint32_t topic_id, struct slice pointer, bool *ret_has,
+                    struct error *error);
 
 #endif

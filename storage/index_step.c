@@ -1,7 +1,6 @@
-/* A step collects the terms of a batch of messages in a view of the store. It ends
- * the view before it writes the index, so that it pins no pages of the store while
- * it waits for the disk or the processor. Rows are sorted first, because writes in
- * key order are much cheaper. */
+/* A step collects the terms of a batch of messages in a view of the store. It ends the view before
+ * it writes the index, so that it pins no pages of the store while it waits for the disk or the
+ * processor. Rows are sorted first, because writes in key order are much cheaper. */
 #include "storage/index_batch.h"
 
 #include "base/bounds.h"
@@ -11,8 +10,8 @@
 
 /* ---- Checking the index against the store ---- */
 
-static int check_state(struct index_batch *batch,
-                       struct transaction *transaction, struct error *error)
+static int check_state(struct index_batch *batch, struct transaction *transaction,
+                       struct error *error)
 {
     struct cluster_identity identity;
     uint64_t applied = view_applied_index(batch->view);
@@ -21,12 +20,10 @@ static int check_state(struct index_batch *batch,
         return rc;
     rc = index_state_get(transaction, &batch->state, error);
     batch->obsolete =
-        rc == ERR_CORRUPT ||
-        (rc == 0 && (batch->state.applied_index > applied ||
-                     memcmp(batch->state.cluster_id, identity.cluster_id,
-                            sizeof identity.cluster_id) != 0));
-    memcpy(batch->state.cluster_id, identity.cluster_id,
-           sizeof identity.cluster_id);
+        rc == ERR_CORRUPT || (rc == 0 && (batch->state.applied_index > applied ||
+                                          memcmp(batch->state.cluster_id, identity.cluster_id,
+                                                 sizeof identity.cluster_id) != 0));
+    memcpy(batch->state.cluster_id, identity.cluster_id, sizeof identity.cluster_id);
     return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? 0 : rc;
 }
 
@@ -39,20 +36,17 @@ static bool lists(struct slice list, struct slice pointer)
     return false;
 }
 
-/* Updates the topic's row of fields. A topic without a row is newer than everything
- * that is indexed. If an older topic with messages gets a new field, the whole index
- * is rebuilt. */
-static int check_fields(struct index_batch *batch,
-                        struct transaction *transaction,
-                        const struct topic *topic,
-                        const struct term_fields *fields, struct error *error)
+/* Updates the topic's row of fields. A topic without a row is newer than everything that is
+ * indexed. If an older topic with messages gets a new field, the whole index is rebuilt. */
+static int check_fields(struct index_batch *batch, struct transaction *transaction,
+                        const struct topic *topic, const struct term_fields *fields,
+                        struct error *error)
 {
     struct key key = key_of_u32(topic->id);
     struct slice wanted = topic->options.indexed_fields;
     struct slice list = {0};
     bool lacks = false;
-    int rc =
-        record_get(transaction, INDEX_FIELD, key_slice(&key), &list, error);
+    int rc = record_get(transaction, INDEX_FIELD, key_slice(&key), &list, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     if (rc == 0 && slice_equal(list, wanted))
@@ -72,21 +66,18 @@ void known_topics_close(struct known_topics *topics)
     *topics = (struct known_topics){0};
 }
 
-static int load_topic(struct index_batch *batch,
-                      struct transaction *transaction,
+static int load_topic(struct index_batch *batch, struct transaction *transaction,
                       const struct topic *topic, struct error *error)
 {
     static const struct term_fields none;
     struct known_topics *topics = batch->topics;
-    topics->all = memory_grow(topics->all, &topics->capacity, topics->count,
-                              sizeof *topics->all);
+    topics->all = memory_grow(topics->all, &topics->capacity, topics->count, sizeof *topics->all);
     struct indexed_topic *known = &topics->all[topics->count++];
     *known = (struct indexed_topic){.id = topic->id, .fields = &none};
     if (topic->options.indexed_fields.length > 0) {
         struct term_fields *fields = arena_take(&topics->arena, sizeof *fields);
-        term_fields_of(
-            arena_copy(&topics->arena, topic->options.indexed_fields),
-            &topics->arena, fields);
+        term_fields_of(arena_copy(&topics->arena, topic->options.indexed_fields), &topics->arena,
+                       fields);
         known->fields = fields;
     }
     return check_fields(batch, transaction, topic, known->fields, error);
@@ -106,8 +97,7 @@ static int load_topics(struct index_batch *batch, struct store *store,
     do {
         struct arena scratch = {0};
         struct topic *page;
-        rc = query_topics(batch->view, after, BOUND_LIST_LIMIT, &scratch, &page,
-                          &count, error);
+        rc = query_topics(batch->view, after, BOUND_LIST_LIMIT, &scratch, &page, &count, error);
         for (uint32_t i = 0; rc == 0 && i < count; i++) {
             after = page[i].id;
             rc = load_topic(batch, transaction, &page[i], error);
@@ -142,8 +132,7 @@ static uint32_t sort_entries(struct term_entry *entries, uint32_t count)
 }
 
 static int put_entries(struct index *index, struct transaction *transaction,
-                       const struct term_entry *entries, uint32_t count,
-                       struct error *error)
+                       const struct term_entry *entries, uint32_t count, struct error *error)
 {
     int rc = 0;
     while (rc == 0 && count > 0) {
@@ -151,8 +140,8 @@ static int put_entries(struct index *index, struct transaction *transaction,
         struct key key = term_key(entries->topic_id, entries->hash);
         key_u64(&key, entries->id);
         term_run_encode(&index->scratch, entries, fit);
-        rc = record_insert(transaction, INDEX_TERM, key_slice(&key),
-                           encoder_slice(&index->scratch), error);
+        rc = record_insert(transaction, INDEX_TERM, key_slice(&key), encoder_slice(&index->scratch),
+                           error);
         entries += fit;
         count -= fit;
         index->unswept++;
@@ -160,15 +149,13 @@ static int put_entries(struct index *index, struct transaction *transaction,
     return rc;
 }
 
-static int put_fields(struct transaction *transaction, struct slice lists_put,
-                      struct error *error)
+static int put_fields(struct transaction *transaction, struct slice lists_put, struct error *error)
 {
     struct decoder in = decoder_of(lists_put);
     int rc = 0;
     while (rc == 0 && decoder_left(&in) > 0) {
         struct key key = key_of_u32(decoder_u32(&in));
-        rc = record_put(transaction, INDEX_FIELD, key_slice(&key),
-                        decoder_string(&in), error);
+        rc = record_put(transaction, INDEX_FIELD, key_slice(&key), decoder_string(&in), error);
     }
     return rc;
 }
@@ -181,8 +168,7 @@ static int clear_all(struct transaction *transaction, struct error *error)
     return rc;
 }
 
-static int write_batch(struct index *index, struct index_batch *batch,
-                       struct error *error)
+static int write_batch(struct index *index, struct index_batch *batch, struct error *error)
 {
     struct transaction transaction;
     int rc = transaction_begin(index->environment, true, &transaction, error);
@@ -195,11 +181,9 @@ static int write_batch(struct index *index, struct index_batch *batch,
     }
     batch->count = sort_entries(batch->entries, batch->count);
     if (rc == 0)
-        rc = put_entries(index, &transaction, batch->entries, batch->count,
-                         error);
+        rc = put_entries(index, &transaction, batch->entries, batch->count, error);
     if (rc == 0)
-        rc =
-            put_fields(&transaction, encoder_slice(&batch->field_lists), error);
+        rc = put_fields(&transaction, encoder_slice(&batch->field_lists), error);
     if (rc == 0)
         rc = index_state_put(index, &transaction, &batch->state, error);
     if (rc == 0)
@@ -210,8 +194,8 @@ static int write_batch(struct index *index, struct index_batch *batch,
 
 /* ---- The step ---- */
 
-static int look(struct index *index, struct store *store,
-                struct index_batch *batch, bool *ret_more, struct error *error)
+static int look(struct index *index, struct store *store, struct index_batch *batch, bool *ret_more,
+                struct error *error)
 {
     struct transaction transaction;
     int rc = transaction_begin(index->environment, false, &transaction, error);
@@ -236,12 +220,10 @@ static void batch_close(struct index_batch *batch)
     free(batch->entries);
 }
 
-int index_step(struct index *index, struct store *store, bool *ret_more,
-               struct error *error)
+int index_step(struct index *index, struct store *store, bool *ret_more, struct error *error)
 {
-    struct index_batch batch = {
-        .topics = &index->topics,
-        .entries = memory_new(STEP_ENTRIES * sizeof *batch.entries)};
+    struct index_batch batch = {.topics = &index->topics,
+                                .entries = memory_new(STEP_ENTRIES * sizeof *batch.entries)};
     *ret_more = false;
     index_take_feed(index, store);
     int rc = view_begin(store, &batch.view, error);
@@ -249,8 +231,8 @@ int index_step(struct index *index, struct store *store, bool *ret_more,
         rc = look(index, store, &batch, ret_more, error);
     view_end(batch.view);
     batch.view = NULL;
-    if (rc == 0 && (batch.obsolete || batch.field_lists.length > 0 ||
-                    batch.state.upto != index_upto(index)))
+    if (rc == 0 &&
+        (batch.obsolete || batch.field_lists.length > 0 || batch.state.upto != index_upto(index)))
         rc = write_batch(index, &batch, error);
     if (rc != 0 || batch.obsolete) {
         index_forget_feed(index);

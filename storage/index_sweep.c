@@ -1,10 +1,8 @@
-/* Removes the terms of messages that no longer exist. A run of ids is stale once
- * none of its messages exists, even if older messages do: a dead letter may wait for
- * years.
+/* Removes the terms of messages that no longer exist. A run of ids is stale once none of its
+ * messages exists, even if older messages do: a dead letter may wait for years.
  *
- * The sweep goes round the index and examines two runs for each one that was added.
- * So the index shrinks at least as fast as it grows, and stays at about twice its
- * useful size. */
+ * The sweep goes round the index and examines two runs for each one that was added. So the index
+ * shrinks at least as fast as it grows, and stays at about twice its useful size. */
 #include "index_internal.h"
 
 #include "storage/view.h"
@@ -21,8 +19,8 @@ struct topic_seen {
     bool there;
 };
 
-static int see_topic(struct view *view, uint32_t topic_id,
-                     struct topic_seen *seen, struct error *error)
+static int see_topic(struct view *view, uint32_t topic_id, struct topic_seen *seen,
+                     struct error *error)
 {
     struct arena scratch = {0};
     struct topic topic;
@@ -36,17 +34,14 @@ static int see_topic(struct view *view, uint32_t topic_id,
 }
 
 /* Lowers *least to the first number at or above `from` that follows the prefix. */
-static int next_number(struct view *view, enum database database,
-                       struct key prefix, uint64_t from, uint64_t *least,
-                       struct error *error)
+static int next_number(struct view *view, enum database database, struct key prefix, uint64_t from,
+                       uint64_t *least, struct error *error)
 {
     struct cursor cursor = {0};
     struct key key = prefix;
     key_u64(&key, from);
-    int rc = cursor_open_at(&view->transaction, database, key_slice(&key),
-                            &cursor, error);
-    if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
-        cursor.key.length == key.length) {
+    int rc = cursor_open_at(&view->transaction, database, key_slice(&key), &cursor, error);
+    if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) && cursor.key.length == key.length) {
         uint64_t number = get_key_u64(cursor.key.data + prefix.length);
         *least = number < *least ? number : *least;
     }
@@ -54,10 +49,10 @@ static int next_number(struct view *view, enum database database,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* Finds a bound: the topic has no message with an id from `from` to below *ret_id. A
- * message's position is its id; a scheduled one is in `sid`, and later in `spos`. */
-static int next_message(struct view *view, uint32_t topic_id, uint64_t from,
-                        uint64_t *ret_id, struct error *error)
+/* Finds a bound: the topic has no message with an id from `from` to below *ret_id. A message's
+ * position is its id; a scheduled one is in `sid`, and later in `spos`. */
+static int next_message(struct view *view, uint32_t topic_id, uint64_t from, uint64_t *ret_id,
+                        struct error *error)
 {
     static const struct key no_prefix = {.length = 0};
     struct log_walk walk = {0};
@@ -68,23 +63,19 @@ static int next_message(struct view *view, uint32_t topic_id, uint64_t from,
     log_walk_close(&walk);
     *ret_id = pair.position;
     if (rc == 0 || rc == ERR_END)
-        rc = next_number(view, DATABASE_SCHEDULED_ID, key_of_u32(topic_id),
-                         from, ret_id, error);
+        rc = next_number(view, DATABASE_SCHEDULED_ID, key_of_u32(topic_id), from, ret_id, error);
     if (rc == 0)
-        rc = next_number(view, DATABASE_RELEASED, no_prefix, from, ret_id,
-                         error);
+        rc = next_number(view, DATABASE_RELEASED, no_prefix, from, ret_id, error);
     return rc;
 }
 
 /* Sets *ret_stale if none of the run's messages exists any more. */
-static int check(struct view *view, const struct cursor *cursor,
-                 struct topic_seen *seen, uint32_t *looks, bool *ret_stale,
-                 struct error *error)
+static int check(struct view *view, const struct cursor *cursor, struct topic_seen *seen,
+                 uint32_t *looks, bool *ret_stale, struct error *error)
 {
     struct term_run run;
     int rc = cursor->key.length == 20
-                 ? term_run_decode(get_key_u64(cursor->key.data + 12),
-                                   cursor->content, &run)
+                 ? term_run_decode(get_key_u64(cursor->key.data + 12), cursor->content, &run)
                  : ERR_CORRUPT;
     if (rc != 0)
         return record_error(error, rc, INDEX_TERM, cursor->key);
@@ -106,8 +97,8 @@ static int check(struct view *view, const struct cursor *cursor,
     return rc;
 }
 
-static int sweep(struct index *index, struct view *view,
-                 struct transaction *transaction, struct error *error)
+static int sweep(struct index *index, struct view *view, struct transaction *transaction,
+                 struct error *error)
 {
     struct cursor cursor = {0};
     struct topic_seen seen = {0};
@@ -115,8 +106,7 @@ static int sweep(struct index *index, struct view *view,
     uint32_t runs = 0;
     bool stale = false;
     bool from_begin = index->sweep_from.length == 0;
-    int rc = cursor_open_at(transaction, INDEX_TERM,
-                            key_slice(&index->sweep_from), &cursor, error);
+    int rc = cursor_open_at(transaction, INDEX_TERM, key_slice(&index->sweep_from), &cursor, error);
     for (; rc == 0 && looks < SWEEP_LOOKS; runs++) {
         rc = check(view, &cursor, &seen, &looks, &stale, error);
         if (rc == 0 && stale)
@@ -138,8 +128,7 @@ static int sweep(struct index *index, struct view *view,
     return rc == ERR_END ? 0 : rc;
 }
 
-int index_sweep(struct index *index, struct store *store, bool *ret_more,
-                struct error *error)
+int index_sweep(struct index *index, struct store *store, bool *ret_more, struct error *error)
 {
     struct transaction transaction = {0};
     struct index_state state;

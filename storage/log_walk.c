@@ -1,6 +1,5 @@
-/* A run holds the positions from its key on, and does not know where the next run
- * begins. So a position is in the last run that begins at or before it, unless that
- * run ends earlier. */
+/* A run holds the positions from its key on, and does not know where the next run begins. So a
+ * position is in the last run that begins at or before it, unless that run ends earlier. */
 #include "storage/log_walk.h"
 
 /* Decodes the run under the cursor. */
@@ -40,8 +39,8 @@ static int seek(struct log_walk *walk, struct error *error)
     return rc == 0 ? enter_run(walk, error) : rc;
 }
 
-int log_walk_open(struct transaction *transaction, uint32_t topic_id,
-                  uint64_t from, struct log_walk *walk, struct error *error)
+int log_walk_open(struct transaction *transaction, uint32_t topic_id, uint64_t from,
+                  struct log_walk *walk, struct error *error)
 {
     *walk = (struct log_walk){.topic_id = topic_id, .from = from};
     int rc = cursor_open(transaction, DATABASE_LOG, &walk->cursor, error);
@@ -70,8 +69,7 @@ int log_walk_skip(struct log_walk *walk, uint64_t from, struct error *error)
     return 0;
 }
 
-int log_walk_next(struct log_walk *walk, struct log_pair *ret_pair,
-                  struct error *error)
+int log_walk_next(struct log_walk *walk, struct log_pair *ret_pair, struct error *error)
 {
     while (!walk->ended && walk->index == walk->run.count) {
         int rc = next_run(walk, error);

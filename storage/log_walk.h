@@ -16,12 +16,11 @@ struct log_walk {
 };
 
 /* Opens a walk before the first position at or above `from`. */
-int log_walk_open(struct transaction *transaction, uint32_t topic_id,
-                  uint64_t from, struct log_walk *walk, struct error *error);
+int log_walk_open(struct transaction *transaction, uint32_t topic_id, uint64_t from,
+                  struct log_walk *walk, struct error *error);
 void log_walk_close(struct log_walk *walk); /* A zeroed one is fine. */
 /* Returns ERR_END after the last position. */
-int log_walk_next(struct log_walk *walk, struct log_pair *ret_pair,
-                  struct error *error);
+int log_walk_next(struct log_walk *walk, struct log_pair *ret_pair, struct error *error);
 /* Skips forward to the first position at or above `from`. */
 int log_walk_skip(struct log_walk *walk, uint64_t from, struct error *error);
 

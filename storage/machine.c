@@ -1,5 +1,5 @@
-/* Loads the state kept in memory when the store opens. Later, memory is read
- * and LMDB only written. */
+/* Loads the state kept in memory when the store opens. Later, memory is read and LMDB only
+ * written. */
 #include "storage/machine.h"
 
 #include "storage/model/command.h"
@@ -12,17 +12,14 @@
 void machine_set_options(struct topic_state *topic, struct slice options)
 {
     struct topic_options decoded;
-    topic->bytes_max = topic_options_decode(options, &decoded) == 0
-                           ? decoded.max_backlog_bytes
-                           : 0;
+    topic->bytes_max = topic_options_decode(options, &decoded) == 0 ? decoded.max_backlog_bytes : 0;
     uint8_t *copy = memory_new(options.length);
     memcpy(copy, options.data, options.length);
     free((void *)topic->row.options.data);
     topic->row.options = slice_of(copy, options.length);
 }
 
-struct topic_state *machine_add_topic(struct store *store, uint32_t id,
-                                      const struct topic_row *row)
+struct topic_state *machine_add_topic(struct store *store, uint32_t id, const struct topic_row *row)
 {
     struct topic_state *topic = memory_new_zeroed(1, sizeof *topic);
     topic->id = id;
@@ -42,8 +39,7 @@ static void topic_free(struct topic_state *topic)
     free(topic);
 }
 
-struct publisher_state *machine_add_publisher(struct store *store, uint32_t id,
-                                              uint32_t topic_id)
+struct publisher_state *machine_add_publisher(struct store *store, uint32_t id, uint32_t topic_id)
 {
     struct publisher_state *publisher = memory_new_zeroed(1, sizeof *publisher);
     struct topic_state *topic = machine_topic(store, topic_id);
@@ -60,8 +56,8 @@ static void publisher_free(struct publisher_state *publisher)
     free(publisher);
 }
 
-struct publisher_state *machine_next_publisher(const struct store *store,
-                                               uint32_t topic_id, uint32_t *id)
+struct publisher_state *machine_next_publisher(const struct store *store, uint32_t topic_id,
+                                               uint32_t *id)
 {
     if (topic_id == 0)
         return table_next(&store->publishers, id);
@@ -93,8 +89,7 @@ static void dirty_remove(struct dirty_list *list, const void *object)
         }
 }
 
-void machine_drop_publisher(struct store *store,
-                            struct publisher_state *publisher)
+void machine_drop_publisher(struct store *store, struct publisher_state *publisher)
 {
     struct topic_state *topic = machine_topic(store, publisher->topic_id);
     TAILQ_REMOVE(&topic->publishers, publisher, link);
@@ -120,8 +115,7 @@ void machine_close(struct store *store)
     struct publisher_state *publisher;
     for (uint32_t id = 0; (topic = table_next(&store->topics, &id)) != NULL;)
         topic_free(topic);
-    for (uint32_t id = 0;
-         (publisher = machine_next_publisher(store, 0, &id)) != NULL;)
+    for (uint32_t id = 0; (publisher = machine_next_publisher(store, 0, &id)) != NULL;)
         publisher_free(publisher);
     table_close(&store->topics);
     table_close(&store->publishers);
@@ -139,8 +133,7 @@ void machine_close(struct store *store)
 
 static void dirty_add(struct dirty_list *list, void *object)
 {
-    list->objects = memory_grow(list->objects, &list->capacity, list->count,
-                                sizeof *list->objects);
+    list->objects = memory_grow(list->objects, &list->capacity, list->count, sizeof *list->objects);
     list->objects[list->count++] = object;
 }
 
@@ -151,8 +144,7 @@ void machine_touch_topic(struct store *store, struct topic_state *topic)
     topic->dirty = true;
 }
 
-void machine_touch_publisher(struct store *store,
-                             struct publisher_state *publisher)
+void machine_touch_publisher(struct store *store, struct publisher_state *publisher)
 {
     if (!publisher->dirty)
         dirty_add(&store->dirty_publishers, publisher);
@@ -191,13 +183,12 @@ static int load_publisher(struct store *store, const struct cursor *at)
     int rc = key_read_u32(at->key, &id);
     if (rc == 0)
         rc = publisher_row_decode(at->content, &row);
-    if (rc == 0 && (id >= store->global.next_publisher_id ||
-                    machine_topic(store, row.topic_id) == NULL))
+    if (rc == 0 &&
+        (id >= store->global.next_publisher_id || machine_topic(store, row.topic_id) == NULL))
         rc = ERR_CORRUPT;
     if (rc != 0)
         return rc;
-    struct publisher_state *publisher =
-        machine_add_publisher(store, id, row.topic_id);
+    struct publisher_state *publisher = machine_add_publisher(store, id, row.topic_id);
     publisher->paused = row.paused;
     machine_set_publisher_options(publisher, &row.options);
     return 0;
@@ -210,18 +201,14 @@ static int load_progress(struct store *store, const struct cursor *at)
     if (rc != 0)
         return rc;
     struct publisher_state *publisher = machine_publisher(store, id);
-    return publisher == NULL
-               ? ERR_CORRUPT
-               : progress_decode(at->content, &publisher->progress);
+    return publisher == NULL ? ERR_CORRUPT : progress_decode(at->content, &publisher->progress);
 }
 
 static int load_each(struct store *store, enum database database,
-                     int (*load)(struct store *store, const struct cursor *at),
-                     struct error *error)
+                     int (*load)(struct store *store, const struct cursor *at), struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open_at(&store->transaction, database, slice_of(NULL, 0),
-                            &cursor, error);
+    int rc = cursor_open_at(&store->transaction, database, slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
         rc = load(store, &cursor);
         if (rc != 0)
@@ -233,16 +220,13 @@ static int load_each(struct store *store, enum database database,
     return rc == ERR_END ? 0 : rc;
 }
 
-/* Every publisher has a start above 0, so that 0 means that its `hot` row is
- * missing. */
+/* Every publisher has a start above 0, so that 0 means that its `hot` row is missing. */
 static int check_and_count(struct store *store, struct error *error)
 {
     struct publisher_state *publisher;
-    for (uint32_t id = 0;
-         (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
+    for (uint32_t id = 0; (publisher = machine_next_publisher(store, 0, &id)) != NULL;) {
         if (publisher->progress.start == 0)
-            return error_set(error, ERR_CORRUPT,
-                             "database hot lacks publisher %u", id);
+            return error_set(error, ERR_CORRUPT, "database hot lacks publisher %u", id);
         tally_publisher(store, publisher);
     }
     return 0;
@@ -253,8 +237,7 @@ int machine_load(struct store *store, struct error *error)
     int rc = record_get_global(&store->transaction, &store->global, error);
     store->global_written = store->global;
     if (rc == 0)
-        rc = record_get_clock_set(&store->transaction, &store->clock_set_ms,
-                                  error);
+        rc = record_get_clock_set(&store->transaction, &store->clock_set_ms, error);
     if (rc == 0)
         rc = load_each(store, DATABASE_TOPIC, load_topic, error);
     if (rc == 0)

@@ -1,5 +1,4 @@
-/* Writes what an entry has changed: first messages, then topics, publishers and
- * global counters. */
+/* Writes what an entry has changed: first messages, then topics, publishers and global counters. */
 #include "storage/apply.h"
 
 #include "base/bounds.h"
@@ -34,20 +33,17 @@ static void fresh_reset(struct topic_state *topic)
     topic->fresh_capacity = 0;
 }
 
-static int log_put(struct store *store, struct topic_state *topic,
-                   struct error *error)
+static int log_put(struct store *store, struct topic_state *topic, struct error *error)
 {
     const struct log_pair *pairs = topic->fresh;
     uint32_t left = topic->fresh_count;
-    size_t bytes_max =
-        store->level >= FEATURE_LEVEL_CHUNKS ? RUN_CHUNK_BYTES : SIZE_MAX;
+    size_t bytes_max = store->level >= FEATURE_LEVEL_CHUNKS ? RUN_CHUNK_BYTES : SIZE_MAX;
     while (left > 0) {
         uint32_t fit = log_run_fit(pairs, left, bytes_max);
         struct key key = key_of_position(topic->id, pairs[0].position);
         log_run_encode(machine_scratch(store), pairs, fit);
-        int rc =
-            record_insert(&store->transaction, DATABASE_LOG, key_slice(&key),
-                          encoder_slice(&store->scratch), error);
+        int rc = record_insert(&store->transaction, DATABASE_LOG, key_slice(&key),
+                               encoder_slice(&store->scratch), error);
         if (rc != 0)
             return rc;
         pairs += fit;
@@ -66,11 +62,10 @@ static int bodies_put(struct store *store, struct error *error)
     while (rc == 0 && begin < gathered->count) {
         uint64_t first_id = gathered->notes[begin].id;
         size_t end = begin + 1;
-        while (end < gathered->count &&
-               gathered->notes[end].id == first_id + (end - begin))
+        while (end < gathered->count && gathered->notes[end].id == first_id + (end - begin))
             end++;
-        rc = body_put(&store->transaction, store->level, first_id,
-                      gathered->pieces + begin, end - begin, error);
+        rc = body_put(&store->transaction, store->level, first_id, gathered->pieces + begin,
+                      end - begin, error);
         begin = end;
     }
     return rc;
@@ -85,8 +80,7 @@ static void feed_terms(struct store *store)
         struct slice record = gathered->pieces[i].record;
         struct message message = {.topic_id = note->topic_id};
         if (note->has_attributes || note->key != 0 || note->schedule_ms != 0)
-            (void)message_next(&record,
-                               &message); /* gather_all() has checked it. */
+            (void)message_next(&record, &message); /* gather_all() has checked it. */
         message.id = note->id;
         message.received_ms = gathered->pieces[i].received_ms;
         term_feed_add(&store->term_feed, &message);
@@ -104,11 +98,10 @@ static int by_key(const void *a, const void *b)
     return left->id < right->id ? -1 : left->id > right->id;
 }
 
-static int index_put(struct store *store, enum database database,
-                     struct key key, struct error *error)
+static int index_put(struct store *store, enum database database, struct key key,
+                     struct error *error)
 {
-    return record_insert(&store->transaction, database, key_slice(&key),
-                         slice_of(NULL, 0), error);
+    return record_insert(&store->transaction, database, key_slice(&key), slice_of(NULL, 0), error);
 }
 
 /* Sorts the keys, so that LMDB inserts each near the previous one. */
@@ -117,24 +110,19 @@ static int indexes_put(struct store *store, struct error *error)
     struct gathered *gathered = &store->gathered;
     int rc = 0;
     if (gathered->count > 1)
-        qsort(gathered->notes, gathered->count, sizeof *gathered->notes,
-              by_key);
+        qsort(gathered->notes, gathered->count, sizeof *gathered->notes, by_key);
     for (size_t i = 0; rc == 0 && i < gathered->count; i++) {
         const struct gathered_note *note = &gathered->notes[i];
         if (note->position != 0 && note->key != 0)
-            rc = index_put(
-                store, DATABASE_KEY_INDEX,
-                key_of_key_index(note->topic_id, note->key, note->position),
-                error);
+            rc = index_put(store, DATABASE_KEY_INDEX,
+                           key_of_key_index(note->topic_id, note->key, note->position), error);
         if (note->position != 0)
             continue;
-        rc = index_put(
-            store, DATABASE_SCHEDULE,
-            key_of_schedule(note->topic_id, note->schedule_ms, note->id),
-            error);
+        rc = index_put(store, DATABASE_SCHEDULE,
+                       key_of_schedule(note->topic_id, note->schedule_ms, note->id), error);
         if (rc == 0)
-            rc = index_put(store, DATABASE_SCHEDULED_ID,
-                           key_of_position(note->topic_id, note->id), error);
+            rc = index_put(store, DATABASE_SCHEDULED_ID, key_of_position(note->topic_id, note->id),
+                           error);
     }
     return rc;
 }
@@ -153,9 +141,8 @@ int machine_write_messages(struct store *store, struct error *error)
 
 /* ---- Counters ---- */
 
-static int put_scratch(struct store *store, enum database database,
-                       struct key key, struct record_memory *memory,
-                       struct error *error)
+static int put_scratch(struct store *store, enum database database, struct key key,
+                       struct record_memory *memory, struct error *error)
 {
     return record_replace(&store->transaction, database, key_slice(&key),
                           encoder_slice(&store->scratch), memory, error);
@@ -171,20 +158,18 @@ int machine_put_progress(struct store *store, struct publisher_state *publisher,
                        &publisher->progress_stored, error);
 }
 
-int machine_put_topic(struct store *store, struct topic_state *topic,
-                      struct error *error)
+int machine_put_topic(struct store *store, struct topic_state *topic, struct error *error)
 {
     flows_note(store, topic);
     tally_topic(store, topic);
     topic_row_encode(machine_scratch(store), &topic->row);
-    return put_scratch(store, DATABASE_TOPIC, key_of_u32(topic->id),
-                       &topic->stored, error);
+    return put_scratch(store, DATABASE_TOPIC, key_of_u32(topic->id), &topic->stored, error);
 }
 
 /* ---- Deferred ---- */
 
-int machine_put_outcomes(struct store *store, uint32_t publisher_id,
-                         uint32_t count, struct error *error)
+int machine_put_outcomes(struct store *store, uint32_t publisher_id, uint32_t count,
+                         struct error *error)
 {
     struct transaction *transaction = &store->transaction;
     struct key key = key_of_u32(publisher_id);
@@ -192,34 +177,30 @@ int machine_put_outcomes(struct store *store, uint32_t publisher_id,
     outcome_note(transaction, publisher_id, store->settled, count);
     if (transaction->deferred == NULL ||
         transaction->deferred->length + size > BOUND_DEFERRED_BYTES)
-        return outcome_put(transaction, machine_scratch(store), publisher_id,
-                           store->settled, count, error);
-    const struct deferred_write write = {.kind = DEFERRED_OUTCOMES,
-                                         .key = key_slice(&key),
-                                         .value = {.length = size}};
+        return outcome_put(transaction, machine_scratch(store), publisher_id, store->settled, count,
+                           error);
+    const struct deferred_write write = {
+        .kind = DEFERRED_OUTCOMES, .key = key_slice(&key), .value = {.length = size}};
     memcpy(deferred_add(transaction->deferred, &write), store->settled, size);
     store->hash_waits = true;
     return 0;
 }
 
 /* Copies the items: the list does not align them. */
-static int write_outcomes(struct store *store,
-                          const struct deferred_write *write,
+static int write_outcomes(struct store *store, const struct deferred_write *write,
                           struct error *error)
 {
     struct settled *items = memory_new(write->value.length);
     struct encoder scratch = {0}; /* The store's own may be in use. */
     memcpy(items, write->value.data, write->value.length);
-    int rc = outcome_put(
-        &store->transaction, &scratch, get_key_u32(write->key.data), items,
-        (uint32_t)(write->value.length / sizeof *items), error);
+    int rc = outcome_put(&store->transaction, &scratch, get_key_u32(write->key.data), items,
+                         (uint32_t)(write->value.length / sizeof *items), error);
     encoder_close(&scratch);
     free(items);
     return rc;
 }
 
-static int write_one(struct store *store, const struct deferred_write *write,
-                     struct error *error)
+static int write_one(struct store *store, const struct deferred_write *write, struct error *error)
 {
     switch (write->kind) {
     case DEFERRED_RECORD:
@@ -227,8 +208,7 @@ static int write_one(struct store *store, const struct deferred_write *write,
     case DEFERRED_OUTCOMES:
         return write_outcomes(store, write, error);
     case DEFERRED_FORGETTING:
-        return idempotency_forget(store, write->key, get_u64(write->value.data),
-                                  error);
+        return idempotency_forget(store, write->key, get_u64(write->value.data), error);
     }
     return error_set(error, ERR_CORRUPT, "deferred write %d", write->kind);
 }
@@ -237,8 +217,7 @@ int machine_write_deferred(struct store *store, struct error *error)
 {
     struct deferred_write write;
     int rc = 0;
-    for (size_t at = 0;
-         rc == 0 && deferred_next(&store->deferred, &at, &write);)
+    for (size_t at = 0; rc == 0 && deferred_next(&store->deferred, &at, &write);)
         rc = write_one(store, &write, error);
     deferred_reset(&store->deferred);
     store->hash_waits = false;
@@ -252,13 +231,11 @@ static_assert(sizeof(struct global_row) == 16 + 6 * 8 + 2 * 4,
 
 static int flush_global(struct store *store, struct error *error)
 {
-    if (memcmp(&store->global, &store->global_written, sizeof store->global) ==
-        0)
+    if (memcmp(&store->global, &store->global_written, sizeof store->global) == 0)
         return 0;
     global_row_encode(machine_scratch(store), &store->global);
-    int rc = record_replace(
-        &store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY),
-        encoder_slice(&store->scratch), &store->global_stored, error);
+    int rc = record_replace(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY),
+                            encoder_slice(&store->scratch), &store->global_stored, error);
     if (rc == 0)
         store->global_written = store->global;
     return rc;

@@ -5,8 +5,7 @@
 int meta_put_level(struct store *store, uint32_t level, struct error *error)
 {
     encoder_u32(machine_scratch(store), FEATURE_LEVEL_FORMAT_BASE + level);
-    int rc = record_put(&store->transaction, DATABASE_META,
-                        slice_text(META_KEY_FORMAT),
+    int rc = record_put(&store->transaction, DATABASE_META, slice_text(META_KEY_FORMAT),
                         encoder_slice(&store->scratch), error);
     if (rc == 0)
         store->level = level;
@@ -14,24 +13,20 @@ int meta_put_level(struct store *store, uint32_t level, struct error *error)
 }
 
 /* From level 2 on, a store names the version that wrote it. */
-static int refuse_newer(struct transaction *transaction, uint32_t format,
-                        struct error *error)
+static int refuse_newer(struct transaction *transaction, uint32_t format, struct error *error)
 {
     struct slice version;
     struct error none;
-    if (record_get(transaction, DATABASE_META, slice_text(META_KEY_VERSION),
-                   &version, &none) != 0)
+    if (record_get(transaction, DATABASE_META, slice_text(META_KEY_VERSION), &version, &none) != 0)
         version = slice_text("a newer version");
-    return error_set(
-        error, ERR_VERSION,
-        "the store has format %u, written by %.*s; this is version "
-        "%s, which knows formats up to %u: start the newer one",
-        format, (int)version.length, (const char *)version.data,
-        POSTOFFICE_VERSION, SCHEMA_FORMAT_NEWEST);
+    return error_set(error, ERR_VERSION,
+                     "the store has format %u, written by %.*s; this is version %s, which knows "
+                     "formats up to %u: start the newer one",
+                     format, (int)version.length, (const char *)version.data, POSTOFFICE_VERSION,
+                     SCHEMA_FORMAT_NEWEST);
 }
 
-int meta_get_level(struct transaction *transaction, uint32_t *ret_level,
-                   struct error *error)
+int meta_get_level(struct transaction *transaction, uint32_t *ret_level, struct error *error)
 {
     struct slice key = slice_text(META_KEY_FORMAT);
     struct slice content;
@@ -45,19 +40,17 @@ int meta_get_level(struct transaction *transaction, uint32_t *ret_level,
         return refuse_newer(transaction, format, error);
     if (format < SCHEMA_FORMAT_OLDEST)
         return error_set(error, ERR_VERSION,
-                         "the store has format %u, which only development "
-                         "versions wrote; this program reads %u to %u and "
-                         "cannot convert it",
+                         "the store has format %u, which only development versions wrote; this "
+                         "program reads %u to %u and cannot convert it",
                          format, SCHEMA_FORMAT_OLDEST, SCHEMA_FORMAT_NEWEST);
     *ret_level = format - FEATURE_LEVEL_FORMAT_BASE;
     return 0;
 }
 
-int meta_raise_level(struct store *store, uint32_t level, struct slice version,
-                     struct error *error)
+int meta_raise_level(struct store *store, uint32_t level, struct slice version, struct error *error)
 {
-    int rc = record_put(&store->transaction, DATABASE_META,
-                        slice_text(META_KEY_VERSION), version, error);
+    int rc = record_put(&store->transaction, DATABASE_META, slice_text(META_KEY_VERSION), version,
+                        error);
     return rc == 0 ? meta_put_level(store, level, error) : rc;
 }
 
@@ -71,8 +64,7 @@ int meta_put_applied(struct store *store, struct error *error)
         .hash_high = store->transaction.hash.high,
     };
     applied_row_encode(machine_scratch(store), &row);
-    return record_put(&store->transaction, DATABASE_META,
-                      slice_text(META_KEY_APPLIED),
+    return record_put(&store->transaction, DATABASE_META, slice_text(META_KEY_APPLIED),
                       encoder_slice(&store->scratch), error);
 }
 
@@ -81,8 +73,7 @@ int meta_get_applied(struct store *store, struct error *error)
     struct slice key = slice_text(META_KEY_APPLIED);
     struct applied_row row;
     struct slice content;
-    int rc =
-        record_get(&store->transaction, DATABASE_META, key, &content, error);
+    int rc = record_get(&store->transaction, DATABASE_META, key, &content, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, ERR_CORRUPT, "database meta lacks the index");
     if (rc != 0)
@@ -91,25 +82,23 @@ int meta_get_applied(struct store *store, struct error *error)
     if (rc != 0)
         return record_error(error, rc, DATABASE_META, key);
     store->applied_index = row.index;
-    store->hash =
-        (struct state_hash){.low = row.hash_low, .high = row.hash_high};
+    store->hash = (struct state_hash){.low = row.hash_low, .high = row.hash_high};
     atomic_store(&store->committed_index, row.index);
     return 0;
 }
 
 /* ---- All rows ---- */
 
-static int put_row(struct transaction *transaction, const char *key,
-                   struct encoder *row, struct error *error)
+static int put_row(struct transaction *transaction, const char *key, struct encoder *row,
+                   struct error *error)
 {
-    int rc = record_put(transaction, DATABASE_META, slice_text(key),
-                        encoder_slice(row), error);
+    int rc = record_put(transaction, DATABASE_META, slice_text(key), encoder_slice(row), error);
     row->length = 0;
     return rc;
 }
 
-int meta_fill(struct transaction *transaction, uint32_t level,
-              const struct applied_row *applied, struct error *error)
+int meta_fill(struct transaction *transaction, uint32_t level, const struct applied_row *applied,
+              struct error *error)
 {
     struct encoder row = {0};
     encoder_u32(&row, FEATURE_LEVEL_FORMAT_BASE + level);

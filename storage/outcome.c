@@ -4,10 +4,9 @@
 
 #include <stdlib.h>
 
-/* Decodes the run under the cursor. Errors: ERR_NOT_FOUND if it is another
- * publisher's. */
-static int run_here(const struct cursor *cursor, uint32_t publisher_id,
-                    struct outcome_run *ret_run, struct error *error)
+/* Decodes the run under the cursor. Errors: ERR_NOT_FOUND if it is another publisher's. */
+static int run_here(const struct cursor *cursor, uint32_t publisher_id, struct outcome_run *ret_run,
+                    struct error *error)
 {
     uint32_t owner;
     uint64_t first;
@@ -22,9 +21,8 @@ static int run_here(const struct cursor *cursor, uint32_t publisher_id,
 }
 
 /* Opens the cursor at the last run that begins at or before the position. */
-static int run_before(struct transaction *transaction, struct cursor *cursor,
-                      uint32_t publisher_id, uint64_t position,
-                      struct outcome_run *ret_run, struct error *error)
+static int run_before(struct transaction *transaction, struct cursor *cursor, uint32_t publisher_id,
+                      uint64_t position, struct outcome_run *ret_run, struct error *error)
 {
     struct key key = key_of_position(publisher_id, position);
     int rc = cursor_open(transaction, DATABASE_OUT, cursor, error);
@@ -35,17 +33,14 @@ static int run_before(struct transaction *transaction, struct cursor *cursor,
     return rc != 0 ? rc : run_here(cursor, publisher_id, ret_run, error);
 }
 
-static int run_to_join(struct transaction *transaction, uint32_t publisher_id,
-                       uint64_t position, struct outcome_run *ret_run,
-                       struct error *error)
+static int run_to_join(struct transaction *transaction, uint32_t publisher_id, uint64_t position,
+                       struct outcome_run *ret_run, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run,
-                        error);
+    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run, error);
     /* A second outcome for a position could overwrite another run. */
     if (rc == 0 && outcome_run_find(ret_run, position) != NULL)
-        rc = error_set(error, ERR_CORRUPT,
-                       "position %llu of publisher %u was settled twice",
+        rc = error_set(error, ERR_CORRUPT, "position %llu of publisher %u was settled twice",
                        (unsigned long long)position, publisher_id);
     cursor_close(&cursor);
     if (rc == 0 && !outcome_run_takes(ret_run, position))
@@ -59,16 +54,14 @@ static int run_to_join(struct transaction *transaction, uint32_t publisher_id,
 }
 
 static int run_write(struct transaction *transaction, struct encoder *scratch,
-                     uint32_t publisher_id, const struct outcome_run *run,
-                     struct error *error)
+                     uint32_t publisher_id, const struct outcome_run *run, struct error *error)
 {
     struct key key = key_of_position(publisher_id, run->first_position);
     if (run->count == 0)
         return record_delete(transaction, DATABASE_OUT, key_slice(&key), error);
     scratch->length = 0;
     outcome_run_encode(scratch, run);
-    return record_put(transaction, DATABASE_OUT, key_slice(&key),
-                      encoder_slice(scratch), error);
+    return record_put(transaction, DATABASE_OUT, key_slice(&key), encoder_slice(scratch), error);
 }
 
 static int by_position(const void *a, const void *b)
@@ -82,20 +75,18 @@ void outcome_note(struct transaction *transaction, uint32_t publisher_id,
                   const struct settled *items, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        settlements_note(transaction->settlements, publisher_id,
-                         items[i].position, items[i].processed_ms);
+        settlements_note(transaction->settlements, publisher_id, items[i].position,
+                         items[i].processed_ms);
 }
 
-int outcome_put(struct transaction *transaction, struct encoder *scratch,
-                uint32_t publisher_id, struct settled *items, uint32_t count,
-                struct error *error)
+int outcome_put(struct transaction *transaction, struct encoder *scratch, uint32_t publisher_id,
+                struct settled *items, uint32_t count, struct error *error)
 {
     struct outcome_run run = {0};
     uint32_t i = 0;
     qsort(items, count, sizeof *items, by_position);
     while (i < count) {
-        int rc = run_to_join(transaction, publisher_id, items[i].position, &run,
-                             error);
+        int rc = run_to_join(transaction, publisher_id, items[i].position, &run, error);
         if (rc != 0)
             return rc;
         while (i < count && outcome_run_takes(&run, items[i].position))
@@ -108,13 +99,11 @@ int outcome_put(struct transaction *transaction, struct encoder *scratch,
 }
 
 /* Finds the run that holds the position. Errors: ERR_NOT_FOUND. */
-static int run_of(struct transaction *transaction, uint32_t publisher_id,
-                  uint64_t position, struct outcome_run *ret_run,
-                  struct error *error)
+static int run_of(struct transaction *transaction, uint32_t publisher_id, uint64_t position,
+                  struct outcome_run *ret_run, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run,
-                        error);
+    int rc = run_before(transaction, &cursor, publisher_id, position, ret_run, error);
     while (rc == 0 && outcome_run_find(ret_run, position) == NULL) {
         if (position - ret_run->first_position >= RUN_OUTCOMES_SPAN)
             rc = ERR_NOT_FOUND;
@@ -127,9 +116,8 @@ static int run_of(struct transaction *transaction, uint32_t publisher_id,
     return rc == ERR_END ? ERR_NOT_FOUND : rc;
 }
 
-int outcome_find(struct transaction *transaction, uint32_t publisher_id,
-                 uint64_t position, struct settled *ret_item,
-                 struct error *error)
+int outcome_find(struct transaction *transaction, uint32_t publisher_id, uint64_t position,
+                 struct settled *ret_item, struct error *error)
 {
     struct outcome_run run = {0};
     int rc = run_of(transaction, publisher_id, position, &run, error);
@@ -138,12 +126,10 @@ int outcome_find(struct transaction *transaction, uint32_t publisher_id,
     return rc;
 }
 
-/* Moves a run that has lost its first outcome to the key of the next one. Otherwise
- * a new outcome for the old position might begin a run with the same key, and
- * overwrite this one. */
+/* Moves a run that has lost its first outcome to the key of the next one. Otherwise a new outcome
+ * for the old position might begin a run with the same key, and overwrite this one. */
 static int run_rename(struct transaction *transaction, struct encoder *scratch,
-                      uint32_t publisher_id, struct outcome_run *run,
-                      struct error *error)
+                      uint32_t publisher_id, struct outcome_run *run, struct error *error)
 {
     struct key key = key_of_position(publisher_id, run->first_position);
     int rc = record_delete(transaction, DATABASE_OUT, key_slice(&key), error);
@@ -154,9 +140,8 @@ static int run_rename(struct transaction *transaction, struct encoder *scratch,
 }
 
 /* Writes each run once, however many outcomes it loses. */
-int outcome_remove(struct transaction *transaction, struct encoder *scratch,
-                   uint32_t publisher_id, const uint64_t *positions,
-                   uint32_t count, struct error *error)
+int outcome_remove(struct transaction *transaction, struct encoder *scratch, uint32_t publisher_id,
+                   const uint64_t *positions, uint32_t count, struct error *error)
 {
     struct outcome_run run = {0};
     for (uint32_t i = 0; i < count;) {
@@ -169,8 +154,7 @@ int outcome_remove(struct transaction *transaction, struct encoder *scratch,
         while (i < count && outcome_run_remove(&run, positions[i]))
             i++;
         settlements_undo(transaction->settlements, i - first);
-        bool named =
-            run.count == 0 || run.items[0].position == run.first_position;
+        bool named = run.count == 0 || run.items[0].position == run.first_position;
         if (rc == 0 && named)
             rc = run_write(transaction, scratch, publisher_id, &run, error);
         else if (rc == 0)

@@ -11,16 +11,14 @@ int position_of(struct transaction *transaction, const struct message *message,
     if (!message_is_later(message))
         return 0;
     *ret_position = 0;
-    int rc = record_get(transaction, DATABASE_RELEASED, key_slice(&key),
-                        &content, error);
+    int rc = record_get(transaction, DATABASE_RELEASED, key_slice(&key), &content, error);
     if (rc == 0 && number_row_decode(content, ret_position) != 0)
-        rc = record_error(error, ERR_CORRUPT, DATABASE_RELEASED,
-                          key_slice(&key));
+        rc = record_error(error, ERR_CORRUPT, DATABASE_RELEASED, key_slice(&key));
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-int message_place(struct transaction *transaction, uint64_t id,
-                  struct message_place *ret_place, struct error *error)
+int message_place(struct transaction *transaction, uint64_t id, struct message_place *ret_place,
+                  struct error *error)
 {
     struct body_reader reader = {0};
     struct message message;

@@ -1,8 +1,7 @@
 /* position.h - finds the position of a message by its id.
  *
- * The position of a message is its id, unless it was scheduled for later. A
- * scheduled message has no position until it is released; from then on `spos` has
- * it.
+ * The position of a message is its id, unless it was scheduled for later. A scheduled message has
+ * no position until it is released; from then on `spos` has it.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_POSITION_H
 #define POSTOFFICE_STORAGE_POSITION_H
@@ -19,7 +18,7 @@ struct message_place {
     uint64_t key;      /* key_hash() */
 };
 /* Reads the message. Errors: ERR_NOT_FOUND. */
-int message_place(struct transaction *transaction, uint64_t id,
-                  struct message_place *ret_place, struct error *error);
+int message_place(struct transaction *transaction, uint64_t id, struct message_place *ret_place,
+                  struct error *error);
 
 #endif

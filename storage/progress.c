@@ -1,5 +1,5 @@
-/* The open set is a sorted array: at most BOUND_OPEN_POSITIONS, written as a
- * whole, and looked up by position for every outcome. */
+/* The open set is a sorted array: at most BOUND_OPEN_POSITIONS, written as a whole, and looked up
+ * by position for every outcome. */
 #include "storage/progress.h"
 
 #include "base/error.h"
@@ -9,8 +9,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Copies the start of the attempt's response into *text, where it may be already, and drops
- * its headers. */
+/* Copies the start of the attempt's response into *text, where it may be already, and drops its
+ * headers. */
 static void own_response(struct attempt *attempt, uint8_t **text)
 {
     size_t length = attempt->response.length;
@@ -32,8 +32,7 @@ void progress_close(struct progress *progress)
     *progress = (struct progress){0};
 }
 
-static void open_position_serialize(struct serializer *s,
-                                    struct open_position *open)
+static void open_position_serialize(struct serializer *s, struct open_position *open)
 {
     bool has_key = open->key != 0;
     serialize_u64(s, &open->position);
@@ -50,14 +49,12 @@ static void open_set_serialize(struct serializer *s, struct progress *progress)
         serialize_check(s, progress->open_count <= BOUND_OPEN_POSITIONS);
         if (serializer_result(s) != 0)
             return;
-        progress->open =
-            memory_new_zeroed(progress->open_count, sizeof *progress->open);
+        progress->open = memory_new_zeroed(progress->open_count, sizeof *progress->open);
         progress->open_capacity = progress->open_count;
     }
     for (uint32_t i = 0; i < progress->open_count; i++) {
         open_position_serialize(s, &progress->open[i]);
-        serialize_check(s, i == 0 || progress->open[i - 1].position <
-                                         progress->open[i].position);
+        serialize_check(s, i == 0 || progress->open[i - 1].position < progress->open[i].position);
     }
 }
 
@@ -103,18 +100,15 @@ int progress_decode(struct slice content, struct progress *ret_progress)
     return 0;
 }
 
-uint64_t progress_entered(const struct progress *progress,
-                          uint64_t topic_messages)
+uint64_t progress_entered(const struct progress *progress, uint64_t topic_messages)
 {
     return topic_messages - progress->start_count;
 }
 
-uint64_t progress_backlog(const struct progress *progress,
-                          uint64_t topic_messages)
+uint64_t progress_backlog(const struct progress *progress, uint64_t topic_messages)
 {
-    return progress_entered(progress, topic_messages) - progress->passed -
-           progress->ahead + progress->open_count + progress->retrying +
-           progress->parked;
+    return progress_entered(progress, topic_messages) - progress->passed - progress->ahead +
+           progress->open_count + progress->retrying + progress->parked;
 }
 
 /* Returns the index of the first open position at or above `position`. */
@@ -132,12 +126,10 @@ static uint32_t open_index(const struct progress *progress, uint64_t position)
     return low;
 }
 
-struct open_position *progress_find_open(struct progress *progress,
-                                         uint64_t position)
+struct open_position *progress_find_open(struct progress *progress, uint64_t position)
 {
     uint32_t index = open_index(progress, position);
-    if (index == progress->open_count ||
-        progress->open[index].position != position)
+    if (index == progress->open_count || progress->open[index].position != position)
         return NULL;
     return &progress->open[index];
 }
@@ -146,10 +138,8 @@ void progress_add_open(struct progress *progress, struct open_position position)
 {
     assert(progress->open_count < BOUND_OPEN_POSITIONS);
     if (progress->open_count == progress->open_capacity) {
-        uint32_t capacity =
-            progress->open_capacity == 0 ? 2 : 2 * progress->open_count;
-        progress->open =
-            memory_resize(progress->open, capacity * sizeof *progress->open);
+        uint32_t capacity = progress->open_capacity == 0 ? 2 : 2 * progress->open_count;
+        progress->open = memory_resize(progress->open, capacity * sizeof *progress->open);
         progress->open_capacity = capacity;
     }
     uint32_t index = open_index(progress, position.position);
@@ -161,22 +151,19 @@ void progress_add_open(struct progress *progress, struct open_position position)
 
 void progress_remove_open(struct progress *progress, struct open_position *open)
 {
-    size_t behind =
-        (size_t)(progress->open + progress->open_count - (open + 1));
+    size_t behind = (size_t)(progress->open + progress->open_count - (open + 1));
     memmove(open, open + 1, behind * sizeof *open);
     progress->open_count--;
 }
 
-void progress_set_error(struct progress *progress, uint64_t time_ms,
-                        const struct attempt *attempt)
+void progress_set_error(struct progress *progress, uint64_t time_ms, const struct attempt *attempt)
 {
     progress->last_error = *attempt;
     own_response(&progress->last_error, &progress->last_error_text);
     progress->last_error_ms = time_ms;
 }
 
-void progress_set_circuit(struct progress *progress,
-                          const struct circuit *circuit)
+void progress_set_circuit(struct progress *progress, const struct circuit *circuit)
 {
     progress->circuit = *circuit;
     own_response(&progress->circuit.error, &progress->circuit_text);

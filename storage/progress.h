@@ -1,9 +1,7 @@
-/* progress.h - a publisher's progress through its topic: its cursor, counters and open
- * positions.
+/* progress.h - a publisher's progress through its topic: its cursor, counters and open positions.
  *
- * The cost of publishing does not depend on the number of publishers, because
- * nothing is written per publisher. The number of messages that have *entered*
- * follows from the topic's own counter.
+ * The cost of publishing does not depend on the number of publishers, because nothing is written
+ * per publisher. The number of messages that have *entered* follows from the topic's own counter.
  *
  *      start                    next                     last position
  *        |------- passed --------|------ not examined ------|
@@ -34,8 +32,8 @@ struct progress {
     uint64_t ambiguous;
     uint64_t retrying; /* Waiting for their next attempt. */
     uint64_t parked;   /* Behind a blocked key. */
-    /* The retrying and the ambiguous deliveries that keep their place in the order.
-     * Ambiguous ones block only under POISON_BLOCK. */
+    /* The retrying and the ambiguous deliveries that keep their place in the order. Ambiguous ones
+     * block only under POISON_BLOCK. */
     uint64_t ordered_waits;
     uint64_t ordered_stuck;
     uint64_t throttled_until_ms; /* Set by Retry-After; 0: not throttled. */
@@ -52,28 +50,20 @@ struct progress {
 
 void progress_close(struct progress *progress);
 void progress_encode(struct encoder *out, const struct progress *progress);
-/* Fills an unused struct, which the caller closes. After ERR_CORRUPT or ERR_VERSION
- * there is nothing to close. */
+/* Fills an unused struct, which the caller closes. After ERR_CORRUPT or ERR_VERSION there is
+ * nothing to close. */
 int progress_decode(struct slice content, struct progress *ret_progress);
 
-uint64_t progress_entered(const struct progress *progress,
-                          uint64_t topic_messages);
-uint64_t progress_backlog(const struct progress *progress,
-                          uint64_t topic_messages);
+uint64_t progress_entered(const struct progress *progress, uint64_t topic_messages);
+uint64_t progress_backlog(const struct progress *progress, uint64_t topic_messages);
 
 /* Returns NULL if the position is not open. */
-struct open_position *progress_find_open(struct progress *progress,
-                                         uint64_t position);
-/* Opens a position. It must not be open yet, and fewer than BOUND_OPEN_POSITIONS
- * must be. */
-void progress_add_open(struct progress *progress,
-                       struct open_position position);
-void progress_remove_open(struct progress *progress,
-                          struct open_position *open);
+struct open_position *progress_find_open(struct progress *progress, uint64_t position);
+/* Opens a position. It must not be open yet, and fewer than BOUND_OPEN_POSITIONS must be. */
+void progress_add_open(struct progress *progress, struct open_position position);
+void progress_remove_open(struct progress *progress, struct open_position *open);
 /* Both copy the start of the response. */
-void progress_set_error(struct progress *progress, uint64_t time_ms,
-                        const struct attempt *attempt);
-void progress_set_circuit(struct progress *progress,
-                          const struct circuit *circuit);
+void progress_set_error(struct progress *progress, uint64_t time_ms, const struct attempt *attempt);
+void progress_set_circuit(struct progress *progress, const struct circuit *circuit);
 
 #endif

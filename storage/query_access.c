@@ -6,13 +6,12 @@
 
 /* ---- Tokens ---- */
 
-static int token_get(struct view *view, uint32_t id, struct arena *arena,
-                     struct token *ret_token, struct error *error)
+static int token_get(struct view *view, uint32_t id, struct arena *arena, struct token *ret_token,
+                     struct error *error)
 {
     struct key key = key_of_u32(id);
     struct slice content;
-    int rc = record_get(&view->transaction, DATABASE_TOKEN, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&view->transaction, DATABASE_TOKEN, key_slice(&key), &content, error);
     if (rc == 0)
         rc = token_row_decode(id, content, ret_token);
     if (rc != 0)
@@ -22,14 +21,12 @@ static int token_get(struct view *view, uint32_t id, struct arena *arena,
     return 0;
 }
 
-int query_tokens(struct view *view, uint32_t after_id, uint32_t limit,
-                 struct arena *arena, struct token **ret_tokens,
-                 uint32_t *ret_count, struct error *error)
+int query_tokens(struct view *view, uint32_t after_id, uint32_t limit, struct arena *arena,
+                 struct token **ret_tokens, uint32_t *ret_count, struct error *error)
 {
     uint32_t *ids;
     uint32_t count;
-    int rc = view_ids(view, DATABASE_TOKEN, after_id, limit, arena, &ids,
-                      &count, error);
+    int rc = view_ids(view, DATABASE_TOKEN, after_id, limit, arena, &ids, &count, error);
     if (rc != 0)
         return rc;
     struct token *tokens = arena_take(arena, (count + 1) * sizeof *tokens);
@@ -60,8 +57,7 @@ static int topic_decode(struct slice bytes, uint64_t id, struct topic *topic)
     return 0;
 }
 
-static int publisher_decode(struct slice bytes, uint64_t id,
-                            struct audit_snapshot *snapshot)
+static int publisher_decode(struct slice bytes, uint64_t id, struct audit_snapshot *snapshot)
 {
     struct publisher_row row;
     struct decoder in = decoder_of(bytes);
@@ -109,11 +105,9 @@ static int snapshot_decode(const struct audit_row *row, struct slice bytes,
         snapshot->deliveries = bytes;
         return 0;
     case AUDIT_OF_REPLAY:
-        return replay_row_decode((uint32_t)row->subject_id, bytes,
-                                 &snapshot->replay);
+        return replay_row_decode((uint32_t)row->subject_id, bytes, &snapshot->replay);
     case AUDIT_OF_TOKEN:
-        return token_row_decode((uint32_t)row->subject_id, bytes,
-                                &snapshot->token);
+        return token_row_decode((uint32_t)row->subject_id, bytes, &snapshot->token);
     case AUDIT_OF_LEADER:
     case AUDIT_OF_MEMBER:
         return number_decode(bytes, row->action, snapshot);
@@ -123,20 +117,17 @@ static int snapshot_decode(const struct audit_row *row, struct slice bytes,
 
 /* ---- Entries ---- */
 
-static bool is_asked(const struct audit_query *query,
-                     const struct audit_row *row)
+static bool is_asked(const struct audit_query *query, const struct audit_row *row)
 {
     char text[AUDIT_SUBJECT_SIZE];
     return (query->who.length == 0 || slice_equal(query->who, row->who)) &&
-           (query->action.length == 0 ||
-            slice_is(query->action, audit_action_text(row->action))) &&
-           (query->subject.length == 0 ||
-            slice_equal(query->subject, audit_subject(row, text)));
+           (query->action.length == 0 || slice_is(query->action, audit_action_text(row->action))) &&
+           (query->subject.length == 0 || slice_equal(query->subject, audit_subject(row, text)));
 }
 
 /* Copies the record; the entry borrows from the copy. */
-static int entry_take(const struct cursor *cursor, struct arena *arena,
-                      struct audit_entry *entry, struct error *error)
+static int entry_take(const struct cursor *cursor, struct arena *arena, struct audit_entry *entry,
+                      struct error *error)
 {
     entry->id = get_key_u64(cursor->key.data);
     int rc = audit_row_decode(arena_copy(arena, cursor->content), &entry->row);
@@ -149,8 +140,8 @@ static int entry_take(const struct cursor *cursor, struct arena *arena,
 
 /* ---- Topics of entries ---- */
 
-static int topic_of_publisher(struct view *view, uint32_t id,
-                              uint32_t *ret_topic_id, struct error *error)
+static int topic_of_publisher(struct view *view, uint32_t id, uint32_t *ret_topic_id,
+                              struct error *error)
 {
     struct arena arena = {0};
     struct publisher publisher;
@@ -161,10 +152,9 @@ static int topic_of_publisher(struct view *view, uint32_t id,
     return rc;
 }
 
-/* If retention has removed the message, its topic is found through one of its
- * publishers. */
-static int topic_of_message(struct view *view, const struct audit_row *row,
-                            uint32_t *ret_topic_id, struct error *error)
+/* If retention has removed the message, its topic is found through one of its publishers. */
+static int topic_of_message(struct view *view, const struct audit_row *row, uint32_t *ret_topic_id,
+                            struct error *error)
 {
     struct message message;
     struct decoder in = decoder_of(row->before);
@@ -177,8 +167,8 @@ static int topic_of_message(struct view *view, const struct audit_row *row,
 }
 
 /* Errors: ERR_NOT_FOUND if the row is about no topic, or about a deleted one. */
-static int find_topic_id(struct view *view, const struct audit_row *row,
-                         uint32_t *ret_topic_id, struct error *error)
+static int find_topic_id(struct view *view, const struct audit_row *row, uint32_t *ret_topic_id,
+                         struct error *error)
 {
     struct slice bytes = row->after.length > 0 ? row->after : row->before;
     struct audit_snapshot snapshot;
@@ -195,8 +185,7 @@ static int find_topic_id(struct view *view, const struct audit_row *row,
         rc = snapshot_decode(row, bytes, &snapshot);
         if (rc != 0)
             return rc;
-        return topic_of_publisher(view, snapshot.replay.publisher_id,
-                                  ret_topic_id, error);
+        return topic_of_publisher(view, snapshot.replay.publisher_id, ret_topic_id, error);
     case AUDIT_OF_TOPIC:
     case AUDIT_OF_TOKEN:
     case AUDIT_OF_LEADER:
@@ -208,8 +197,7 @@ static int find_topic_id(struct view *view, const struct audit_row *row,
 
 /* Finds out whether the caller may see the entry. */
 static int is_within_reach(struct view *view, const struct audit_query *query,
-                           const struct audit_row *row, bool *ret_within,
-                           struct error *error)
+                           const struct audit_row *row, bool *ret_within, struct error *error)
 {
     struct arena arena = {0};
     struct topic topic;
@@ -231,9 +219,8 @@ static int is_within_reach(struct view *view, const struct audit_query *query,
 }
 
 /* Examines one record, and sets the page's `next` to its id. */
-static int look(struct view *view, const struct cursor *cursor,
-                const struct audit_query *query, struct arena *arena,
-                struct audit_page *page, struct error *error)
+static int look(struct view *view, const struct cursor *cursor, const struct audit_query *query,
+                struct arena *arena, struct audit_page *page, struct error *error)
 {
     struct audit_row row;
     bool within;
@@ -251,9 +238,8 @@ static int look(struct view *view, const struct cursor *cursor,
     return entry_take(cursor, arena, &page->entries[page->count++], error);
 }
 
-int query_audit(struct view *view, const struct audit_query *query,
-                struct arena *arena, struct audit_page *ret_page,
-                struct error *error)
+int query_audit(struct view *view, const struct audit_query *query, struct arena *arena,
+                struct audit_page *ret_page, struct error *error)
 {
     struct cursor cursor = {0};
     struct audit_page page = {0};
@@ -265,8 +251,7 @@ int query_audit(struct view *view, const struct audit_query *query,
         rc = cursor_seek_back(&cursor, key_slice(&key), error);
     size_t full = arena->total + BOUND_PAGE_BYTES;
     for (uint32_t looked = 0;
-         rc == 0 && page.count < query->limit && looked < BOUND_READ_RECORDS &&
-         arena->total < full;
+         rc == 0 && page.count < query->limit && looked < BOUND_READ_RECORDS && arena->total < full;
          looked++) {
         rc = look(view, &cursor, query, arena, &page, error);
         if (rc == 0)

@@ -35,9 +35,8 @@ static struct feed_item *items_add(struct items *items, struct arena *arena)
     return &items->items[items->count++];
 }
 
-static int items_take(struct items *items, struct view *view,
-                      struct arena *arena, struct log_pair pair,
-                      struct error *error)
+static int items_take(struct items *items, struct view *view, struct arena *arena,
+                      struct log_pair pair, struct error *error)
 {
     struct message message;
     int rc = view_message(view, pair.id, arena, &message, error);
@@ -46,19 +45,17 @@ static int items_take(struct items *items, struct view *view,
                          (unsigned long long)pair.id);
     if (rc != 0)
         return rc;
-    *items_add(items, arena) = (struct feed_item){.position = pair.position,
-                                                  .key = key_hash(message.key),
-                                                  .message = message};
+    *items_add(items, arena) = (struct feed_item){
+        .position = pair.position, .key = key_hash(message.key), .message = message};
     items->bytes += message.payload.length + message.attributes.length;
     return 0;
 }
 
 /* ---- Messages by position ---- */
 
-int query_feed(struct view *view, uint32_t topic_id, uint64_t from,
-               uint32_t count_max, size_t bytes_max, struct arena *arena,
-               struct feed_item **ret_items, uint32_t *ret_count,
-               struct error *error)
+int query_feed(struct view *view, uint32_t topic_id, uint64_t from, uint32_t count_max,
+               size_t bytes_max, struct arena *arena, struct feed_item **ret_items,
+               uint32_t *ret_count, struct error *error)
 {
     struct items items = {.count_max = count_max, .bytes_max = bytes_max};
     struct log_walk walk = {0};
@@ -78,9 +75,8 @@ int query_feed(struct view *view, uint32_t topic_id, uint64_t from,
 }
 
 /* Errors: ERR_NOT_FOUND if there is no message at the position. */
-static int position_take(struct items *items, struct view *view,
-                         struct log_walk *walk, uint64_t position,
-                         struct arena *arena, struct error *error)
+static int position_take(struct items *items, struct view *view, struct log_walk *walk,
+                         uint64_t position, struct arena *arena, struct error *error)
 {
     struct log_pair pair;
     int rc = log_walk_skip(walk, position, error);
@@ -104,16 +100,13 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
     item->doubt = row->doubt || attempt_history_leaves_doubt(&row->history, 0);
     bool decided = row->budget_from > 0 || row->replay_id != 0;
     item->undecided =
-        decided
-            ? attempt_history_leaves_doubt(
-                  &row->history,
-                  row->attempts - budget_used(row->attempts, row->budget_from))
-            : item->doubt;
+        decided ? attempt_history_leaves_doubt(
+                      &row->history, row->attempts - budget_used(row->attempts, row->budget_from))
+                : item->doubt;
     item->ordered = row->ordered;
 }
 
-static bool was_tried(const struct delivery_row *row,
-                      const struct due_range *range)
+static bool was_tried(const struct delivery_row *row, const struct due_range *range)
 {
     const struct attempt_history *history = &row->history;
     if (range->now_ms == 0 || history->count == 0)
@@ -122,36 +115,31 @@ static bool was_tried(const struct delivery_row *row,
     return tried_ms >= range->since_ms && tried_ms <= range->now_ms;
 }
 
-static int due_take(struct items *items, struct view *view,
-                    uint32_t publisher_id, uint32_t topic_id, uint64_t position,
-                    const struct due_range *range, struct arena *arena,
-                    struct error *error)
+static int due_take(struct items *items, struct view *view, uint32_t publisher_id,
+                    uint32_t topic_id, uint64_t position, const struct due_range *range,
+                    struct arena *arena, struct error *error)
 {
     struct delivery_row row;
     struct log_walk walk = {0};
-    int rc = delivery_row_get(&view->transaction, publisher_id, position, &row,
-                              error);
+    int rc = delivery_row_get(&view->transaction, publisher_id, position, &row, error);
     if (rc == 0 && was_tried(&row, range))
         return 0;
     if (rc == 0)
-        rc =
-            log_walk_open(&view->transaction, topic_id, position, &walk, error);
+        rc = log_walk_open(&view->transaction, topic_id, position, &walk, error);
     if (rc == 0)
         rc = position_take(items, view, &walk, position, arena, error);
     if (rc == 0)
         item_fill(&items->items[items->count - 1], &row);
     log_walk_close(&walk);
     if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT,
-                       "database rdue, publisher %u: position %llu is missing",
+        rc = error_set(error, ERR_CORRUPT, "database rdue, publisher %u: position %llu is missing",
                        publisher_id, (unsigned long long)position);
     return rc;
 }
 
-int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
-              uint32_t count_max, size_t bytes_max, struct arena *arena,
-              struct feed_item **ret_items, uint32_t *ret_count,
-              uint64_t *ret_next_due_ms, struct error *error)
+int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,
+              size_t bytes_max, struct arena *arena, struct feed_item **ret_items,
+              uint32_t *ret_count, uint64_t *ret_next_due_ms, struct error *error)
 {
     struct items items = {.count_max = count_max, .bytes_max = bytes_max};
     struct publisher publisher;
@@ -161,11 +149,10 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
     *ret_next_due_ms = 0;
     int rc = view_publisher(view, publisher_id, arena, &publisher, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, rc, "publisher %u: %s", publisher_id,
-                         error_text(rc));
+        return error_set(error, rc, "publisher %u: %s", publisher_id, error_text(rc));
     if (rc == 0)
-        rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE,
-                            key_slice(&from), &cursor, error);
+        rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE, key_slice(&from), &cursor,
+                            error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         uint64_t due;
         uint64_t position;
@@ -178,8 +165,8 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
             *ret_next_due_ms = due;
             break;
         }
-        rc = due_take(&items, view, publisher_id, publisher.topic_id, position,
-                      &range, arena, error);
+        rc = due_take(&items, view, publisher_id, publisher.topic_id, position, &range, arena,
+                      error);
         if (rc == 0)
             rc = cursor_next(&cursor, error);
     }
@@ -193,73 +180,60 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range,
 
 /* ---- Messages that are not sent yet ---- */
 
-static int publisher_open(struct view *view, uint32_t publisher_id,
-                          struct arena *arena, struct publisher *ret_publisher,
-                          struct progress *ret_progress, struct error *error)
+static int publisher_open(struct view *view, uint32_t publisher_id, struct arena *arena,
+                          struct publisher *ret_publisher, struct progress *ret_progress,
+                          struct error *error)
 {
     int rc = view_publisher(view, publisher_id, arena, ret_publisher, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, rc, "publisher %u: %s", publisher_id,
-                         error_text(rc));
-    return rc == 0 ? view_progress(view, publisher_id, ret_progress, error)
-                   : rc;
+        return error_set(error, rc, "publisher %u: %s", publisher_id, error_text(rc));
+    return rc == 0 ? view_progress(view, publisher_id, ret_progress, error) : rc;
 }
 
 static int ahead_fill(struct view *view, const struct publisher *publisher,
-                      const struct progress *progress, struct feed_item *item,
-                      struct error *error)
+                      const struct progress *progress, struct feed_item *item, struct error *error)
 {
     struct delivery_row row;
     struct blocked_row blocked;
     int rc = ERR_NOT_FOUND;
     if (progress->ahead > 0)
-        rc = delivery_row_get(&view->transaction, publisher->id, item->position,
-                              &row, error);
+        rc = delivery_row_get(&view->transaction, publisher->id, item->position, &row, error);
     item->discarded = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
     if (publisher->options.ordering != ORDERING_KEY || item->key == 0 ||
-        progress->ordered_waits + progress->ordered_stuck + progress->parked ==
-            0)
+        progress->ordered_waits + progress->ordered_stuck + progress->parked == 0)
         return 0;
-    rc = blocked_get(&view->transaction, publisher->id, item->key, &blocked,
-                     error);
-    item->held =
-        rc == 0 && blocked_holds(&blocked, publisher->options.on_poison);
+    rc = blocked_get(&view->transaction, publisher->id, item->key, &blocked, error);
+    item->held = rc == 0 && blocked_holds(&blocked, publisher->options.on_poison);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-int query_ahead(struct view *view, uint32_t publisher_id, uint64_t from,
-                uint32_t count_max, size_t bytes_max, struct arena *arena,
-                struct feed_item **ret_items, uint32_t *ret_count,
-                struct error *error)
+int query_ahead(struct view *view, uint32_t publisher_id, uint64_t from, uint32_t count_max,
+                size_t bytes_max, struct arena *arena, struct feed_item **ret_items,
+                uint32_t *ret_count, struct error *error)
 {
     struct publisher publisher;
     struct progress progress = {0};
-    int rc =
-        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
+    int rc = publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
-        rc = query_feed(view, publisher.topic_id,
-                        from > progress.next ? from : progress.next, count_max,
-                        bytes_max, arena, ret_items, ret_count, error);
+        rc = query_feed(view, publisher.topic_id, from > progress.next ? from : progress.next,
+                        count_max, bytes_max, arena, ret_items, ret_count, error);
     for (uint32_t i = 0; rc == 0 && i < *ret_count; i++)
         rc = ahead_fill(view, &publisher, &progress, &(*ret_items)[i], error);
     progress_close(&progress);
     return rc;
 }
 
-static int open_fill(struct view *view, uint32_t publisher_id,
-                     const struct open_position *open, struct feed_item *item,
-                     struct error *error)
+static int open_fill(struct view *view, uint32_t publisher_id, const struct open_position *open,
+                     struct feed_item *item, struct error *error)
 {
     struct delivery_row row;
     int rc = 0;
     if (open->recorded)
-        rc = delivery_row_get(&view->transaction, publisher_id, open->position,
-                              &row, error);
+        rc = delivery_row_get(&view->transaction, publisher_id, open->position, &row, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, ERR_CORRUPT,
-                         "database exc lacks position %llu of publisher %u",
+        return error_set(error, ERR_CORRUPT, "database exc lacks position %llu of publisher %u",
                          (unsigned long long)open->position, publisher_id);
     if (rc == 0 && open->recorded)
         item_fill(item, &row);
@@ -271,20 +245,17 @@ static int open_fill(struct view *view, uint32_t publisher_id,
     return rc;
 }
 
-int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
-               uint32_t count_max, struct arena *arena,
-               struct feed_item **ret_items, uint32_t *ret_count,
+int query_open(struct view *view, uint32_t publisher_id, uint64_t from, uint32_t count_max,
+               struct arena *arena, struct feed_item **ret_items, uint32_t *ret_count,
                struct error *error)
 {
     struct items items = {.count_max = count_max, .bytes_max = SIZE_MAX};
     struct publisher publisher;
     struct progress progress = {0};
     struct log_walk walk = {0};
-    int rc =
-        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
+    int rc = publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
-        rc = log_walk_open(&view->transaction, publisher.topic_id, from, &walk,
-                           error);
+        rc = log_walk_open(&view->transaction, publisher.topic_id, from, &walk, error);
     for (uint32_t i = 0; rc == 0 && i < progress.open_count; i++) {
         const struct open_position *open = &progress.open[i];
         if (open->position < from)
@@ -293,11 +264,9 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
             break;
         rc = position_take(&items, view, &walk, open->position, arena, error);
         if (rc == 0)
-            rc = open_fill(view, publisher_id, open,
-                           &items.items[items.count - 1], error);
+            rc = open_fill(view, publisher_id, open, &items.items[items.count - 1], error);
         else if (rc == ERR_NOT_FOUND)
-            rc = error_set(error, ERR_CORRUPT,
-                           "database log lacks position %llu, which is open",
+            rc = error_set(error, ERR_CORRUPT, "database log lacks position %llu, which is open",
                            (unsigned long long)open->position);
     }
     log_walk_close(&walk);
@@ -309,30 +278,26 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from,
     return 0;
 }
 
-int query_parked(struct view *view, uint32_t publisher_id, uint64_t key,
-                 uint64_t from, uint32_t count_max, size_t bytes_max,
-                 struct arena *arena, struct feed_item **ret_items,
-                 uint32_t *ret_count, struct error *error)
+int query_parked(struct view *view, uint32_t publisher_id, uint64_t key, uint64_t from,
+                 uint32_t count_max, size_t bytes_max, struct arena *arena,
+                 struct feed_item **ret_items, uint32_t *ret_count, struct error *error)
 {
     struct items items = {.count_max = count_max, .bytes_max = bytes_max};
     struct publisher publisher;
     struct blocked_row blocked = {0};
     struct progress progress = {0};
-    int rc =
-        publisher_open(view, publisher_id, arena, &publisher, &progress, error);
+    int rc = publisher_open(view, publisher_id, arena, &publisher, &progress, error);
     if (rc == 0)
-        rc =
-            blocked_get(&view->transaction, publisher_id, key, &blocked, error);
+        rc = blocked_get(&view->transaction, publisher_id, key, &blocked, error);
     if (from < blocked.first_parked)
         from = blocked.first_parked;
     while (rc == 0 && blocked.parked > items.count && !items_full(&items)) {
         struct log_walk walk = {0};
         uint64_t position;
-        rc = parked_next(&view->transaction, &progress, publisher.topic_id,
-                         publisher_id, key, from, &position, error);
+        rc = parked_next(&view->transaction, &progress, publisher.topic_id, publisher_id, key, from,
+                         &position, error);
         if (rc == 0)
-            rc = log_walk_open(&view->transaction, publisher.topic_id, position,
-                               &walk, error);
+            rc = log_walk_open(&view->transaction, publisher.topic_id, position, &walk, error);
         if (rc == 0)
             rc = position_take(&items, view, &walk, position, arena, error);
         log_walk_close(&walk);
@@ -348,8 +313,7 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key,
 
 /* ---- Blocked keys ---- */
 
-static struct blocked_key blocked_key_of(uint64_t key,
-                                         const struct blocked_row *row)
+static struct blocked_key blocked_key_of(uint64_t key, const struct blocked_row *row)
 {
     return (struct blocked_key){.key = key,
                                 .head = row->head,
@@ -359,9 +323,8 @@ static struct blocked_key blocked_key_of(uint64_t key,
                                 .parked = row->parked};
 }
 
-int query_blocked(struct view *view, uint32_t publisher_id, uint64_t after_key,
-                  uint32_t limit, struct arena *arena,
-                  struct blocked_key **ret_keys, uint32_t *ret_count,
+int query_blocked(struct view *view, uint32_t publisher_id, uint64_t after_key, uint32_t limit,
+                  struct arena *arena, struct blocked_key **ret_keys, uint32_t *ret_count,
                   struct error *error)
 {
     struct blocked_key *keys = arena_take(arena, limit * sizeof *keys);
@@ -371,10 +334,8 @@ int query_blocked(struct view *view, uint32_t publisher_id, uint64_t after_key,
     uint32_t count = 0;
     int rc = after_key == UINT64_MAX ? ERR_END : 0;
     if (rc == 0)
-        rc = cursor_open_at(&view->transaction, DATABASE_BLOCKED,
-                            key_slice(&from), &cursor, error);
-    while (rc == 0 && count < limit &&
-           cursor_within(&cursor, key_slice(&prefix))) {
+        rc = cursor_open_at(&view->transaction, DATABASE_BLOCKED, key_slice(&from), &cursor, error);
+    while (rc == 0 && count < limit && cursor_within(&cursor, key_slice(&prefix))) {
         struct blocked_row row;
         uint32_t owner;
         uint64_t key;
@@ -396,21 +357,19 @@ int query_blocked(struct view *view, uint32_t publisher_id, uint64_t after_key,
     return 0;
 }
 
-int query_first_blocked(struct view *view, uint32_t publisher_id,
-                        struct blocked_key *ret_key, struct error *error)
+int query_first_blocked(struct view *view, uint32_t publisher_id, struct blocked_key *ret_key,
+                        struct error *error)
 {
     struct blocked_row row;
     uint64_t key;
     uint64_t position;
-    int rc =
-        blocked_first(&view->transaction, publisher_id, &key, &position, error);
+    int rc = blocked_first(&view->transaction, publisher_id, &key, &position, error);
     if (rc == ERR_NOT_FOUND)
         return rc;
     if (rc == 0)
         rc = blocked_get(&view->transaction, publisher_id, key, &row, error);
     if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT,
-                       "database bkey, publisher %u: a key is missing",
+        rc = error_set(error, ERR_CORRUPT, "database bkey, publisher %u: a key is missing",
                        publisher_id);
     if (rc == 0)
         *ret_key = blocked_key_of(key, &row);
@@ -429,8 +388,7 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
     if (rc == 0)
         rc = view_topic(view, ret->publisher.topic_id, arena, &topic, error);
     if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT,
-                       "publisher %u or its topic is missing", id);
+        rc = error_set(error, ERR_CORRUPT, "publisher %u or its topic is missing", id);
     if (rc == 0)
         rc = view_first_due(view, id, &ret->first_due_ms, error);
     if (rc == 0)
@@ -449,36 +407,31 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
     ret->open_count = progress.open_count;
     ret->open = arena_take(arena, progress.open_count * sizeof *ret->open);
     if (progress.open_count > 0)
-        memcpy(ret->open, progress.open,
-               progress.open_count * sizeof *ret->open);
+        memcpy(ret->open, progress.open, progress.open_count * sizeof *ret->open);
     progress_close(&progress);
     return 0;
 }
 
-int query_pipeline(struct view *view, uint32_t id, struct arena *arena,
-                   struct pipeline_view *ret, struct error *error)
+int query_pipeline(struct view *view, uint32_t id, struct arena *arena, struct pipeline_view *ret,
+                   struct error *error)
 {
     struct key key = key_of_u32(id);
     struct slice content;
-    int rc = record_get(&view->transaction, DATABASE_PUBLISHER, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&view->transaction, DATABASE_PUBLISHER, key_slice(&key), &content, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "publisher %u: %s", id, error_text(rc));
     return rc == 0 ? pipeline_fill(view, id, arena, ret, error) : rc;
 }
 
-int query_pipelines(struct view *view, uint32_t after_id, uint32_t limit,
-                    struct arena *arena, struct pipeline_view **ret,
-                    uint32_t *ret_count, struct error *error)
+int query_pipelines(struct view *view, uint32_t after_id, uint32_t limit, struct arena *arena,
+                    struct pipeline_view **ret, uint32_t *ret_count, struct error *error)
 {
     uint32_t *ids;
     uint32_t count;
-    int rc = view_ids(view, DATABASE_PUBLISHER, after_id, limit, arena, &ids,
-                      &count, error);
+    int rc = view_ids(view, DATABASE_PUBLISHER, after_id, limit, arena, &ids, &count, error);
     if (rc != 0)
         return rc;
-    struct pipeline_view *pipelines =
-        arena_take(arena, count * sizeof *pipelines);
+    struct pipeline_view *pipelines = arena_take(arena, count * sizeof *pipelines);
     for (uint32_t i = 0; i < count; i++) {
         rc = pipeline_fill(view, ids[i], arena, &pipelines[i], error);
         if (rc != 0)

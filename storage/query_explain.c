@@ -1,8 +1,8 @@
 /* Explains why a message is in its state at one publisher.
  *
- * A settled state is its own reason. For a waiting message, the first of these that
- * applies is the reason: a pause, the circuit, Retry-After, an earlier message in
- * the order, its own backoff. If none does, it is queued. */
+ * A settled state is its own reason. For a waiting message, the first of these that applies is the
+ * reason: a pause, the circuit, Retry-After, an earlier message in the order, its own backoff. If
+ * none does, it is queued. */
 #include "storage/blocked.h"
 #include "storage/delivery_row.h"
 #include "storage/position.h"
@@ -68,17 +68,15 @@ static bool is_held(const struct context *context)
 
 /* ---- Ordering ---- */
 
-static int blocking_fill(const struct context *context,
-                         enum explain_reason reason, uint64_t position,
-                         struct error *error)
+static int blocking_fill(const struct context *context, enum explain_reason reason,
+                         uint64_t position, struct error *error)
 {
     struct explain *explain = context->explain;
     struct message message;
     explain->reason = reason;
     explain->blocking_position = position;
-    int rc =
-        view_first_message(context->view, explain->publisher.publisher.topic_id,
-                           position, &message, error);
+    int rc = view_first_message(context->view, explain->publisher.publisher.topic_id, position,
+                                &message, error);
     if (rc == 0)
         explain->blocking_id = message.id;
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -93,17 +91,15 @@ static uint64_t earlier(uint64_t least, uint64_t position)
 static uint64_t first_open(const struct progress *progress, uint64_t key)
 {
     for (uint32_t i = 0; i < progress->open_count; i++)
-        if (progress->open[i].ordered &&
-            (key == 0 || progress->open[i].key == key))
+        if (progress->open[i].ordered && (key == 0 || progress->open[i].key == key))
             return progress->open[i].position;
     return 0;
 }
 
-/* Finds the first position that holds the key. That is the key's head, unless the
- * head is ambiguous and does not block. */
-static int key_head(const struct context *context, uint64_t key,
-                    const struct blocked_row *row, uint64_t *ret_head,
-                    struct error *error)
+/* Finds the first position that holds the key. That is the key's head, unless the head is ambiguous
+ * and does not block. */
+static int key_head(const struct context *context, uint64_t key, const struct blocked_row *row,
+                    uint64_t *ret_head, struct error *error)
 {
     const struct publisher *publisher = &context->explain->publisher.publisher;
     uint64_t from = row->head;
@@ -113,14 +109,12 @@ static int key_head(const struct context *context, uint64_t key,
     for (int looks = 0; looks < BOUND_READ_RECORDS; looks++) {
         struct delivery_row delivery;
         uint64_t position;
-        int rc =
-            key_index_next(&context->view->transaction, publisher->topic_id,
-                           key, from, &position, error);
+        int rc = key_index_next(&context->view->transaction, publisher->topic_id, key, from,
+                                &position, error);
         if (rc == 0)
-            rc = delivery_row_get(&context->view->transaction, publisher->id,
-                                  position, &delivery, error);
-        if (rc == 0 && delivery.ordered &&
-            delivery.state == DELIVERY_RETRYING &&
+            rc = delivery_row_get(&context->view->transaction, publisher->id, position, &delivery,
+                                  error);
+        if (rc == 0 && delivery.ordered && delivery.state == DELIVERY_RETRYING &&
             progress_find_open(context->progress, position) == NULL) {
             *ret_head = position;
             return 0;
@@ -133,16 +127,14 @@ static int key_head(const struct context *context, uint64_t key,
 }
 
 /* Finds the key's first unsettled message; 0: there is none. */
-static int key_blocker(const struct context *context, uint64_t key,
-                       uint64_t *ret_position, struct error *error)
+static int key_blocker(const struct context *context, uint64_t key, uint64_t *ret_position,
+                       struct error *error)
 {
     const struct publisher_view *view = &context->explain->publisher;
     struct blocked_row row;
     uint64_t head = 0;
-    int rc = blocked_get(&context->view->transaction, view->publisher.id, key,
-                         &row, error);
-    if (rc == 0 && row.head != 0 &&
-        blocked_waits(&row, view->publisher.options.on_poison))
+    int rc = blocked_get(&context->view->transaction, view->publisher.id, key, &row, error);
+    if (rc == 0 && row.head != 0 && blocked_waits(&row, view->publisher.options.on_poison))
         rc = key_head(context, key, &row, &head, error);
     *ret_position = first_open(context->progress, key);
     if (head != 0)
@@ -152,26 +144,23 @@ static int key_blocker(const struct context *context, uint64_t key,
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Finds the publisher's first ordered delivery in this state. The scan is short,
- * because ordered messages that wait were open together. */
-static int first_ordered(const struct context *context,
-                         enum delivery_state state, uint64_t *position,
-                         struct error *error)
+/* Finds the publisher's first ordered delivery in this state. The scan is short, because ordered
+ * messages that wait were open together. */
+static int first_ordered(const struct context *context, enum delivery_state state,
+                         uint64_t *position, struct error *error)
 {
     uint32_t id = context->explain->publisher.publisher.id;
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(id);
     key_u8(&prefix, (uint8_t)state);
-    int rc =
-        cursor_open_at(&context->view->transaction, DATABASE_DELIVERY_STATE,
-                       key_slice(&prefix), &cursor, error);
-    for (int looks = 0; rc == 0 && looks < BOUND_READ_RECORDS &&
-                        cursor_within(&cursor, key_slice(&prefix));
+    int rc = cursor_open_at(&context->view->transaction, DATABASE_DELIVERY_STATE,
+                            key_slice(&prefix), &cursor, error);
+    for (int looks = 0;
+         rc == 0 && looks < BOUND_READ_RECORDS && cursor_within(&cursor, key_slice(&prefix));
          looks++) {
         struct delivery_row row;
         if (cursor.key.length != prefix.length + 8) {
-            rc = record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE,
-                              cursor.key);
+            rc = record_error(error, ERR_CORRUPT, DATABASE_DELIVERY_STATE, cursor.key);
             break;
         }
         uint64_t at = get_key_u64(cursor.key.data + prefix.length);
@@ -198,12 +187,10 @@ static int strict_blocker(const struct context *context, uint64_t *ret_position,
     *ret_position = first_open(progress, 0);
     if (progress->ordered_waits > 0)
         rc = first_ordered(context, DELIVERY_RETRYING, ret_position, error);
-    if (rc == 0 && progress->ordered_stuck > 0 &&
-        publisher->options.on_poison == POISON_BLOCK)
+    if (rc == 0 && progress->ordered_stuck > 0 && publisher->options.on_poison == POISON_BLOCK)
         rc = first_ordered(context, DELIVERY_AMBIGUOUS, ret_position, error);
     if (rc == 0 && progress->parked > 0) {
-        rc = blocked_first(&context->view->transaction, publisher->id, &key,
-                           &parked, error);
+        rc = blocked_first(&context->view->transaction, publisher->id, &key, &parked, error);
         if (rc == 0)
             *ret_position = earlier(*ret_position, parked);
     }
@@ -211,8 +198,7 @@ static int strict_blocker(const struct context *context, uint64_t *ret_position,
 }
 
 /* Finds the message that this one waits for. An unordered retry waits for none. */
-static int order_check(const struct context *context, bool *ret_waits,
-                       struct error *error)
+static int order_check(const struct context *context, bool *ret_waits, struct error *error)
 {
     struct explain *explain = context->explain;
     enum ordering ordering = explain->publisher.publisher.options.ordering;
@@ -220,8 +206,7 @@ static int order_check(const struct context *context, bool *ret_waits,
     uint64_t blocker = 0;
     int rc = 0;
     *ret_waits = false;
-    if (explain->delivery.state == DELIVERY_RETRYING &&
-        !explain->delivery.ordered)
+    if (explain->delivery.state == DELIVERY_RETRYING && !explain->delivery.ordered)
         return 0;
     if (ordering == ORDERING_STRICT)
         rc = strict_blocker(context, &blocker, error);
@@ -230,10 +215,9 @@ static int order_check(const struct context *context, bool *ret_waits,
     if (rc != 0 || blocker == 0 || blocker >= explain->position)
         return rc;
     *ret_waits = true;
-    return blocking_fill(context,
-                         ordering == ORDERING_STRICT ? REASON_WAITING_FOR_ORDER
-                                                     : REASON_WAITING_FOR_KEY,
-                         blocker, error);
+    return blocking_fill(
+        context, ordering == ORDERING_STRICT ? REASON_WAITING_FOR_ORDER : REASON_WAITING_FOR_KEY,
+        blocker, error);
 }
 
 /* ---- Waiting messages ---- */
@@ -245,8 +229,7 @@ static int count_ahead(const struct context *context, struct error *error)
     struct log_pair pair;
     if (explain->position <= context->progress->next)
         return 0;
-    int rc = log_walk_open(&context->view->transaction,
-                           explain->publisher.publisher.topic_id,
+    int rc = log_walk_open(&context->view->transaction, explain->publisher.publisher.topic_id,
                            context->progress->next, &walk, error);
     while (rc == 0 && explain->ahead < BOUND_READ_RECORDS) {
         rc = log_walk_next(&walk, &pair, error);
@@ -272,9 +255,8 @@ static int explain_waiting(const struct context *context, struct error *error)
     int rc = order_check(context, &waits, error);
     if (rc != 0 || waits)
         return rc;
-    explain->reason = explain->next_attempt_ms > context->now_ms
-                          ? REASON_BACKING_OFF
-                          : REASON_QUEUED;
+    explain->reason =
+        explain->next_attempt_ms > context->now_ms ? REASON_BACKING_OFF : REASON_QUEUED;
     return count_ahead(context, error);
 }
 
@@ -296,36 +278,26 @@ static int explain_state(const struct context *context, struct error *error)
         return 0;
     }
     int rc = view_derive(context->view, context->progress, explain->position,
-                         key_hash(explain->message.key), context->arena,
-                         delivery, error);
+                         key_hash(explain->message.key), context->arena, delivery, error);
     if (rc != 0)
         return rc;
-    explain->since_ms = delivery->since_ms != 0 ? delivery->since_ms
-                                                : explain->message.received_ms;
+    explain->since_ms = delivery->since_ms != 0 ? delivery->since_ms : explain->message.received_ms;
     return is_settled(explain) ? 0 : explain_waiting(context, error);
 }
 
 int query_explain_message(struct view *view, const struct message_view *message,
-                          uint32_t publisher_id, uint64_t now_ms,
-                          struct arena *arena, struct explain *ret,
-                          struct error *error)
+                          uint32_t publisher_id, uint64_t now_ms, struct arena *arena,
+                          struct explain *ret, struct error *error)
 {
     struct progress progress = {0};
-    struct context context = {.view = view,
-                              .progress = &progress,
-                              .arena = arena,
-                              .now_ms = now_ms,
-                              .explain = ret};
-    *ret = (struct explain){.message = message->message,
-                            .position = message->position};
+    struct context context = {
+        .view = view, .progress = &progress, .arena = arena, .now_ms = now_ms, .explain = ret};
+    *ret = (struct explain){.message = message->message, .position = message->position};
     int rc = query_publisher(view, publisher_id, arena, &ret->publisher, error);
     const struct publisher *publisher = &ret->publisher.publisher;
-    /* The message does not reveal whether another topic has a publisher with this
-     * id. */
-    if (rc == ERR_NOT_FOUND ||
-        (rc == 0 && publisher->topic_id != ret->message.topic_id))
-        return error_set(error, ERR_NOT_FOUND,
-                         "publisher %u is not one of the message's topic",
+    /* The message does not reveal whether another topic has a publisher with this id. */
+    if (rc == ERR_NOT_FOUND || (rc == 0 && publisher->topic_id != ret->message.topic_id))
+        return error_set(error, ERR_NOT_FOUND, "publisher %u is not one of the message's topic",
                          publisher_id);
     if (rc != 0)
         return rc;
@@ -341,19 +313,16 @@ int query_explain_message(struct view *view, const struct message_view *message,
     return rc;
 }
 
-int query_explain(struct view *view, uint64_t message_id, uint32_t publisher_id,
-                  uint64_t now_ms, struct arena *arena, struct explain *ret,
-                  struct error *error)
+int query_explain(struct view *view, uint64_t message_id, uint32_t publisher_id, uint64_t now_ms,
+                  struct arena *arena, struct explain *ret, struct error *error)
 {
     struct message_view message = {0};
     int rc = view_message(view, message_id, arena, &message.message, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, rc, "message %llu: %s",
-                         (unsigned long long)message_id, error_text(rc));
+        return error_set(error, rc, "message %llu: %s", (unsigned long long)message_id,
+                         error_text(rc));
     if (rc == 0)
-        rc = position_of(&view->transaction, &message.message,
-                         &message.position, error);
-    return rc == 0 ? query_explain_message(view, &message, publisher_id, now_ms,
-                                           arena, ret, error)
+        rc = position_of(&view->transaction, &message.message, &message.position, error);
+    return rc == 0 ? query_explain_message(view, &message, publisher_id, now_ms, arena, ret, error)
                    : rc;
 }

@@ -9,9 +9,8 @@ struct stream {
     bool ended;
 };
 
-static int stream_open(struct view *view, enum database database,
-                       uint64_t before, struct stream *stream,
-                       struct error *error)
+static int stream_open(struct view *view, enum database database, uint64_t before,
+                       struct stream *stream, struct error *error)
 {
     struct key last = key_of_u64(before == 0 ? UINT64_MAX : before - 1);
     stream->database = database;
@@ -36,24 +35,18 @@ static uint64_t id_of(const struct stream *stream)
                : get_key_u64(stream->cursor.key.data);
 }
 
-static bool is_asked(const struct history_query *query,
-                     const struct history_row *row)
+static bool is_asked(const struct history_query *query, const struct history_row *row)
 {
     return (query->type == 0 || query->type == row->type) &&
-           (query->publisher_id == 0 ||
-            query->publisher_id == row->publisher_id) &&
-           (query->topic.length == 0 ||
-            slice_equal(query->topic, row->topic)) &&
-           (query->reach.length == 0 ||
-            text_list_has(query->reach, row->topic)) &&
+           (query->publisher_id == 0 || query->publisher_id == row->publisher_id) &&
+           (query->topic.length == 0 || slice_equal(query->topic, row->topic)) &&
+           (query->reach.length == 0 || text_list_has(query->reach, row->topic)) &&
            (query->to_ms == 0 || row->time_ms <= query->to_ms);
 }
 
-/* Takes the stream's current entry. Sets *ret_ended if it is too old, like all that
- * follow. */
-static int take(struct stream *stream, const struct history_query *query,
-                struct arena *arena, struct history_page *page, bool *ret_ended,
-                struct error *error)
+/* Takes the stream's current entry. Sets *ret_ended if it is too old, like all that follow. */
+static int take(struct stream *stream, const struct history_query *query, struct arena *arena,
+                struct history_page *page, bool *ret_ended, struct error *error)
 {
     struct history_entry *entry = &page->entries[page->count];
     struct history_row row;
@@ -64,8 +57,7 @@ static int take(struct stream *stream, const struct history_query *query,
     page->next = id_of(stream);
     if (!*ret_ended && is_asked(query, &row)) {
         /* The texts borrow from the copy. */
-        rc = history_row_decode(arena_copy(arena, stream->cursor.content),
-                                &entry->row);
+        rc = history_row_decode(arena_copy(arena, stream->cursor.content), &entry->row);
         entry->id = page->next;
         page->count++;
     }
@@ -73,9 +65,8 @@ static int take(struct stream *stream, const struct history_query *query,
 }
 
 /* May scan all rows; BOUND_HISTORY_ROWS of them take about ten milliseconds. */
-int query_history(struct view *view, const struct history_query *query,
-                  struct arena *arena, struct history_page *ret_page,
-                  struct error *error)
+int query_history(struct view *view, const struct history_query *query, struct arena *arena,
+                  struct history_page *ret_page, struct error *error)
 {
     struct stream streams[2] = {{.ended = true}, {.ended = true}};
     struct history_page page = {0};
@@ -83,14 +74,11 @@ int query_history(struct view *view, const struct history_query *query,
     int rc = 0;
     page.entries = arena_take(arena, (query->limit + 1) * sizeof *page.entries);
     if (query->type != HISTORY_CIRCUIT)
-        rc = stream_open(view, DATABASE_HISTORY, query->before, &streams[0],
-                         error);
+        rc = stream_open(view, DATABASE_HISTORY, query->before, &streams[0], error);
     if (rc == 0 && (query->type == 0 || query->type == HISTORY_CIRCUIT))
-        rc = stream_open(view, DATABASE_HISTORY_CIRCUIT, query->before,
-                         &streams[1], error);
+        rc = stream_open(view, DATABASE_HISTORY_CIRCUIT, query->before, &streams[1], error);
     while (rc == 0 && !ended && page.count < query->limit) {
-        struct stream *newer =
-            &streams[id_of(&streams[1]) > id_of(&streams[0])];
+        struct stream *newer = &streams[id_of(&streams[1]) > id_of(&streams[0])];
         ended = newer->ended;
         if (!ended)
             rc = take(newer, query, arena, &page, &ended, error);

@@ -1,5 +1,4 @@
-/* Queries for the leader's maintenance: scheduled messages, retention, purges and
- * recovery. */
+/* Queries for the leader's maintenance: scheduled messages, retention, purges and recovery. */
 #include "storage/body.h"
 #include "storage/expiry.h"
 #include "storage/log_walk.h"
@@ -12,15 +11,15 @@
 /* ---- Schedules ---- */
 
 /* Finds when the topic's first scheduled message is due; 0: there is none. */
-static int first_schedule(struct view *view, uint32_t topic_id,
-                          uint64_t *ret_due_ms, struct error *error)
+static int first_schedule(struct view *view, uint32_t topic_id, uint64_t *ret_due_ms,
+                          struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(topic_id);
     uint64_t id;
     *ret_due_ms = 0;
-    int rc = cursor_open_at(&view->transaction, DATABASE_SCHEDULE,
-                            key_slice(&prefix), &cursor, error);
+    int rc =
+        cursor_open_at(&view->transaction, DATABASE_SCHEDULE, key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         key_read_due(cursor.key, ret_due_ms, &id) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_SCHEDULE, cursor.key);
@@ -29,9 +28,8 @@ static int first_schedule(struct view *view, uint32_t topic_id,
 }
 
 /* Reads the first row of each topic, then seeks past the topic's other rows. */
-int query_schedules(struct view *view, uint32_t after_id, uint32_t limit,
-                    struct arena *arena, struct schedule **ret_schedules,
-                    uint32_t *ret_count, struct error *error)
+int query_schedules(struct view *view, uint32_t after_id, uint32_t limit, struct arena *arena,
+                    struct schedule **ret_schedules, uint32_t *ret_count, struct error *error)
 {
     struct schedule *schedules = arena_take(arena, limit * sizeof *schedules);
     struct cursor cursor = {0};
@@ -43,8 +41,7 @@ int query_schedules(struct view *view, uint32_t after_id, uint32_t limit,
         if (rc != 0)
             break;
         if (cursor.key.length < sizeof(uint32_t)) {
-            rc =
-                record_error(error, ERR_CORRUPT, DATABASE_SCHEDULE, cursor.key);
+            rc = record_error(error, ERR_CORRUPT, DATABASE_SCHEDULE, cursor.key);
             break;
         }
         after_id = get_key_u32(cursor.key.data);
@@ -69,15 +66,14 @@ int query_schedules(struct view *view, uint32_t after_id, uint32_t limit,
 
 /* ---- Retention ---- */
 
-static int publishers_load(struct view *view, const struct topic *topic,
-                           struct arena *arena,
-                           struct expiry_publisher **ret_publishers,
-                           uint32_t *ret_count, struct error *error)
+static int publishers_load(struct view *view, const struct topic *topic, struct arena *arena,
+                           struct expiry_publisher **ret_publishers, uint32_t *ret_count,
+                           struct error *error)
 {
     uint32_t *ids;
     uint32_t count;
-    int rc = view_topic_publishers(view, topic->id, 0, topic->publishers, arena,
-                                   &ids, &count, error);
+    int rc =
+        view_topic_publishers(view, topic->id, 0, topic->publishers, arena, &ids, &count, error);
     if (rc != 0)
         return rc;
     struct expiry_publisher *list = arena_take(arena, count * sizeof *list);
@@ -86,15 +82,14 @@ static int publishers_load(struct view *view, const struct topic *topic,
     *ret_publishers = list;
     *ret_count = count;
     for (uint32_t i = 0; i < count; i++)
-        list[i] =
-            (struct expiry_publisher){.id = ids[i], .progress = &progresses[i]};
+        list[i] = (struct expiry_publisher){.id = ids[i], .progress = &progresses[i]};
     for (uint32_t i = 0; rc == 0 && i < count; i++)
         rc = view_progress(view, ids[i], &progresses[i], error);
     return rc;
 }
 
-int query_expirable(struct view *view, struct expirable *expirable,
-                    struct arena *arena, struct error *error)
+int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
+                    struct error *error)
 {
     struct topic topic;
     struct global_row global = {0};
@@ -113,8 +108,7 @@ int query_expirable(struct view *view, struct expirable *expirable,
         rc = record_get_global(&view->transaction, &global, error);
     expiry.clock_ms = global.clock_ms;
     if (rc == 0)
-        rc = record_get_clock_set(&view->transaction, &expiry.clock_set_ms,
-                                  error);
+        rc = record_get_clock_set(&view->transaction, &expiry.clock_set_ms, error);
     if (rc == 0)
         rc = query_topic(view, expirable->topic_id, arena, &topic, error);
     if (rc != 0)
@@ -146,22 +140,19 @@ struct purge_size {
     uint64_t bytes_max;
 };
 
-static int add_message(struct purge_size *size, uint64_t id,
-                       struct error *error)
+static int add_message(struct purge_size *size, uint64_t id, struct error *error)
 {
     int rc = body_add_cost(&size->reader, size->level, id, &size->bytes, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     size->rows++;
-    return size->rows == size->rows_max || size->bytes >= size->bytes_max
-               ? ERR_END
-               : 0;
+    return size->rows == size->rows_max || size->bytes >= size->bytes_max ? ERR_END : 0;
 }
 
-/* Adds the messages in the order in which apply removes them: those with a position,
- * then the scheduled ones. */
-static int add_all(struct view *view, uint32_t topic_id,
-                   struct purge_size *size, struct error *error)
+/* Adds the messages in the order in which apply removes them: those with a position, then the
+ * scheduled ones. */
+static int add_all(struct view *view, uint32_t topic_id, struct purge_size *size,
+                   struct error *error)
 {
     struct log_walk walk = {0};
     struct log_pair pair;
@@ -171,11 +162,10 @@ static int add_all(struct view *view, uint32_t topic_id,
     while (rc == 0 && (rc = log_walk_next(&walk, &pair, error)) == 0)
         rc = add_message(size, pair.id, error);
     log_walk_close(&walk);
-    if (rc != ERR_END || size->rows == size->rows_max ||
-        size->bytes >= size->bytes_max)
+    if (rc != ERR_END || size->rows == size->rows_max || size->bytes >= size->bytes_max)
         return rc;
-    rc = cursor_open_at(&view->transaction, DATABASE_SCHEDULED_ID,
-                        key_slice(&prefix), &cursor, error);
+    rc = cursor_open_at(&view->transaction, DATABASE_SCHEDULED_ID, key_slice(&prefix), &cursor,
+                        error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         uint32_t topic;
         uint64_t id;
@@ -189,9 +179,8 @@ static int add_all(struct view *view, uint32_t topic_id,
     return rc;
 }
 
-int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max,
-                     uint64_t bytes_max, uint32_t *ret_rows,
-                     struct error *error)
+int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max, uint64_t bytes_max,
+                     uint32_t *ret_rows, struct error *error)
 {
     struct purge_size size = {.rows_max = rows_max, .bytes_max = bytes_max};
     int rc = meta_get_level(&view->transaction, &size.level, error);
@@ -207,9 +196,8 @@ int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max,
 
 /* ---- Recovery ---- */
 
-int query_recovered(struct view *view, const uint8_t origin[8],
-                    struct arena *arena, struct recovered_key **ret_keys,
-                    uint32_t *ret_count, struct error *error)
+int query_recovered(struct view *view, const uint8_t origin[8], struct arena *arena,
+                    struct recovered_key **ret_keys, uint32_t *ret_count, struct error *error)
 {
     const struct idempotency request = {
         .route = IDEMPOTENT_RECOVERY,
@@ -218,16 +206,14 @@ int query_recovered(struct view *view, const uint8_t origin[8],
     size_t skipped = prefix.length - request.key.length;
     struct cursor cursor = {0};
     struct encoder keys = {0};
-    int rc = cursor_open_at(&view->transaction, DATABASE_IDEMPOTENCY,
-                            key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_at(&view->transaction, DATABASE_IDEMPOTENCY, key_slice(&prefix), &cursor,
+                            error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         if (cursor.key.length != skipped + sizeof **ret_keys) {
-            rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY,
-                              cursor.key);
+            rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY, cursor.key);
             break;
         }
-        encoder_bytes(&keys,
-                      slice_of(cursor.key.data + skipped, sizeof **ret_keys));
+        encoder_bytes(&keys, slice_of(cursor.key.data + skipped, sizeof **ret_keys));
         rc = cursor_next(&cursor, error);
     }
     cursor_close(&cursor);

@@ -1,9 +1,8 @@
 /* Queries one message and its state at each publisher.
  *
- * The state is derived, because a delivery that succeeds has no row of its own. The
- * first rule that applies decides: the position is open; it has a row in `exc`; it
- * is in `out`; it is at or after `next`, and so pending; it is parked or filtered
- * out. */
+ * The state is derived, because a delivery that succeeds has no row of its own. The first rule that
+ * applies decides: the position is open; it has a row in `exc`; it is in `out`; it is at or after
+ * `next`, and so pending; it is parked or filtered out. */
 #include "storage/blocked.h"
 #include "storage/delivery_row.h"
 #include "storage/outcome.h"
@@ -11,8 +10,7 @@
 #include "storage/query.h"
 #include "storage/view.h"
 
-static void take_history(struct delivery *delivery,
-                         const struct attempt_history *history,
+static void take_history(struct delivery *delivery, const struct attempt_history *history,
                          struct arena *arena)
 {
     delivery->history_count = history->count;
@@ -22,8 +20,7 @@ static void take_history(struct delivery *delivery,
     }
 }
 
-static void take_row(struct delivery *delivery, const struct delivery_row *row,
-                     struct arena *arena)
+static void take_row(struct delivery *delivery, const struct delivery_row *row, struct arena *arena)
 {
     delivery->state = row->state;
     delivery->attempts = row->attempts;
@@ -32,8 +29,7 @@ static void take_row(struct delivery *delivery, const struct delivery_row *row,
     delivery->replay_id = row->replay_id;
     delivery->ordered = row->ordered;
     delivery->since_ms = row->since_ms;
-    delivery->maybe_duplicate =
-        row->doubt || attempt_history_leaves_doubt(&row->history, 0);
+    delivery->maybe_duplicate = row->doubt || attempt_history_leaves_doubt(&row->history, 0);
     if (row->state == DELIVERY_RETRYING)
         delivery->next_attempt_ms = row->due_ms;
     else
@@ -53,8 +49,7 @@ static void take_settled(struct delivery *delivery, const struct settled *item)
 }
 
 /* The attempt in flight is not counted yet. */
-static void take_open(struct delivery *delivery,
-                      const struct open_position *open)
+static void take_open(struct delivery *delivery, const struct open_position *open)
 {
     delivery->open = true;
     delivery->ordered = open->ordered;
@@ -66,31 +61,27 @@ static void take_open(struct delivery *delivery,
 }
 
 /* Parked and filtered messages have no row. */
-static int derive_rowless(struct view *view, struct progress *progress,
-                          uint64_t position, uint64_t key,
-                          struct delivery *delivery, struct error *error)
+static int derive_rowless(struct view *view, struct progress *progress, uint64_t position,
+                          uint64_t key, struct delivery *delivery, struct error *error)
 {
     struct settled item;
-    int rc = outcome_find(&view->transaction, delivery->publisher_id, position,
-                          &item, error);
+    int rc = outcome_find(&view->transaction, delivery->publisher_id, position, &item, error);
     if (rc == 0)
         take_settled(delivery, &item);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = parked_is(&view->transaction, progress, delivery->publisher_id, key,
-                   position, &delivery->parked, error);
+    rc = parked_is(&view->transaction, progress, delivery->publisher_id, key, position,
+                   &delivery->parked, error);
     delivery->state = delivery->parked ? DELIVERY_PENDING : DELIVERY_FILTERED;
     return rc;
 }
 
-int view_derive(struct view *view, struct progress *progress, uint64_t position,
-                uint64_t key, struct arena *arena, struct delivery *delivery,
-                struct error *error)
+int view_derive(struct view *view, struct progress *progress, uint64_t position, uint64_t key,
+                struct arena *arena, struct delivery *delivery, struct error *error)
 {
     struct delivery_row row;
     const struct open_position *open = progress_find_open(progress, position);
-    int rc = delivery_row_get(&view->transaction, delivery->publisher_id,
-                              position, &row, error);
+    int rc = delivery_row_get(&view->transaction, delivery->publisher_id, position, &row, error);
     if (rc == 0)
         take_row(delivery, &row, arena);
     if (open != NULL && (rc == 0 || rc == ERR_NOT_FOUND)) {
@@ -105,18 +96,16 @@ int view_derive(struct view *view, struct progress *progress, uint64_t position,
     return 0;
 }
 
-/* Keeps only the target of the publisher's options, because a page of messages has
- * thousands of deliveries. */
-static int delivery_begin(struct view *view, uint32_t publisher_id,
-                          struct arena *arena, struct delivery *ret_delivery,
-                          struct error *error)
+/* Keeps only the target of the publisher's options, because a page of messages has thousands of
+ * deliveries. */
+static int delivery_begin(struct view *view, uint32_t publisher_id, struct arena *arena,
+                          struct delivery *ret_delivery, struct error *error)
 {
     struct arena scratch = {0};
     struct publisher publisher;
     int rc = view_publisher(view, publisher_id, &scratch, &publisher, error);
     if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT, "publisher %u is missing",
-                       publisher_id);
+        rc = error_set(error, ERR_CORRUPT, "publisher %u is missing", publisher_id);
     if (rc == 0)
         *ret_delivery = (struct delivery){
             .publisher_id = publisher_id,
@@ -128,11 +117,10 @@ static int delivery_begin(struct view *view, uint32_t publisher_id,
     return rc;
 }
 
-/* Sets *ret_wanted if the position is at or after the publisher's start. A scheduled
- * message will be. */
-static int delivery_fill(struct view *view, uint32_t publisher_id,
-                         uint64_t position, uint64_t key, struct arena *arena,
-                         struct delivery *delivery, bool *ret_wanted,
+/* Sets *ret_wanted if the position is at or after the publisher's start. A scheduled message will
+ * be. */
+static int delivery_fill(struct view *view, uint32_t publisher_id, uint64_t position, uint64_t key,
+                         struct arena *arena, struct delivery *delivery, bool *ret_wanted,
                          struct error *error)
 {
     struct progress progress;
@@ -143,16 +131,14 @@ static int delivery_fill(struct view *view, uint32_t publisher_id,
         return rc;
     *ret_wanted = position == 0 || position >= progress.start;
     if (*ret_wanted && position != 0)
-        rc =
-            view_derive(view, &progress, position, key, arena, delivery, error);
+        rc = view_derive(view, &progress, position, key, arena, delivery, error);
     progress_close(&progress);
     return rc;
 }
 
-int view_deliveries_of(struct view *view, const struct topic *topic,
-                       const uint32_t *ids, uint32_t count, uint64_t position,
-                       struct arena *arena, struct message_view *ret,
-                       struct error *error)
+int view_deliveries_of(struct view *view, const struct topic *topic, const uint32_t *ids,
+                       uint32_t count, uint64_t position, struct arena *arena,
+                       struct message_view *ret, struct error *error)
 {
     uint64_t key = key_hash(ret->message.key);
     int rc = 0;
@@ -171,25 +157,21 @@ int view_deliveries_of(struct view *view, const struct topic *topic,
     return rc;
 }
 
-static int all_deliveries(struct view *view, uint64_t position,
-                          struct arena *arena, struct message_view *ret,
-                          struct error *error)
+static int all_deliveries(struct view *view, uint64_t position, struct arena *arena,
+                          struct message_view *ret, struct error *error)
 {
     uint32_t *ids;
     uint32_t count;
     struct topic topic;
     int rc = view_topic(view, ret->message.topic_id, arena, &topic, error);
     if (rc == 0)
-        rc = view_topic_publishers(view, topic.id, 0, topic.publishers, arena,
-                                   &ids, &count, error);
-    return rc == 0 ? view_deliveries_of(view, &topic, ids, count, position,
-                                        arena, ret, error)
-                   : rc;
+        rc = view_topic_publishers(view, topic.id, 0, topic.publishers, arena, &ids, &count, error);
+    return rc == 0 ? view_deliveries_of(view, &topic, ids, count, position, arena, ret, error) : rc;
 }
 
 /* A message of a deleted topic is not found, although its bytes may still be stored. */
-int query_message(struct view *view, uint64_t id, struct arena *arena,
-                  struct message_view *ret, struct error *error)
+int query_message(struct view *view, uint64_t id, struct arena *arena, struct message_view *ret,
+                  struct error *error)
 {
     uint64_t position;
     int rc = view_message(view, id, arena, &ret->message, error);
@@ -198,7 +180,6 @@ int query_message(struct view *view, uint64_t id, struct arena *arena,
     if (rc == 0)
         rc = all_deliveries(view, position, arena, ret, error);
     return rc == ERR_NOT_FOUND
-               ? error_set(error, rc, "message %llu: %s",
-                           (unsigned long long)id, error_text(rc))
+               ? error_set(error, rc, "message %llu: %s", (unsigned long long)id, error_text(rc))
                : rc;
 }

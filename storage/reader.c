@@ -50,12 +50,10 @@ static void *reader_main(void *argument)
     return NULL;
 }
 
-struct readers *readers_start(struct store *store, struct writer *writer,
-                              unsigned threads, int niceness,
-                              void (*wake)(void *context), void *context)
+struct readers *readers_start(struct store *store, struct writer *writer, unsigned threads,
+                              int niceness, void (*wake)(void *context), void *context)
 {
-    struct readers *readers =
-        memory_new(sizeof *readers + threads * sizeof readers->threads[0]);
+    struct readers *readers = memory_new(sizeof *readers + threads * sizeof readers->threads[0]);
     *readers = (struct readers){.store = store,
                                 .writer = writer,
                                 .wake = wake,
@@ -65,8 +63,7 @@ struct readers *readers_start(struct store *store, struct writer *writer,
     queue_init(&readers->todo);
     queue_init(&readers->done);
     for (unsigned i = 0; i < threads; i++) {
-        int rc =
-            pthread_create(&readers->threads[i], NULL, reader_main, readers);
+        int rc = pthread_create(&readers->threads[i], NULL, reader_main, readers);
         assert(rc == 0);
         (void)rc;
     }

@@ -1,6 +1,6 @@
-/* Only this file writes, deletes and verifies records. A record's hash is added to
- * the state hash when it is written, and subtracted when the old one has been
- * verified, so that the sum always matches the records. */
+/* Only this file writes, deletes and verifies records. A record's hash is added to the state hash
+ * when it is written, and subtracted when the old one has been verified, so that the sum always
+ * matches the records. */
 #include "storage/record.h"
 
 #include "base/bounds.h"
@@ -25,32 +25,28 @@ static struct slice slice_of_val(MDB_val val)
 
 enum { KEY_SHOWN_BYTES = 48 };
 
-static int name_record(struct error *error, int code, enum database database,
-                       struct slice key, const char *what)
+static int name_record(struct error *error, int code, enum database database, struct slice key,
+                       const char *what)
 {
     char hex[2 * KEY_SHOWN_BYTES + 1] = "";
     for (size_t i = 0; i < key.length && i < KEY_SHOWN_BYTES; i++)
         snprintf(hex + 2 * i, 3, "%02x", key.data[i]);
-    return error_set(error, code, "database %s, key %s: %s",
-                     database_name(database), hex, what);
+    return error_set(error, code, "database %s, key %s: %s", database_name(database), hex, what);
 }
 
-int record_error(struct error *error, int code, enum database database,
-                 struct slice key)
+int record_error(struct error *error, int code, enum database database, struct slice key)
 {
     return name_record(error, code, database, key,
                        code == ERR_VERSION ? "written by a newer version"
                                            : "the record is malformed");
 }
 
-static int lmdb_error(struct error *error, int rc, enum database database,
-                      struct slice key)
+static int lmdb_error(struct error *error, int rc, enum database database, struct slice key)
 {
     char words[80];
     snprintf(words, sizeof words, "database %s", database_name(database));
     if (rc == MDB_KEYEXIST)
-        return name_record(error, ERR_CORRUPT, database, key,
-                           "the key exists already");
+        return name_record(error, ERR_CORRUPT, database, key, "the key exists already");
     return environment_error(error, rc, words);
 }
 
@@ -58,18 +54,14 @@ static int lmdb_error(struct error *error, int rc, enum database database,
 
 /* Splits a value into content and check, and verifies it. */
 static int verify(enum database database, struct slice key, MDB_val value,
-                  struct slice *ret_content, struct state_hash *ret_term,
-                  struct error *error)
+                  struct slice *ret_content, struct state_hash *ret_term, struct error *error)
 {
     if (value.mv_size < RECORD_CHECK_SIZE)
-        return name_record(error, ERR_CORRUPT, database, key,
-                           "the record is truncated");
-    struct slice content =
-        slice_of(value.mv_data, value.mv_size - RECORD_CHECK_SIZE);
+        return name_record(error, ERR_CORRUPT, database, key, "the record is truncated");
+    struct slice content = slice_of(value.mv_data, value.mv_size - RECORD_CHECK_SIZE);
     struct state_hash term = state_hash_term((uint8_t)database, key, content);
     if (get_u64(content.data + content.length) != term.low)
-        return name_record(error, ERR_CORRUPT, database, key,
-                           "the checksum does not match");
+        return name_record(error, ERR_CORRUPT, database, key, "the checksum does not match");
     *ret_content = content;
     *ret_term = term;
     return 0;
@@ -94,22 +86,18 @@ static void count_out(struct transaction *transaction, enum database database,
 /* Waits for the previous commit, if it is still under way. */
 static int open_for_reads(struct transaction *transaction, struct error *error)
 {
-    return transaction->deferred == NULL
-               ? 0
-               : transaction->resume(transaction, error);
+    return transaction->deferred == NULL ? 0 : transaction->resume(transaction, error);
 }
 
-static int get(struct transaction *transaction, enum database database,
-               struct slice key, struct slice *ret_content,
-               struct state_hash *ret_term, struct error *error)
+static int get(struct transaction *transaction, enum database database, struct slice key,
+               struct slice *ret_content, struct state_hash *ret_term, struct error *error)
 {
     MDB_val found = val_of(key);
     MDB_val value;
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
-    rc = mdb_get(transaction->txn, transaction->databases[database], &found,
-                 &value);
+    rc = mdb_get(transaction->txn, transaction->databases[database], &found, &value);
     if (rc == MDB_NOTFOUND)
         return ERR_NOT_FOUND;
     if (rc != 0)
@@ -117,16 +105,15 @@ static int get(struct transaction *transaction, enum database database,
     return verify(database, key, value, ret_content, ret_term, error);
 }
 
-int record_get(struct transaction *transaction, enum database database,
-               struct slice key, struct slice *ret_content, struct error *error)
+int record_get(struct transaction *transaction, enum database database, struct slice key,
+               struct slice *ret_content, struct error *error)
 {
     struct state_hash term = {0};
     return get(transaction, database, key, ret_content, &term, error);
 }
 
-static int reserve(struct transaction *transaction, enum database database,
-                   struct slice key, size_t length, unsigned flags,
-                   uint8_t **ret_content, struct error *error)
+static int reserve(struct transaction *transaction, enum database database, struct slice key,
+                   size_t length, unsigned flags, uint8_t **ret_content, struct error *error)
 {
     MDB_val at = val_of(key);
     MDB_val value = {.mv_size = length + RECORD_CHECK_SIZE};
@@ -137,47 +124,43 @@ static int reserve(struct transaction *transaction, enum database database,
     if (rc != 0)
         return rc;
     if (transaction->deferred != NULL) {
-        const struct deferred_write write = {
-            .kind = DEFERRED_RECORD,
-            .database = database,
-            .flags = flags,
-            .key = key,
-            .value = {.length = value.mv_size}};
+        const struct deferred_write write = {.kind = DEFERRED_RECORD,
+                                             .database = database,
+                                             .flags = flags,
+                                             .key = key,
+                                             .value = {.length = value.mv_size}};
         *ret_content = deferred_add(transaction->deferred, &write);
         return 0;
     }
-    rc = mdb_put(transaction->txn, transaction->databases[database], &at,
-                 &value, flags | MDB_RESERVE);
+    rc = mdb_put(transaction->txn, transaction->databases[database], &at, &value,
+                 flags | MDB_RESERVE);
     if (rc != 0)
         return lmdb_error(error, rc, database, key);
     *ret_content = value.mv_data;
     return 0;
 }
 
-static struct state_hash seal(struct transaction *transaction,
-                              enum database database, struct slice key,
-                              uint8_t *content, size_t length)
+static struct state_hash seal(struct transaction *transaction, enum database database,
+                              struct slice key, uint8_t *content, size_t length)
 {
-    struct state_hash term =
-        state_hash_term((uint8_t)database, key, slice_of(content, length));
+    struct state_hash term = state_hash_term((uint8_t)database, key, slice_of(content, length));
     put_u64(content + length, term.low);
     count_in(transaction, database, term);
     return term;
 }
 
-void record_seal(struct transaction *transaction, enum database database,
-                 struct slice key, uint8_t *content, size_t length)
+void record_seal(struct transaction *transaction, enum database database, struct slice key,
+                 uint8_t *content, size_t length)
 {
     (void)seal(transaction, database, key, content, length);
 }
 
-static int put(struct transaction *transaction, enum database database,
-               struct slice key, struct slice content, unsigned flags,
-               struct state_hash *ret_term, struct error *error)
+static int put(struct transaction *transaction, enum database database, struct slice key,
+               struct slice content, unsigned flags, struct state_hash *ret_term,
+               struct error *error)
 {
     uint8_t *place = NULL;
-    int rc = reserve(transaction, database, key, content.length, flags, &place,
-                     error);
+    int rc = reserve(transaction, database, key, content.length, flags, &place, error);
     if (rc != 0)
         return rc;
     assert(place != NULL);
@@ -187,8 +170,8 @@ static int put(struct transaction *transaction, enum database database,
     return 0;
 }
 
-int record_get_global(struct transaction *transaction,
-                      struct global_row *ret_row, struct error *error)
+int record_get_global(struct transaction *transaction, struct global_row *ret_row,
+                      struct error *error)
 {
     struct slice key = slice_text(GLOBAL_KEY);
     struct slice content = {0};
@@ -201,8 +184,7 @@ int record_get_global(struct transaction *transaction,
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
 }
 
-int record_get_id_spaces(struct transaction *transaction,
-                         const struct global_row *row,
+int record_get_id_spaces(struct transaction *transaction, const struct global_row *row,
                          struct id_spaces *ret_spaces, struct error *error)
 {
     struct slice key = slice_text(GLOBAL_KEY_SPACES);
@@ -218,8 +200,7 @@ int record_get_id_spaces(struct transaction *transaction,
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
 }
 
-int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms,
-                         struct error *error)
+int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, struct error *error)
 {
     struct slice key = slice_text(GLOBAL_KEY_CLOCK);
     struct slice content = {0};
@@ -233,8 +214,8 @@ int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms,
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
 }
 
-int record_put(struct transaction *transaction, enum database database,
-               struct slice key, struct slice content, struct error *error)
+int record_put(struct transaction *transaction, enum database database, struct slice key,
+               struct slice content, struct error *error)
 {
     struct slice old;
     struct state_hash term = {0};
@@ -246,14 +227,11 @@ int record_put(struct transaction *transaction, enum database database,
     return put(transaction, database, key, content, 0, &term, error);
 }
 
-int record_replace(struct transaction *transaction, enum database database,
-                   struct slice key, struct slice content,
-                   struct record_memory *memory, struct error *error)
+int record_replace(struct transaction *transaction, enum database database, struct slice key,
+                   struct slice content, struct record_memory *memory, struct error *error)
 {
     struct slice old;
-    int rc = memory->known
-                 ? 0
-                 : get(transaction, database, key, &old, &memory->term, error);
+    int rc = memory->known ? 0 : get(transaction, database, key, &old, &memory->term, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     if (rc == 0)
@@ -262,41 +240,38 @@ int record_replace(struct transaction *transaction, enum database database,
     return put(transaction, database, key, content, 0, &memory->term, error);
 }
 
-int record_insert(struct transaction *transaction, enum database database,
-                  struct slice key, struct slice content, struct error *error)
+int record_insert(struct transaction *transaction, enum database database, struct slice key,
+                  struct slice content, struct error *error)
 {
     struct state_hash term;
-    return put(transaction, database, key, content, MDB_NOOVERWRITE, &term,
-               error);
+    return put(transaction, database, key, content, MDB_NOOVERWRITE, &term, error);
 }
 
-int record_write(struct transaction *transaction,
-                 const struct deferred_write *write, struct error *error)
+int record_write(struct transaction *transaction, const struct deferred_write *write,
+                 struct error *error)
 {
     MDB_val key = val_of(write->key);
     MDB_val value = val_of(write->value);
-    int rc = mdb_put(transaction->txn, transaction->databases[write->database],
-                     &key, &value, write->flags);
+    int rc = mdb_put(transaction->txn, transaction->databases[write->database], &key, &value,
+                     write->flags);
     return rc == 0 ? 0 : lmdb_error(error, rc, write->database, write->key);
 }
 
-int record_reserve(struct transaction *transaction, enum database database,
-                   struct slice key, size_t length, bool last,
-                   uint8_t **ret_content, struct error *error)
+int record_reserve(struct transaction *transaction, enum database database, struct slice key,
+                   size_t length, bool last, uint8_t **ret_content, struct error *error)
 {
-    return reserve(transaction, database, key, length,
-                   last ? MDB_APPEND : MDB_NOOVERWRITE, ret_content, error);
+    return reserve(transaction, database, key, length, last ? MDB_APPEND : MDB_NOOVERWRITE,
+                   ret_content, error);
 }
 
-int record_delete(struct transaction *transaction, enum database database,
-                  struct slice key, struct error *error)
+int record_delete(struct transaction *transaction, enum database database, struct slice key,
+                  struct error *error)
 {
     struct slice old;
     struct state_hash term = {0};
     int rc = get(transaction, database, key, &old, &term, error);
     if (rc == ERR_NOT_FOUND)
-        return name_record(error, ERR_CORRUPT, database, key,
-                           "the record is missing");
+        return name_record(error, ERR_CORRUPT, database, key, "the record is missing");
     if (rc != 0)
         return rc;
     count_out(transaction, database, term);
@@ -306,8 +281,7 @@ int record_delete(struct transaction *transaction, enum database database,
 }
 
 /* The records are not read, so the database must be outside the state hash. */
-int record_clear(struct transaction *transaction, enum database database,
-                 struct error *error)
+int record_clear(struct transaction *transaction, enum database database, struct error *error)
 {
     assert(!database_replicated(database));
     int rc = open_for_reads(transaction, error);
@@ -317,9 +291,8 @@ int record_clear(struct transaction *transaction, enum database database,
     return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
 }
 
-static int database_stat(struct transaction *transaction,
-                         enum database database, MDB_stat *ret_stat,
-                         struct error *error)
+static int database_stat(struct transaction *transaction, enum database database,
+                         MDB_stat *ret_stat, struct error *error)
 {
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
@@ -328,8 +301,8 @@ static int database_stat(struct transaction *transaction,
     return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
 }
 
-int record_count(struct transaction *transaction, enum database database,
-                 uint64_t *ret_count, struct error *error)
+int record_count(struct transaction *transaction, enum database database, uint64_t *ret_count,
+                 struct error *error)
 {
     MDB_stat stat = {0};
     int rc = database_stat(transaction, database, &stat, error);
@@ -338,8 +311,8 @@ int record_count(struct transaction *transaction, enum database database,
     return rc;
 }
 
-int record_space(struct transaction *transaction, enum database database,
-                 uint64_t *ret_bytes, struct error *error)
+int record_space(struct transaction *transaction, enum database database, uint64_t *ret_bytes,
+                 struct error *error)
 {
     MDB_stat stat = {0};
     int rc = database_stat(transaction, database, &stat, error);
@@ -349,27 +322,25 @@ int record_space(struct transaction *transaction, enum database database,
     return 0;
 }
 
-int record_append(struct transaction *transaction, enum database database,
-                  struct slice key, struct slice value, struct error *error)
+int record_append(struct transaction *transaction, enum database database, struct slice key,
+                  struct slice value, struct error *error)
 {
     MDB_val at = val_of(key);
     MDB_val bytes = val_of(value);
-    int rc = mdb_put(transaction->txn, transaction->databases[database], &at,
-                     &bytes, MDB_APPEND);
+    int rc = mdb_put(transaction->txn, transaction->databases[database], &at, &bytes, MDB_APPEND);
     return rc == 0 ? 0 : lmdb_error(error, rc, database, key);
 }
 
 /* ---- Cursors ---- */
 
-int cursor_open(struct transaction *transaction, enum database database,
-                struct cursor *cursor, struct error *error)
+int cursor_open(struct transaction *transaction, enum database database, struct cursor *cursor,
+                struct error *error)
 {
     *cursor = (struct cursor){.transaction = transaction, .database = database};
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
-    rc = mdb_cursor_open(transaction->txn, transaction->databases[database],
-                         &cursor->cursor);
+    rc = mdb_cursor_open(transaction->txn, transaction->databases[database], &cursor->cursor);
     return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
 }
 
@@ -381,8 +352,7 @@ void cursor_close(struct cursor *cursor)
 }
 
 /* Verifies the record at which LMDB's cursor has arrived. */
-static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value,
-                  struct error *error)
+static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, struct error *error)
 {
     struct state_hash term = {0};
     if (rc == MDB_NOTFOUND)
@@ -390,8 +360,7 @@ static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value,
     if (rc != 0)
         return lmdb_error(error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
-    return verify(cursor->database, cursor->key, value, &cursor->content, &term,
-                  error);
+    return verify(cursor->database, cursor->key, value, &cursor->content, &term, error);
 }
 
 static int move(struct cursor *cursor, MDB_cursor_op op, struct error *error)
@@ -406,13 +375,12 @@ int cursor_seek(struct cursor *cursor, struct slice key, struct error *error)
 {
     MDB_val at = val_of(key);
     MDB_val value = {0};
-    int rc = mdb_cursor_get(cursor->cursor, &at, &value,
-                            key.length == 0 ? MDB_FIRST : MDB_SET_RANGE);
+    int rc =
+        mdb_cursor_get(cursor->cursor, &at, &value, key.length == 0 ? MDB_FIRST : MDB_SET_RANGE);
     return settle(cursor, rc, at, value, error);
 }
 
-int cursor_seek_back(struct cursor *cursor, struct slice key,
-                     struct error *error)
+int cursor_seek_back(struct cursor *cursor, struct slice key, struct error *error)
 {
     MDB_val at = val_of(key);
     MDB_val value = {0};
@@ -424,8 +392,8 @@ int cursor_seek_back(struct cursor *cursor, struct slice key,
     return move(cursor, rc == 0 ? MDB_PREV : MDB_LAST, error);
 }
 
-int cursor_open_at(struct transaction *transaction, enum database database,
-                   struct slice key, struct cursor *cursor, struct error *error)
+int cursor_open_at(struct transaction *transaction, enum database database, struct slice key,
+                   struct cursor *cursor, struct error *error)
 {
     int rc = cursor_open(transaction, database, cursor, error);
     return rc == 0 ? cursor_seek(cursor, key, error) : rc;
@@ -443,8 +411,8 @@ int cursor_previous(struct cursor *cursor, struct error *error)
 
 int cursor_delete(struct cursor *cursor, struct error *error)
 {
-    struct state_hash term = state_hash_term((uint8_t)cursor->database,
-                                             cursor->key, cursor->content);
+    struct state_hash term =
+        state_hash_term((uint8_t)cursor->database, cursor->key, cursor->content);
     count_out(cursor->transaction, cursor->database, term);
     int rc = mdb_cursor_del(cursor->cursor, 0);
     return rc == 0 ? 0 : lmdb_error(error, rc, cursor->database, cursor->key);

@@ -1,5 +1,4 @@
-/* Changes are made by commands where possible, so that the audit log and the history
- * show them. */
+/* Changes are made by commands where possible, so that the audit log and the history show them. */
 #include "storage/restore.h"
 
 #include "storage/apply.h"
@@ -24,11 +23,9 @@ static int journal_flush(struct journal *journal, struct error *error)
     if (journal->count == 0)
         return 0;
     rc = store_apply(journal->store, store_applied_index(journal->store) + 1,
-                     encoder_slice(&journal->entry), &arena, &results, &count,
-                     error);
+                     encoder_slice(&journal->entry), &arena, &results, &count, error);
     for (uint32_t i = 0; rc == 0 && i < count; i++)
-        if (results[i].code != 0 && results[i].code != ERR_STALE &&
-            results[i].code != ERR_EXISTS)
+        if (results[i].code != 0 && results[i].code != ERR_STALE && results[i].code != ERR_EXISTS)
             rc = error_set(error, results[i].code, "change %u was refused", i);
     arena_close(&arena);
     journal->entry.length = 0;
@@ -37,41 +34,34 @@ static int journal_flush(struct journal *journal, struct error *error)
 }
 
 /* Signs the finished command that starts at `begun`. */
-static int journal_sign(struct journal *journal, size_t begun,
-                        struct error *error)
+static int journal_sign(struct journal *journal, size_t begun, struct error *error)
 {
     const struct author author = {.who = slice_text(AUTHOR)};
     command_sign(&journal->entry, begun, &author);
-    return ++journal->count < ENTRY_COMMANDS ? 0
-                                             : journal_flush(journal, error);
+    return ++journal->count < ENTRY_COMMANDS ? 0 : journal_flush(journal, error);
 }
 
 /* ---- Level and identity ---- */
 
-static int raise_level(struct journal *journal, uint32_t needed,
-                       struct error *error)
+static int raise_level(struct journal *journal, uint32_t needed, struct error *error)
 {
-    struct command_level level = {.level = needed,
-                                  .version = slice_text(POSTOFFICE_VERSION)};
+    struct command_level level = {.level = needed, .version = slice_text(POSTOFFICE_VERSION)};
     command_level_encode(&journal->entry, journal->now_ms, &level);
     journal->count++;
     return journal_flush(journal, error);
 }
 
-static int oldest_message(struct store *store, uint64_t *ret_id,
-                          struct error *error)
+static int oldest_message(struct store *store, uint64_t *ret_id, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open_at(&store->transaction, DATABASE_MESSAGE,
-                            slice_of(NULL, 0), &cursor, error);
-    *ret_id =
-        rc == 0 ? get_key_u64(cursor.key.data) : store->global.next_message_id;
+    int rc =
+        cursor_open_at(&store->transaction, DATABASE_MESSAGE, slice_of(NULL, 0), &cursor, error);
+    *ret_id = rc == 0 ? get_key_u64(cursor.key.data) : store->global.next_message_id;
     cursor_close(&cursor);
     return rc == ERR_END ? 0 : rc;
 }
 
-static int put_identity(struct store *store,
-                        const struct restoration *restoration,
+static int put_identity(struct store *store, const struct restoration *restoration,
                         struct error *error)
 {
     struct global_row *global = &store->global;
@@ -82,24 +72,20 @@ static int put_identity(struct store *store,
         rc = oldest_message(store, &oldest_id, error);
     if (rc != 0)
         return rc;
-    if (!id_spaces_add(&spaces, global->next_message_id, restoration->id_space,
-                       oldest_id))
-        return error_set(error, ERR_TOO_LARGE,
-                         "this state was restored %d times, and still has "
-                         "messages of all its clusters",
-                         BOUND_ID_SPACES - 1);
-    memcpy(global->cluster_id, restoration->cluster_id,
-           sizeof global->cluster_id);
+    if (!id_spaces_add(&spaces, global->next_message_id, restoration->id_space, oldest_id))
+        return error_set(
+            error, ERR_TOO_LARGE,
+            "this state was restored %d times, and still has messages of all its clusters",
+            BOUND_ID_SPACES - 1);
+    memcpy(global->cluster_id, restoration->cluster_id, sizeof global->cluster_id);
     global->id_space = restoration->id_space;
     id_spaces_encode(machine_scratch(store), &spaces);
-    rc = record_put(&store->transaction, DATABASE_GLOBAL,
-                    slice_text(GLOBAL_KEY_SPACES),
+    rc = record_put(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY_SPACES),
                     encoder_slice(&store->scratch), error);
     return rc == 0 ? machine_flush(store, error) : rc;
 }
 
-static int change_identity(struct store *store,
-                           const struct restoration *restoration,
+static int change_identity(struct store *store, const struct restoration *restoration,
                            struct error *error)
 {
     if (store->global.id_space == 0)
@@ -118,19 +104,17 @@ static int clock_put(struct store *store, uint64_t now_ms, struct error *error)
     store->global.clock_ms = now_ms;
     store->clock_set_ms = now_ms;
     encoder_u64(machine_scratch(store), now_ms);
-    int rc = record_put(&store->transaction, DATABASE_GLOBAL,
-                        slice_text(GLOBAL_KEY_CLOCK),
+    int rc = record_put(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY_CLOCK),
                         encoder_slice(&store->scratch), error);
     if (rc == 0)
         rc = idempotency_set_clock(store, error);
     if (rc == 0)
-        rc = settlements_set_clock(&store->settlements, &store->transaction,
-                                   now_ms, error);
+        rc = settlements_set_clock(&store->settlements, &store->transaction, now_ms, error);
     return rc == 0 ? machine_flush(store, error) : rc;
 }
 
-/* The log's clock never runs back, so a leader whose clock was briefly ahead stops
- * retention until that time. A restore is the way to undo that. */
+/* The log's clock never runs back, so a leader whose clock was briefly ahead stops retention until
+ * that time. A restore is the way to undo that. */
 static int set_clock_back(struct journal *journal, struct error *error)
 {
     struct store *store = journal->store;
@@ -147,16 +131,14 @@ static int set_clock_back(struct journal *journal, struct error *error)
 
 /* ---- Holding delivery and recovery ---- */
 
-static int pause_all(struct journal *journal, struct restored *restored,
-                     struct error *error)
+static int pause_all(struct journal *journal, struct restored *restored, struct error *error)
 {
     const struct publisher_state *publisher;
     int rc = 0;
-    for (uint32_t id = 0; rc == 0 && (publisher = machine_next_publisher(
-                                          journal->store, 0, &id)) != NULL;) {
-        struct command_pause pause = {.publisher_id = id,
-                                      .paused = true,
-                                      .reason = slice_text(RESTORED_REASON)};
+    for (uint32_t id = 0;
+         rc == 0 && (publisher = machine_next_publisher(journal->store, 0, &id)) != NULL;) {
+        struct command_pause pause = {
+            .publisher_id = id, .paused = true, .reason = slice_text(RESTORED_REASON)};
         if (publisher->paused)
             continue;
         restored->publishers_paused++;
@@ -167,8 +149,8 @@ static int pause_all(struct journal *journal, struct restored *restored,
     return rc == 0 ? journal_flush(journal, error) : rc;
 }
 
-static int stop_recovery(struct journal *journal, uint32_t topic_id,
-                         struct restored *restored, struct error *error)
+static int stop_recovery(struct journal *journal, uint32_t topic_id, struct restored *restored,
+                         struct error *error)
 {
     const struct topic_state *topic = machine_topic(journal->store, topic_id);
     struct command_topic_update update = {.topic_id = topic_id};
@@ -196,12 +178,10 @@ static int stop_all_recovery(struct journal *journal, struct restored *restored,
 }
 
 /* A backup of a restored cluster may have the topic already. */
-static int mark_hold(struct journal *journal, struct restored *restored,
-                     struct error *error)
+static int mark_hold(struct journal *journal, struct restored *restored, struct error *error)
 {
     const struct topic_options topic = {.name = slice_text(RESTORED_TOPIC),
-                                        .origin_host =
-                                            slice_text("postoffice")};
+                                        .origin_host = slice_text("postoffice")};
     if (restored->publishers_paused > 0 && restored->recoveries_stopped == 0)
         return 0;
     restored->marked = true;

@@ -1,6 +1,6 @@
-/* The tables have a fixed width, so that any item can be read directly. Decoding
- * checks the whole table once, and access then trusts it. Runs are encoded by hand,
- * not by base/serialize.h, because they are read in place or for every delivery. */
+/* The tables have a fixed width, so that any item can be read directly. Decoding checks the whole
+ * table once, and access then trusts it. Runs are encoded by hand, not by base/serialize.h, because
+ * they are read in place or for every delivery. */
 #include "storage/run.h"
 
 #include "base/error.h"
@@ -28,8 +28,7 @@ int message_run_decode(struct slice content, struct message_run *ret_run)
     struct message_run run = {.count = decoder_u32(&in)};
     if (in.failed || run.count == 0 || run.count > RUN_MESSAGES_MAX)
         return ERR_CORRUPT;
-    run.ends =
-        decoder_bytes(&in, (size_t)run.count * MESSAGE_RUN_END_SIZE).data;
+    run.ends = decoder_bytes(&in, (size_t)run.count * MESSAGE_RUN_END_SIZE).data;
     run.records = decoder_bytes(&in, decoder_left(&in));
     if (in.failed)
         return ERR_CORRUPT;
@@ -40,20 +39,17 @@ int message_run_decode(struct slice content, struct message_run *ret_run)
         run.records_bytes = end;
     }
     if (run.records_bytes != run.records.length &&
-        (content.length != RUN_CHUNK_BYTES ||
-         run.records_bytes < run.records.length))
+        (content.length != RUN_CHUNK_BYTES || run.records_bytes < run.records.length))
         return ERR_CORRUPT;
     *ret_run = run;
     return 0;
 }
 
-struct run_place message_run_place(const struct message_run *run,
-                                   uint32_t index)
+struct run_place message_run_place(const struct message_run *run, uint32_t index)
 {
     assert(index < run->count);
     uint32_t begin = index == 0 ? 0 : message_end(run, index - 1);
-    return (struct run_place){.begin = begin,
-                              .length = message_end(run, index) - begin};
+    return (struct run_place){.begin = begin, .length = message_end(run, index) - begin};
 }
 
 /* ---- Positions ---- */
@@ -63,13 +59,11 @@ enum log_form { FORM_RANGE = 0, FORM_POSITIONS = 1, FORM_PAIRS = 2 };
 
 static size_t log_item_size(uint8_t form)
 {
-    static const size_t sizes[] = {
-        [FORM_RANGE] = 0, [FORM_POSITIONS] = 4, [FORM_PAIRS] = 4 + 8};
+    static const size_t sizes[] = {[FORM_RANGE] = 0, [FORM_POSITIONS] = 4, [FORM_PAIRS] = 4 + 8};
     return sizes[form];
 }
 
-uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count,
-                     size_t bytes_max)
+uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count, size_t bytes_max)
 {
     /* A run without gaps is smaller, but only until one of its messages is removed. */
     uint8_t form = FORM_POSITIONS;
@@ -78,8 +72,7 @@ uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count,
            pairs[fit].position - pairs[0].position <= UINT32_MAX) {
         if (pairs[fit].id != pairs[fit].position)
             form = FORM_PAIRS;
-        if (fit > 0 &&
-            LOG_RUN_HEADER_SIZE + (fit + 1) * log_item_size(form) > bytes_max)
+        if (fit > 0 && LOG_RUN_HEADER_SIZE + (fit + 1) * log_item_size(form) > bytes_max)
             break;
         fit++;
     }
@@ -95,8 +88,7 @@ static uint8_t log_form(const struct log_pair *pairs, uint32_t count)
     return gapless ? FORM_RANGE : FORM_POSITIONS;
 }
 
-void log_run_encode(struct encoder *out, const struct log_pair *pairs,
-                    uint32_t count)
+void log_run_encode(struct encoder *out, const struct log_pair *pairs, uint32_t count)
 {
     assert(count > 0 && count <= RUN_POSITIONS_MAX);
     uint8_t form = log_form(pairs, count);
@@ -109,8 +101,7 @@ void log_run_encode(struct encoder *out, const struct log_pair *pairs,
     }
 }
 
-int log_run_decode(uint64_t first_position, struct slice content,
-                   struct log_run *ret_run)
+int log_run_decode(uint64_t first_position, struct slice content, struct log_run *ret_run)
 {
     struct decoder in = decoder_of(content);
     struct log_run run = {
@@ -126,8 +117,7 @@ int log_run_decode(uint64_t first_position, struct slice content,
     if (!decoder_done(&in) || log_run_pair(&run, 0).position != first_position)
         return ERR_CORRUPT;
     for (uint32_t i = 1; i < run.count; i++)
-        if (log_run_pair(&run, i - 1).position >=
-            log_run_pair(&run, i).position)
+        if (log_run_pair(&run, i - 1).position >= log_run_pair(&run, i).position)
             return ERR_CORRUPT;
     *ret_run = run;
     return 0;
@@ -166,8 +156,7 @@ uint32_t log_run_find(const struct log_run *run, uint64_t position)
 
 enum { SETTLED_MAYBE_DUPLICATE = 1 };
 
-static void settled_encode(struct encoder *out, uint64_t first_position,
-                           const struct settled *item)
+static void settled_encode(struct encoder *out, uint64_t first_position, const struct settled *item)
 {
     encoder_u16(out, (uint16_t)(item->position - first_position));
     encoder_u8(out, (uint8_t)item->state);
@@ -180,8 +169,7 @@ static void settled_encode(struct encoder *out, uint64_t first_position,
     encoder_u64(out, item->processed_ms);
 }
 
-static int settled_decode(struct decoder *in, uint64_t first_position,
-                          struct settled *item)
+static int settled_decode(struct decoder *in, uint64_t first_position, struct settled *item)
 {
     item->position = first_position + decoder_u16(in);
     uint8_t state = decoder_u8(in);
@@ -203,8 +191,7 @@ static int settled_decode(struct decoder *in, uint64_t first_position,
     return 0;
 }
 
-int outcome_run_decode(uint64_t first_position, struct slice content,
-                       struct outcome_run *ret_run)
+int outcome_run_decode(uint64_t first_position, struct slice content, struct outcome_run *ret_run)
 {
     struct decoder in = decoder_of(content);
     struct outcome_run *run = ret_run;
@@ -267,8 +254,7 @@ void outcome_run_add(struct outcome_run *run, const struct settled *item)
     *place = *item;
 }
 
-const struct settled *outcome_run_find(const struct outcome_run *run,
-                                       uint64_t position)
+const struct settled *outcome_run_find(const struct outcome_run *run, uint64_t position)
 {
     uint32_t index = outcome_index(run, position);
     if (index == run->count || run->items[index].position != position)

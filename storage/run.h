@@ -1,29 +1,29 @@
-/* run.h - runs: one record holds what one batch has written, so that a write is paid
- * per batch and not per message.
+/* run.h - runs: one record holds what one batch has written, so that a write is paid per batch and
+ * not per message.
  *
  * A message run has the first id as its key; its ids are consecutive:
  *
  *     count u32 | end u32 [count] | records back to back
  *
- * A run that is longer than RUN_CHUNK_BYTES is cut into chunks of that length
- * (body.h); the first chunk holds the count and the ends.
+ * A run that is longer than RUN_CHUNK_BYTES is cut into chunks of that length (body.h); the first
+ * chunk holds the count and the ends.
  *
- * A log run has the key (topic, first position). It holds positions of one topic and
- * the ids of their messages, in the smallest of three forms:
+ * A log run has the key (topic, first position). It holds positions of one topic and the ids of
+ * their messages, in the smallest of three forms:
  *
  *     count u16 | form u8 | (nothing)                 ids = positions, no gap
  *                         | offset u32 [count]        ids = positions
  *                         | {offset u32, id u64} [count]
  *
- * An outcome run has the key (publisher, first position). It holds successful
- * deliveries, which arrive nearly in order:
+ * An outcome run has the key (publisher, first position). It holds successful deliveries, which
+ * arrive nearly in order:
  *
  *     count u16 | {offset u16, state u8, class u8, status u16, flags u8,
  *                  attempts u32, duration_ms u32, started_ms u64,
  *                  processed_ms u64} [count]
  *
- * Offsets count from the position in the key. Decoders check all of this once, and
- * return ERR_CORRUPT or ERR_VERSION. Thread: any. */
+ * Offsets count from the position in the key. Decoders check all of this once, and return
+ * ERR_CORRUPT or ERR_VERSION. Thread: any. */
 #ifndef POSTOFFICE_STORAGE_RUN_H
 #define POSTOFFICE_STORAGE_RUN_H
 
@@ -31,22 +31,19 @@
 #include "storage/model/model.h"
 
 enum {
-    /* A run is read and verified as a whole. These limits let many messages share a
-     * write, and keep reading one message cheap. */
+    /* A run is read and verified as a whole. These limits let many messages share a write, and keep
+     * reading one message cheap. */
     RUN_MESSAGES_MAX = 1024,
     RUN_MESSAGE_BYTES = 256 * 1024,
-    /* A chunk with its checksum fills one LMDB page, so any free page can take it. A
-     * longer value needs consecutive free pages, and LMDB may search all free pages
-     * for those. */
+    /* A chunk with its checksum fills one LMDB page, so any free page can take it. A longer value
+     * needs consecutive free pages, and LMDB may search all free pages for those. */
     RUN_CHUNK_BYTES = 4096 - 16 - 8,
     /* With this many, the count and the ends still fit into the first chunk. */
     RUN_CHUNKED_MESSAGES_MAX = 1000,
     RUN_POSITIONS_MAX = 1024,
-    /* An outcome run is rewritten as it fills, so two of them must fit into one LMDB
-     * page. */
+    /* An outcome run is rewritten as it fills, so two of them must fit into one LMDB page. */
     RUN_OUTCOMES_MAX = 60,
-    /* The largest distance of an outcome from its run's first position; it bounds a
-     * lookup. */
+    /* The largest distance of an outcome from its run's first position; it bounds a lookup. */
     RUN_OUTCOMES_SPAN = 4096,
 };
 
@@ -68,8 +65,7 @@ struct run_place {
     uint32_t begin;
     uint32_t length;
 };
-struct run_place message_run_place(const struct message_run *run,
-                                   uint32_t index);
+struct run_place message_run_place(const struct message_run *run, uint32_t index);
 
 /* ---- Positions ---- */
 
@@ -78,13 +74,10 @@ struct log_pair {
     uint64_t id;
 };
 
-/* Returns how many of the pairs, ascending by position, fit into a run of this size;
- * at least 1. */
-uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count,
-                     size_t bytes_max);
+/* Returns how many of the pairs, ascending by position, fit into a run of this size; at least 1. */
+uint32_t log_run_fit(const struct log_pair *pairs, uint32_t count, size_t bytes_max);
 /* Encodes pairs that fit into one run. */
-void log_run_encode(struct encoder *out, const struct log_pair *pairs,
-                    uint32_t count);
+void log_run_encode(struct encoder *out, const struct log_pair *pairs, uint32_t count);
 
 struct log_run {
     uint64_t first_position;
@@ -92,8 +85,7 @@ struct log_run {
     uint8_t form;
     const uint8_t *table;
 };
-int log_run_decode(uint64_t first_position, struct slice content,
-                   struct log_run *ret_run);
+int log_run_decode(uint64_t first_position, struct slice content, struct log_run *ret_run);
 /* `index` must be below the count. */
 struct log_pair log_run_pair(const struct log_run *run, uint32_t index);
 /* Returns the index of the first pair at or above the position, or the count. */
@@ -122,8 +114,7 @@ struct outcome_run {
     struct settled items[RUN_OUTCOMES_MAX]; /* Ascending by position. */
     uint32_t count;
 };
-int outcome_run_decode(uint64_t first_position, struct slice content,
-                       struct outcome_run *ret_run);
+int outcome_run_decode(uint64_t first_position, struct slice content, struct outcome_run *ret_run);
 void outcome_run_encode(struct encoder *out, const struct outcome_run *run);
 /* Returns the number of items without decoding them; 0 if the content is too short. */
 uint32_t outcome_run_count(struct slice content);
@@ -134,7 +125,6 @@ void outcome_run_add(struct outcome_run *run, const struct settled *item);
 /* Removes the item. Returns false if there is none. */
 bool outcome_run_remove(struct outcome_run *run, uint64_t position);
 /* Returns NULL if there is none. */
-const struct settled *outcome_run_find(const struct outcome_run *run,
-                                       uint64_t position);
+const struct settled *outcome_run_find(const struct outcome_run *run, uint64_t position);
 
 #endif

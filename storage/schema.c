@@ -1,5 +1,5 @@
-/* Rows are decoded strictly: a missing field or an extra byte is corruption, because
- * the checksum has already shown that these are the bytes that were written. */
+/* Rows are decoded strictly: a missing field or an extra byte is corruption, because the checksum
+ * has already shown that these are the bytes that were written. */
 #include "storage/schema.h"
 
 #include "base/error.h"
@@ -13,8 +13,7 @@ static const struct {
     const char *name;
     bool replicated;
 } databases[DATABASE_NUMBERS] = {
-#define DATABASE_ROW(name, number, text, replicated)                           \
-    [name] = {(text), (replicated)},
+#define DATABASE_ROW(name, number, text, replicated) [name] = {(text), (replicated)},
     DATABASES(DATABASE_ROW) INDEX_DATABASES(DATABASE_ROW)
 #undef DATABASE_ROW
 };
@@ -94,8 +93,7 @@ struct key key_of_pair(uint32_t topic_id, uint32_t publisher_id)
     return key;
 }
 
-struct key key_of_state(uint32_t publisher_id, enum delivery_state state,
-                        uint64_t position)
+struct key key_of_state(uint32_t publisher_id, enum delivery_state state, uint64_t position)
 {
     struct key key = key_of_u32(publisher_id);
     key_u8(&key, (uint8_t)state);
@@ -126,15 +124,13 @@ struct key key_of_schedule(uint32_t topic_id, uint64_t due_ms, uint64_t id)
     return key_of_due(topic_id, due_ms, id);
 }
 
-struct key key_of_target(uint32_t topic_id, enum publisher_type type,
-                         struct slice target)
+struct key key_of_target(uint32_t topic_id, enum publisher_type type, struct slice target)
 {
     XXH128_canonical_t hash;
     XXH128_canonicalFromHash(&hash, XXH3_128bits(target.data, target.length));
     struct key key = key_of_u32(topic_id);
     key_u8(&key, (uint8_t)type);
-    memcpy(key_extend(&key, sizeof hash.digest), hash.digest,
-           sizeof hash.digest);
+    memcpy(key_extend(&key, sizeof hash.digest), hash.digest, sizeof hash.digest);
     return key;
 }
 
@@ -159,8 +155,7 @@ struct key key_of_idempotency_time(uint64_t until_ms, struct slice idem_key)
     return key;
 }
 
-static_assert(KEY_SIZE_MAX >= 8 + 4 + 1 + IDEMPOTENCY_KEY_MAX,
-              "the longest key of idem_time fits");
+static_assert(KEY_SIZE_MAX >= 8 + 4 + 1 + IDEMPOTENCY_KEY_MAX, "the longest key of idem_time fits");
 
 int key_read_u32(struct slice key, uint32_t *ret_id)
 {
@@ -170,8 +165,7 @@ int key_read_u32(struct slice key, uint32_t *ret_id)
     return 0;
 }
 
-int key_read_position(struct slice key, uint32_t *ret_id,
-                      uint64_t *ret_position)
+int key_read_position(struct slice key, uint32_t *ret_id, uint64_t *ret_position)
 {
     if (key.length != 12)
         return ERR_CORRUPT;
@@ -189,8 +183,7 @@ int key_read_due(struct slice key, uint64_t *ret_due_ms, uint64_t *ret_position)
     return 0;
 }
 
-int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms,
-                              struct slice *ret_key)
+int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms, struct slice *ret_key)
 {
     if (key.length <= 8)
         return ERR_CORRUPT;
@@ -241,8 +234,7 @@ static void topic_row_serialize(struct serializer *s, struct topic_row *row)
 DEFINE_ENCODER(topic_row_encode, struct topic_row, topic_row_serialize)
 DEFINE_DECODER(topic_row_decode, struct topic_row, topic_row_serialize)
 
-static void publisher_row_serialize(struct serializer *s,
-                                    struct publisher_row *row)
+static void publisher_row_serialize(struct serializer *s, struct publisher_row *row)
 {
     serialize_u32(s, &row->topic_id);
     serialize_u64(s, &row->created_ms);
@@ -253,13 +245,10 @@ static void publisher_row_serialize(struct serializer *s,
     serialize_string(s, &row->pause_reason);
     publisher_options_serialize(s, &row->options);
 }
-DEFINE_ENCODER(publisher_row_encode, struct publisher_row,
-               publisher_row_serialize)
-DEFINE_DECODER(publisher_row_decode, struct publisher_row,
-               publisher_row_serialize)
+DEFINE_ENCODER(publisher_row_encode, struct publisher_row, publisher_row_serialize)
+DEFINE_DECODER(publisher_row_decode, struct publisher_row, publisher_row_serialize)
 
-static void idempotency_row_serialize(struct serializer *s,
-                                      struct idempotency_row *row)
+static void idempotency_row_serialize(struct serializer *s, struct idempotency_row *row)
 {
     serialize_u64(s, &row->until_ms);
     serialize_u64(s, &row->id);
@@ -268,13 +257,10 @@ static void idempotency_row_serialize(struct serializer *s,
     if (serialize_has_more(s, row->topic_id != 0))
         serialize_u32(s, &row->topic_id);
 }
-DEFINE_ENCODER(idempotency_row_encode, struct idempotency_row,
-               idempotency_row_serialize)
-DEFINE_DECODER(idempotency_row_decode, struct idempotency_row,
-               idempotency_row_serialize)
+DEFINE_ENCODER(idempotency_row_encode, struct idempotency_row, idempotency_row_serialize)
+DEFINE_DECODER(idempotency_row_decode, struct idempotency_row, idempotency_row_serialize)
 
-static void delivery_row_serialize(struct serializer *s,
-                                   struct delivery_row *row)
+static void delivery_row_serialize(struct serializer *s, struct delivery_row *row)
 {
     serialize_enum(s, &row->state, DELIVERY_FILTERED);
     SERIALIZE_FLAGS(s, &row->doubt, &row->ordered, &row->replay_counted);
@@ -345,8 +331,7 @@ static void replay_row_serialize(struct serializer *s, struct replay *replay)
 DEFINE_ENCODER(replay_row_encode, struct replay, replay_row_serialize)
 static DEFINE_DECODER(replay_decode, struct replay, replay_row_serialize)
 
-int replay_row_decode(uint32_t id, struct slice content,
-                      struct replay *ret_replay)
+int replay_row_decode(uint32_t id, struct slice content, struct replay *ret_replay)
 {
     int rc = replay_decode(content, ret_replay);
     if (rc == 0)

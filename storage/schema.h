@@ -1,10 +1,10 @@
 /* schema.h - the databases, their keys and their rows.
  *
- * Keys are big-endian, so that LMDB's order is the numbers' order; rows are
- * little-endian. A run (run.h) is one row with everything that a batch wrote.
- * The numbers of the databases seed the checksums, so they are frozen, like the formats.
- * A change needs a new feature level (feature_level.h), from which the store's format
- * follows. Formats 1 to 5 were never released, and such a store is refused.
+ * Keys are big-endian, so that LMDB's order is the numbers' order; rows are little-endian. A run
+ * (run.h) is one row with everything that a batch wrote. The numbers of the databases seed the
+ * checksums, so they are frozen, like the formats. A change needs a new feature level
+ * (feature_level.h), from which the store's format follows. Formats 1 to 5 were never released, and
+ * such a store is refused.
  *
  *     database    key                               row
  *     meta        name                              format, the version that
@@ -78,48 +78,48 @@ enum {
     SCHEMA_FORMAT_NEWEST = FEATURE_LEVEL_FORMAT_BASE + FEATURE_LEVEL_KNOWN,
 };
 
-/* Each database has a name, a number, its name in LMDB, and whether it is part of
- * the replicated state. `meta` describes this file, and the runs of `done` depend on
- * this node's commits. `fail`, `hist` and `histc` are derived from the log; older
- * members ignore them, so they need no feature level. */
-#define DATABASES(X)                                                           \
-    X(DATABASE_META, 0, "meta", false)                                         \
-    X(DATABASE_GLOBAL, 1, "global", true)                                      \
-    X(DATABASE_MESSAGE, 2, "msg", true)                                        \
-    X(DATABASE_LOG, 3, "log", true)                                            \
-    X(DATABASE_TOPIC, 4, "topic", true)                                        \
-    X(DATABASE_TOPIC_NAME, 5, "topic_name", true)                              \
-    X(DATABASE_PUBLISHER, 6, "pub", true)                                      \
-    X(DATABASE_TOPIC_PUBLISHER, 7, "topic_pub", true)                          \
-    X(DATABASE_TARGET, 8, "pub_triple", true)                                  \
-    X(DATABASE_PROGRESS, 9, "hot", true)                                       \
-    X(DATABASE_OUT, 10, "out", true)                                           \
-    X(DATABASE_DELIVERY, 11, "exc", true)                                      \
-    X(DATABASE_DELIVERY_STATE, 12, "exs", true)                                \
-    X(DATABASE_RETRY_DUE, 13, "rdue", true)                                    \
-    X(DATABASE_PURGE, 14, "purge", true)                                       \
-    X(DATABASE_IDEMPOTENCY, 15, "idem", true)                                  \
-    X(DATABASE_IDEMPOTENCY_TIME, 16, "idem_time", true)                        \
-    X(DATABASE_BLOCKED, 17, "bkey", true)                                      \
-    X(DATABASE_BLOCKED_FIRST, 18, "bfirst", true)                              \
-    X(DATABASE_KEY_INDEX, 19, "kidx", true)                                    \
-    X(DATABASE_SCHEDULE, 20, "sdue", true)                                     \
-    X(DATABASE_RELEASED, 21, "spos", true)                                     \
-    X(DATABASE_TOPIC_PURGE, 22, "tpurge", true)                                \
-    X(DATABASE_REPLAY, 23, "replay", true)                                     \
-    X(DATABASE_SCHEDULED_ID, 24, "sid", true)                                  \
-    X(DATABASE_SETTLED, 25, "done", false)                                     \
-    X(DATABASE_TOKEN, 26, "token", true)                                       \
-    X(DATABASE_AUDIT, 27, "audit", true)                                       \
-    X(DATABASE_FAILURE, 28, "fail", false)                                     \
-    X(DATABASE_HISTORY, 29, "hist", false)                                     \
-    X(DATABASE_HISTORY_CIRCUIT, 30, "histc", false)                            \
-    X(DATABASE_CHUNK, 31, "chunk", true)                                       \
+/* Each database has a name, a number, its name in LMDB, and whether it is part of the replicated
+ * state. `meta` describes this file, and the runs of `done` depend on this node's commits. `fail`,
+ * `hist` and `histc` are derived from the log; older members ignore them, so they need no feature
+ * level. */
+#define DATABASES(X)                                                                               \
+    X(DATABASE_META, 0, "meta", false)                                                             \
+    X(DATABASE_GLOBAL, 1, "global", true)                                                          \
+    X(DATABASE_MESSAGE, 2, "msg", true)                                                            \
+    X(DATABASE_LOG, 3, "log", true)                                                                \
+    X(DATABASE_TOPIC, 4, "topic", true)                                                            \
+    X(DATABASE_TOPIC_NAME, 5, "topic_name", true)                                                  \
+    X(DATABASE_PUBLISHER, 6, "pub", true)                                                          \
+    X(DATABASE_TOPIC_PUBLISHER, 7, "topic_pub", true)                                              \
+    X(DATABASE_TARGET, 8, "pub_triple", true)                                                      \
+    X(DATABASE_PROGRESS, 9, "hot", true)                                                           \
+    X(DATABASE_OUT, 10, "out", true)                                                               \
+    X(DATABASE_DELIVERY, 11, "exc", true)                                                          \
+    X(DATABASE_DELIVERY_STATE, 12, "exs", true)                                                    \
+    X(DATABASE_RETRY_DUE, 13, "rdue", true)                                                        \
+    X(DATABASE_PURGE, 14, "purge", true)                                                           \
+    X(DATABASE_IDEMPOTENCY, 15, "idem", true)                                                      \
+    X(DATABASE_IDEMPOTENCY_TIME, 16, "idem_time", true)                                            \
+    X(DATABASE_BLOCKED, 17, "bkey", true)                                                          \
+    X(DATABASE_BLOCKED_FIRST, 18, "bfirst", true)                                                  \
+    X(DATABASE_KEY_INDEX, 19, "kidx", true)                                                        \
+    X(DATABASE_SCHEDULE, 20, "sdue", true)                                                         \
+    X(DATABASE_RELEASED, 21, "spos", true)                                                         \
+    X(DATABASE_TOPIC_PURGE, 22, "tpurge", true)                                                    \
+    X(DATABASE_REPLAY, 23, "replay", true)                                                         \
+    X(DATABASE_SCHEDULED_ID, 24, "sid", true)                                                      \
+    X(DATABASE_SETTLED, 25, "done", false)                                                         \
+    X(DATABASE_TOKEN, 26, "token", true)                                                           \
+    X(DATABASE_AUDIT, 27, "audit", true)                                                           \
+    X(DATABASE_FAILURE, 28, "fail", false)                                                         \
+    X(DATABASE_HISTORY, 29, "hist", false)                                                         \
+    X(DATABASE_HISTORY_CIRCUIT, 30, "histc", false)                                                \
+    X(DATABASE_CHUNK, 31, "chunk", true)                                                           \
     X(DATABASE_GONE, 32, "gone", true)
 /* The databases of the search index (index.h), which has its own environment. */
-#define INDEX_DATABASES(X)                                                     \
-    X(INDEX_META, 200, "meta", false)                                          \
-    X(INDEX_TERM, 201, "term", false)                                          \
+#define INDEX_DATABASES(X)                                                                         \
+    X(INDEX_META, 200, "meta", false)                                                              \
+    X(INDEX_TERM, 201, "term", false)                                                              \
     X(INDEX_FIELD, 202, "field", false)
 enum database {
 #define DATABASE_ENUM(name, number, text, replicated) name = (number),
@@ -165,33 +165,25 @@ struct key key_of_chunk(uint64_t first_id, uint32_t number);
 /* Returns the key (topic, position) or (publisher, position). */
 struct key key_of_position(uint32_t id, uint64_t position);
 struct key key_of_pair(uint32_t topic_id, uint32_t publisher_id);
-struct key key_of_state(uint32_t publisher_id, enum delivery_state state,
-                        uint64_t position);
-struct key key_of_due(uint32_t publisher_id, uint64_t due_ms,
-                      uint64_t position);
-/* These return (publisher, key hash), (topic, key hash, position) and (topic, due
- * ms, id). */
+struct key key_of_state(uint32_t publisher_id, enum delivery_state state, uint64_t position);
+struct key key_of_due(uint32_t publisher_id, uint64_t due_ms, uint64_t position);
+/* These return (publisher, key hash), (topic, key hash, position) and (topic, due ms, id). */
 struct key key_of_blocked(uint32_t publisher_id, uint64_t hash);
-struct key key_of_key_index(uint32_t topic_id, uint64_t hash,
-                            uint64_t position);
+struct key key_of_key_index(uint32_t topic_id, uint64_t hash, uint64_t position);
 struct key key_of_schedule(uint32_t topic_id, uint64_t due_ms, uint64_t id);
 /* A target can be longer than LMDB's keys, so the key has its 128-bit hash. */
-struct key key_of_target(uint32_t topic_id, enum publisher_type type,
-                         struct slice target);
+struct key key_of_target(uint32_t topic_id, enum publisher_type type, struct slice target);
 
 struct key key_of_idempotency(const struct idempotency *request);
 struct key key_of_idempotency_time(uint64_t until_ms, struct slice key);
 
 /* These decode keys. A key of another length is ERR_CORRUPT. */
 int key_read_u32(struct slice key, uint32_t *ret_id);
-int key_read_position(struct slice key, uint32_t *ret_id,
-                      uint64_t *ret_position);
+int key_read_position(struct slice key, uint32_t *ret_id, uint64_t *ret_position);
 /* Decodes (id u32, u64, u64), the keys of `rdue`, `kidx` and `sdue`. */
-int key_read_due(struct slice key, uint64_t *ret_due_ms,
-                 uint64_t *ret_position);
+int key_read_due(struct slice key, uint64_t *ret_due_ms, uint64_t *ret_position);
 /* *ret_key is the key in `idem`, and borrows from `key`. */
-int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms,
-                              struct slice *ret_key);
+int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms, struct slice *ret_key);
 
 /* ---- Rows ---- */
 
@@ -205,8 +197,8 @@ int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms,
 
 struct global_row {
     uint8_t cluster_id[16];
-    uint64_t id_space; /* For new messages; 0: no INIT was applied yet. */
-    uint64_t clock_ms; /* The log's clock. */
+    uint64_t id_space;        /* For new messages; 0: no INIT was applied yet. */
+    uint64_t clock_ms;        /* The log's clock. */
     uint64_t next_message_id; /* Positions come from the same sequence. */
     uint64_t next_replay_id;  /* Below 2^32. */
     uint32_t next_topic_id;
@@ -266,13 +258,11 @@ struct idempotency_row {
     /* The key is removed with this topic (FEATURE_LEVEL_KEYS); 0 is not encoded. */
     uint32_t topic_id;
 };
-void idempotency_row_encode(struct encoder *out,
-                            const struct idempotency_row *row);
-int idempotency_row_decode(struct slice content,
-                           struct idempotency_row *ret_row);
+void idempotency_row_encode(struct encoder *out, const struct idempotency_row *row);
+int idempotency_row_decode(struct slice content, struct idempotency_row *ret_row);
 
-/* A delivery that did not succeed at the first attempt. The row stays while a retry
- * is open, and after a late success, to keep the attempts. */
+/* A delivery that did not succeed at the first attempt. The row stays while a retry is open, and
+ * after a late success, to keep the attempts. */
 struct delivery_row {
     enum delivery_state state;
     bool doubt;           /* An earlier attempt may have arrived. */
@@ -282,21 +272,20 @@ struct delivery_row {
     uint32_t budget_from; /* Attempts before the last manual retry. */
     uint32_t holds;       /* Consecutive Retry-After responses. */
     uint32_t replay_id;   /* 0: none. */
-    bool
-        replay_counted; /* It was retried by hand after the replay had counted it. */
-    uint64_t since_ms; /* When it entered this state. */
-    uint64_t due_ms;   /* RETRYING: its next attempt. */
+    bool replay_counted;  /* It was retried by hand after the replay had counted it. */
+    uint64_t since_ms;    /* When it entered this state. */
+    uint64_t due_ms;      /* RETRYING: its next attempt. */
     struct attempt_history history;
 };
 void delivery_row_encode(struct encoder *out, const struct delivery_row *row);
 int delivery_row_decode(struct slice content, struct delivery_row *ret_row);
 
-/* An ordering key with waiting or parked messages. The row exists exactly while one
- * of the three counts is above 0. */
+/* An ordering key with waiting or parked messages. The row exists exactly while one of the three
+ * counts is above 0. */
 struct blocked_row {
-    uint64_t head;  /* The first position that waits or is stuck; 0: none. */
-    uint32_t waits; /* Ordered and RETRYING. */
-    uint32_t stuck; /* Ordered and AMBIGUOUS. */
+    uint64_t head;         /* The first position that waits or is stuck; 0: none. */
+    uint32_t waits;        /* Ordered and RETRYING. */
+    uint32_t stuck;        /* Ordered and AMBIGUOUS. */
     uint64_t first_parked; /* 0: none. */
     uint64_t parked;
 };
@@ -308,12 +297,10 @@ int number_row_decode(struct slice content, uint64_t *ret_number);
 
 /* The id is the key. The texts borrow. */
 void token_row_encode(struct encoder *out, const struct token *token);
-int token_row_decode(uint32_t id, struct slice content,
-                     struct token *ret_token);
+int token_row_decode(uint32_t id, struct slice content, struct token *ret_token);
 
 /* The id is the key. Its texts borrow. */
 void replay_row_encode(struct encoder *out, const struct replay *replay);
-int replay_row_decode(uint32_t id, struct slice content,
-                      struct replay *ret_replay);
+int replay_row_decode(uint32_t id, struct slice content, struct replay *ret_replay);
 
 #endif

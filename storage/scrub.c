@@ -14,11 +14,9 @@ static void move_past(struct scrub *scrub, struct slice key)
 }
 
 /* Notes the database's last key. Errors: ERR_END if it is empty. */
-static int find_last(struct cursor *cursor, struct scrub *scrub,
-                     struct error *error)
+static int find_last(struct cursor *cursor, struct scrub *scrub, struct error *error)
 {
-    static const uint8_t highest[KEY_SIZE_MAX] = {[0 ... KEY_SIZE_MAX - 1] =
-                                                      0xff};
+    static const uint8_t highest[KEY_SIZE_MAX] = {[0 ... KEY_SIZE_MAX - 1] = 0xff};
     int rc = cursor_seek_back(cursor, slice_of(highest, KEY_SIZE_MAX), error);
     /* A damaged record has a key, too. */
     if (rc != 0 && rc != ERR_CORRUPT)
@@ -35,12 +33,11 @@ static bool is_after(struct slice key, struct slice last)
     return order > 0 || (order == 0 && key.length > last.length);
 }
 
-static int scrub_database(struct transaction *transaction, struct scrub *scrub,
-                          uint64_t until, struct error *error)
+static int scrub_database(struct transaction *transaction, struct scrub *scrub, uint64_t until,
+                          struct error *error)
 {
     struct cursor cursor = {0};
-    int rc = cursor_open(transaction, (enum database)scrub->database, &cursor,
-                         error);
+    int rc = cursor_open(transaction, (enum database)scrub->database, &cursor, error);
     if (rc == 0 && scrub->from.length == 0)
         rc = find_last(&cursor, scrub, error);
     if (rc == 0)
@@ -69,8 +66,7 @@ static void next_database(struct scrub *scrub)
     scrub->from.length = 0;
 }
 
-int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes,
-               struct error *error)
+int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes, struct error *error)
 {
     struct transaction transaction;
     uint64_t until = scrub->bytes + bytes;
@@ -82,11 +78,10 @@ int scrub_step(struct store *store, struct scrub *scrub, uint64_t bytes,
             break;
         }
         rc = scrub_database(&transaction, scrub, until, error);
-        /* After a damaged page, unlike a damaged record, the rest of the database
-         * cannot be found. */
+        /* After a damaged page, unlike a damaged record, the rest of the database cannot be
+         * found. */
         if (rc == ERR_END ||
-            (rc == ERR_CORRUPT &&
-             slice_equal(key_slice(&before), key_slice(&scrub->from))))
+            (rc == ERR_CORRUPT && slice_equal(key_slice(&before), key_slice(&scrub->from))))
             next_database(scrub);
         if (rc == ERR_END)
             rc = 0;

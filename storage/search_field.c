@@ -1,10 +1,8 @@
-/* A pointer is followed level by level: each token searches the text of the value
- * that the previous one has found. No tree is built, and other values are only
- * skipped. */
+/* A pointer is followed level by level: each token searches the text of the value that the previous
+ * one has found. No tree is built, and other values are only skipped. */
 #include "storage/search_field.h"
 
-static bool find_member(struct slice text, struct slice name,
-                        struct json_value *ret_value)
+static bool find_member(struct slice text, struct slice name, struct json_value *ret_value)
 {
     struct json_scan scan = json_scan_of(text);
     struct json_value member;
@@ -20,8 +18,7 @@ static bool find_member(struct slice text, struct slice name,
     return found && scan.failure == NULL;
 }
 
-static bool find_item(struct slice text, uint32_t index,
-                      struct json_value *ret_value)
+static bool find_item(struct slice text, uint32_t index, struct json_value *ret_value)
 {
     struct json_scan scan = json_scan_of(text);
     json_scan_enter(&scan, KIND_ARRAY);
@@ -31,8 +28,8 @@ static bool find_item(struct slice text, uint32_t index,
     return false;
 }
 
-bool field_find(struct slice payload, const struct json_token *tokens,
-                uint32_t count, struct json_value *ret_value)
+bool field_find(struct slice payload, const struct json_token *tokens, uint32_t count,
+                struct json_value *ret_value)
 {
     struct json_scan scan = json_scan_of(payload);
     if (!json_scan_value(&scan, ret_value))
@@ -54,9 +51,8 @@ bool field_find(struct slice payload, const struct json_token *tokens,
 /* Returns the text between a string's quotes. */
 static struct slice inside(const struct json_value *value)
 {
-    return value->kind == KIND_STRING
-               ? slice_of(value->span.data + 1, value->span.length - 2)
-               : value->span;
+    return value->kind == KIND_STRING ? slice_of(value->span.data + 1, value->span.length - 2)
+                                      : value->span;
 }
 
 bool field_equals(const struct json_value *value, struct slice text)
@@ -79,8 +75,7 @@ static bool holds(struct slice where, struct slice text)
     return memmem(where.data, where.length, text.data, text.length) != NULL;
 }
 
-bool payload_has_text(struct slice payload, struct slice text,
-                      struct encoder *readable)
+bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable)
 {
     if (text.length == 0 || holds(payload, text))
         return true;

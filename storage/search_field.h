@@ -1,27 +1,26 @@
-/* search_field.h - finds the value at a JSON pointer in a payload, and compares it
- * with a search text. Thread: any. */
+/* search_field.h - finds the value at a JSON pointer in a payload, and compares it with a search
+ * text. Thread: any. */
 #ifndef POSTOFFICE_STORAGE_SEARCH_FIELD_H
 #define POSTOFFICE_STORAGE_SEARCH_FIELD_H
 
 #include "base/json_pointer.h"
 #include "base/json_scan.h"
 
-/* Returns false if there is no such value. If a name occurs twice, the last one
- * counts, as in a publisher's filter. The value borrows from the payload. */
-bool field_find(struct slice payload, const struct json_token *tokens,
-                uint32_t count, struct json_value *ret_value);
+/* Returns false if there is no such value. If a name occurs twice, the last one counts, as in a
+ * publisher's filter. The value borrows from the payload. */
+bool field_find(struct slice payload, const struct json_token *tokens, uint32_t count,
+                struct json_value *ret_value);
 
-/* Compares a string by its text, decoded or as written between the quotes, and any
- * other value by its JSON text. */
+/* Compares a string by its text, decoded or as written between the quotes, and any other value by
+ * its JSON text. */
 bool field_equals(const struct json_value *value, struct slice text);
 
-/* Returns whether the payload contains the text, as published or with its escapes
- * decoded: many clients escape all that is not ASCII. Overwrites `readable`. */
-bool payload_has_text(struct slice payload, struct slice text,
-                      struct encoder *readable);
+/* Returns whether the payload contains the text, as published or with its escapes decoded: many
+ * clients escape all that is not ASCII. Overwrites `readable`. */
+bool payload_has_text(struct slice payload, struct slice text, struct encoder *readable);
 
-/* field_texts() returns the one or two texts that the value is equal to. They are
- * borrowed or in the arena. */
+/* field_texts() returns the one or two texts that the value is equal to. They are borrowed or in
+ * the arena. */
 enum { FIELD_TEXTS_MAX = 2 };
 uint32_t field_texts(const struct json_value *value, struct arena *arena,
                      struct slice ret_texts[FIELD_TEXTS_MAX]);

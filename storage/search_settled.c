@@ -1,10 +1,9 @@
 /* A search by processed time follows `done` from the newest entry to the oldest.
  *
- * The order of pages must not depend on how commits have cut the runs. So all
- * entries with the same time are taken together and sorted by position, MOMENT_MAX
- * at a time, from the highest down. An entry counts only if the message's latest
- * matching delivery was processed at exactly that time. So each message is listed
- * once, and an outdated entry is ignored. */
+ * The order of pages must not depend on how commits have cut the runs. So all entries with the same
+ * time are taken together and sorted by position, MOMENT_MAX at a time, from the highest down. An
+ * entry counts only if the message's latest matching delivery was processed at exactly that time.
+ * So each message is listed once, and an outdated entry is ignored. */
 #include "search_internal.h"
 
 #include "storage/position.h"
@@ -34,11 +33,9 @@ static int by_position_down(const void *a, const void *b)
 static void moment_settle(struct moment *moment)
 {
     uint32_t kept = 0;
-    qsort(moment->items, moment->count, sizeof *moment->items,
-          by_position_down);
+    qsort(moment->items, moment->count, sizeof *moment->items, by_position_down);
     for (uint32_t i = 0; i < moment->count; i++) {
-        if (kept > 0 &&
-            moment->items[kept - 1].position == moment->items[i].position)
+        if (kept > 0 && moment->items[kept - 1].position == moment->items[i].position)
             continue;
         if (kept == MOMENT_MAX) {
             moment->more = true;
@@ -60,8 +57,7 @@ static void moment_add(struct moment *moment, const struct settlement *item)
     moment->items[moment->count++] = *item;
 }
 
-static const struct search_publisher *publisher_of(const struct search *search,
-                                                   uint32_t id)
+static const struct search_publisher *publisher_of(const struct search *search, uint32_t id)
 {
     uint32_t low = 0;
     uint32_t high = search->publisher_count;
@@ -87,12 +83,10 @@ static uint64_t publisher_bits(const struct search *search)
 
 /* ---- Walking ---- */
 
-/* Finds the next entry of a selected publisher. If the budget runs out first, sets
- * *spent, and ret->ms to the time reached, which is before begin_ms. Errors:
- * ERR_END. */
-static int next_asked(struct search *search, struct settlement_walk *walk,
-                      uint64_t begin_ms, struct settlement *ret, bool *spent,
-                      struct error *error)
+/* Finds the next entry of a selected publisher. If the budget runs out first, sets *spent, and
+ * ret->ms to the time reached, which is before begin_ms. Errors: ERR_END. */
+static int next_asked(struct search *search, struct settlement_walk *walk, uint64_t begin_ms,
+                      struct settlement *ret, bool *spent, struct error *error)
 {
     uint64_t bits = publisher_bits(search);
     int rc = 0;
@@ -117,15 +111,13 @@ static int next_asked(struct search *search, struct settlement_walk *walk,
 }
 
 /* Collects the entries of one moment. */
-static int moment_fill(struct search *search, struct moment *moment,
-                       struct error *error)
+static int moment_fill(struct search *search, struct moment *moment, struct error *error)
 {
     struct settlement_walk walk;
     struct settlement item;
     moment->count = 0;
     moment->more = false;
-    int rc = settlement_walk_open(&search->view->transaction, moment->ms, &walk,
-                                  error);
+    int rc = settlement_walk_open(&search->view->transaction, moment->ms, &walk, error);
     while (rc == 0 && (rc = settlement_walk_back(&walk, &item, error)) == 0 &&
            item.ms == moment->ms)
         if (publisher_of(search, item.publisher_id) != NULL)
@@ -148,8 +140,7 @@ static int message_at(struct search *search, const struct settlement *item,
     int rc = view_message(view, item->position, NULL, ret_message, error);
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = log_walk_open(&view->transaction,
-                       publisher_of(search, item->publisher_id)->topic_id,
+    rc = log_walk_open(&view->transaction, publisher_of(search, item->publisher_id)->topic_id,
                        item->position, &walk, error);
     if (rc == 0)
         rc = log_walk_next(&walk, &pair, error);
@@ -159,9 +150,8 @@ static int message_at(struct search *search, const struct settlement *item,
     return rc == 0 ? view_message(view, pair.id, NULL, ret_message, error) : rc;
 }
 
-static int look(struct search *search, const struct settlement *item,
-                struct arena *arena, struct message_page *page,
-                struct error *error)
+static int look(struct search *search, const struct settlement *item, struct arena *arena,
+                struct message_page *page, struct error *error)
 {
     struct arena scratch = {0};
     struct message message;
@@ -169,28 +159,26 @@ static int look(struct search *search, const struct settlement *item,
     bool matches = false;
     int rc = message_at(search, item, &message, error);
     if (rc == 0 && search_matches(search, &message))
-        rc = search_match_deliveries(search, &message, item->position, &scratch,
-                                     &matches, &processed_ms, error);
+        rc = search_match_deliveries(search, &message, item->position, &scratch, &matches,
+                                     &processed_ms, error);
     arena_close(&scratch);
     if (rc == 0 && matches && processed_ms == item->ms)
         rc = search_take(search, message.id, arena, page, error);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-static void page_ends(struct search *search, struct message_page *page,
-                      uint64_t ms, uint64_t position)
+static void page_ends(struct search *search, struct message_page *page, uint64_t ms,
+                      uint64_t position)
 {
     page->next = (struct search_cursor){.ms = ms, .id = position};
     page->cut = !search_page_full(search, page);
     page->searched_ms = ms;
 }
 
-/* Adds the matches of one moment to the page. *spent says that the budget is used
- * up; it carries over, because most moments have one entry. *ret_ended says that the
- * page has ended. */
-static int take_moment(struct search *search, struct moment *moment,
-                       struct arena *arena, struct message_page *page,
-                       bool *spent, bool *ret_ended, struct error *error)
+/* Adds the matches of one moment to the page. *spent says that the budget is used up; it carries
+ * over, because most moments have one entry. *ret_ended says that the page has ended. */
+static int take_moment(struct search *search, struct moment *moment, struct arena *arena,
+                       struct message_page *page, bool *spent, bool *ret_ended, struct error *error)
 {
     *ret_ended = false;
     do {
@@ -212,9 +200,8 @@ static int take_moment(struct search *search, struct moment *moment,
     return 0;
 }
 
-static int walk_moments(struct search *search, struct moment *moment,
-                        struct arena *arena, struct message_page *page,
-                        struct error *error)
+static int walk_moments(struct search *search, struct moment *moment, struct arena *arena,
+                        struct message_page *page, struct error *error)
 {
     const struct message_query *query = search->query;
     bool ended = false;
@@ -224,8 +211,7 @@ static int walk_moments(struct search *search, struct moment *moment,
         struct settlement_walk walk;
         struct settlement item = {0};
         bool passed = false; /* The budget ran out while runs were skipped. */
-        rc = settlement_walk_open(&search->view->transaction, moment->ms, &walk,
-                                  error);
+        rc = settlement_walk_open(&search->view->transaction, moment->ms, &walk, error);
         if (rc == 0)
             rc = next_asked(search, &walk, moment->ms, &item, &passed, error);
         settlement_walk_close(&walk);
@@ -247,8 +233,8 @@ static int walk_moments(struct search *search, struct moment *moment,
     return rc == ERR_END ? 0 : rc;
 }
 
-int search_by_processed(struct search *search, struct arena *arena,
-                        struct message_page *page, struct error *error)
+int search_by_processed(struct search *search, struct arena *arena, struct message_page *page,
+                        struct error *error)
 {
     const struct message_query *query = search->query;
     struct moment *moment = arena_take(&search->arena, sizeof *moment);

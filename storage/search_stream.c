@@ -1,29 +1,27 @@
-/* A run is verified as a whole when the cursor reaches it, so it is kept until its
- * last number has been taken. */
+/* A run is verified as a whole when the cursor reaches it, so it is kept until its last number has
+ * been taken. */
 #include "storage/search_stream.h"
 
 #include <assert.h>
 
 /* ---- One stream ---- */
 
-/* Reads the number after the prefix in the cursor's key. Errors: ERR_END if the key
- * has another prefix. */
-static int key_number(struct stream *stream, uint64_t *ret_number,
-                      struct error *error)
+/* Reads the number after the prefix in the cursor's key. Errors: ERR_END if the key has another
+ * prefix. */
+static int key_number(struct stream *stream, uint64_t *ret_number, struct error *error)
 {
     struct slice prefix = key_slice(&stream->prefix);
     if (!cursor_within(&stream->cursor, prefix))
         return ERR_END;
     if (stream->cursor.key.length != prefix.length + 8)
-        return record_error(error, ERR_CORRUPT, stream->cursor.database,
-                            stream->cursor.key);
+        return record_error(error, ERR_CORRUPT, stream->cursor.database, stream->cursor.key);
     *ret_number = get_key_u64(stream->cursor.key.data + prefix.length);
     return 0;
 }
 
 /* Moves the cursor to the prefix's last key below `before`. */
-static int seek_below(struct stream *stream, uint64_t before,
-                      uint64_t *ret_number, struct error *error)
+static int seek_below(struct stream *stream, uint64_t before, uint64_t *ret_number,
+                      struct error *error)
 {
     struct key key = stream->prefix;
     key_u64(&key, before - 1);
@@ -31,8 +29,7 @@ static int seek_below(struct stream *stream, uint64_t before,
     return rc == 0 ? key_number(stream, ret_number, error) : rc;
 }
 
-static int next_key(struct stream *stream, uint64_t *ret_number,
-                    struct error *error)
+static int next_key(struct stream *stream, uint64_t *ret_number, struct error *error)
 {
     int rc = cursor_next(&stream->cursor, error);
     return rc == 0 ? key_number(stream, ret_number, error) : rc;
@@ -41,12 +38,10 @@ static int next_key(struct stream *stream, uint64_t *ret_number,
 static int run_decode(struct stream *stream, uint64_t first)
 {
     if (stream->kind == STREAM_TERM)
-        return term_run_decode(first, stream->cursor.content,
-                               &stream->run.term);
+        return term_run_decode(first, stream->cursor.content, &stream->run.term);
     return stream->kind == STREAM_LOG
                ? log_run_decode(first, stream->cursor.content, &stream->run.log)
-               : message_run_decode(stream->cursor.content,
-                                    &stream->run.messages);
+               : message_run_decode(stream->cursor.content, &stream->run.messages);
 }
 
 /* Makes the run under the cursor, which begins at `first`, the current one. */
@@ -55,15 +50,14 @@ static int run_take(struct stream *stream, uint64_t first, struct error *error)
     int rc = run_decode(stream, first);
     stream->run_first = 0;
     if (rc != 0 || first == 0)
-        return record_error(error, rc != 0 ? rc : ERR_CORRUPT,
-                            stream->cursor.database, stream->cursor.key);
+        return record_error(error, rc != 0 ? rc : ERR_CORRUPT, stream->cursor.database,
+                            stream->cursor.key);
     stream->run_first = first;
     return 0;
 }
 
 /* Makes the run with the next number below `before` the current one. */
-static int run_below(struct stream *stream, uint64_t before,
-                     struct error *error)
+static int run_below(struct stream *stream, uint64_t before, struct error *error)
 {
     uint64_t first = 0;
     if (stream->run_first != 0 && stream->run_first < before)
@@ -74,17 +68,14 @@ static int run_below(struct stream *stream, uint64_t before,
 }
 
 /* Skips the empty places of removed messages. No run consists of those alone. */
-static int bodies_step(struct stream *stream, uint64_t before,
-                       struct error *error)
+static int bodies_step(struct stream *stream, uint64_t before, struct error *error)
 {
     int rc;
     while ((rc = run_below(stream, before, error)) == 0) {
         const struct message_run *run = &stream->run.messages;
         uint64_t first = stream->run_first;
-        uint64_t end =
-            first + run->count < before ? first + run->count : before;
-        while (end > first &&
-               message_run_place(run, (uint32_t)(end - 1 - first)).length == 0)
+        uint64_t end = first + run->count < before ? first + run->count : before;
+        while (end > first && message_run_place(run, (uint32_t)(end - 1 - first)).length == 0)
             end--;
         if (end > first) {
             stream->number = end - 1;
@@ -109,8 +100,7 @@ static int log_step(struct stream *stream, uint64_t before, struct error *error)
     return 0;
 }
 
-static int term_step(struct stream *stream, uint64_t before,
-                     struct error *error)
+static int term_step(struct stream *stream, uint64_t before, struct error *error)
 {
     int rc = run_below(stream, before, error);
     if (rc == 0)
@@ -128,8 +118,7 @@ static int open_step(struct stream *stream, uint64_t before)
     return ERR_END;
 }
 
-static int kind_step(struct stream *stream, uint64_t before,
-                     struct error *error)
+static int kind_step(struct stream *stream, uint64_t before, struct error *error)
 {
     switch (stream->kind) {
     case STREAM_BODIES:
@@ -149,8 +138,8 @@ static int kind_step(struct stream *stream, uint64_t before,
 /* ---- One stream, ascending ---- */
 
 /* Moves the cursor to the prefix's first key above `after`. */
-static int seek_above(struct stream *stream, uint64_t after,
-                      uint64_t *ret_number, struct error *error)
+static int seek_above(struct stream *stream, uint64_t after, uint64_t *ret_number,
+                      struct error *error)
 {
     struct key key = stream->prefix;
     key_u64(&key, after + 1);
@@ -158,8 +147,7 @@ static int seek_above(struct stream *stream, uint64_t after,
     return rc == 0 ? key_number(stream, ret_number, error) : rc;
 }
 
-/* Moves to the current run's first number above `after`. Returns false if there is
- * none. */
+/* Moves to the current run's first number above `after`. Returns false if there is none. */
 static bool run_above(struct stream *stream, uint64_t after)
 {
     uint64_t first = stream->run_first;
@@ -187,8 +175,7 @@ static bool run_above(struct stream *stream, uint64_t after)
 }
 
 /* The next number is in the run that begins at or before it, or else in a later run. */
-static int runs_above(struct stream *stream, uint64_t after,
-                      struct error *error)
+static int runs_above(struct stream *stream, uint64_t after, struct error *error)
 {
     uint64_t first = stream->run_first;
     int rc = 0;
@@ -242,8 +229,7 @@ static int step_up(struct stream *stream, uint64_t after, struct error *error)
 
 /* ---- One stream, descending ---- */
 
-static int step_down(struct stream *stream, uint64_t before,
-                     struct error *error)
+static int step_down(struct stream *stream, uint64_t before, struct error *error)
 {
     int rc = ERR_END;
     stream->number = 0;
@@ -259,15 +245,13 @@ static int step_down(struct stream *stream, uint64_t before,
 
 /* ---- The heap ---- */
 
-static int stream_step(const struct streams *streams, struct stream *stream,
-                       uint64_t from, struct error *error)
+static int stream_step(const struct streams *streams, struct stream *stream, uint64_t from,
+                       struct error *error)
 {
-    return streams->rising ? step_up(stream, from, error)
-                           : step_down(stream, from, error);
+    return streams->rising ? step_up(stream, from, error) : step_down(stream, from, error);
 }
 
-static bool leads(const struct streams *streams, const struct stream *a,
-                  const struct stream *b)
+static bool leads(const struct streams *streams, const struct stream *a, const struct stream *b)
 {
     return streams->rising ? a->number < b->number : a->number > b->number;
 }
@@ -278,8 +262,7 @@ static void sift_down(struct streams *streams, uint32_t at)
     for (;;) {
         uint32_t most = at;
         for (uint32_t child = 2 * at + 1; child <= 2 * at + 2; child++)
-            if (child < streams->count &&
-                leads(streams, heap[child], heap[most]))
+            if (child < streams->count && leads(streams, heap[child], heap[most]))
                 most = child;
         if (most == at)
             return;
@@ -320,9 +303,9 @@ static void make_room(struct streams *streams, struct arena *arena)
     streams->capacity = capacity;
 }
 
-int streams_add(struct streams *streams, struct transaction *transaction,
-                struct arena *arena, const struct stream *stream,
-                enum database database, uint64_t from, struct error *error)
+int streams_add(struct streams *streams, struct transaction *transaction, struct arena *arena,
+                const struct stream *stream, enum database database, uint64_t from,
+                struct error *error)
 {
     if (stream->floor > stream->ceiling)
         return 0;

@@ -1,10 +1,10 @@
 /* search_stream.h - sorted streams of candidate ids, and their merge.
  *
- * A stream yields message ids in descending or ascending order; all streams of a
- * search have the same direction. They are merged, so that an id in two streams
- * comes once. A number need not be the id of a message, because positions and ids
- * share one sequence. A scheduled message has a position of its own, and another
- * stream finds it by its id; such a position is marked `position_only`.
+ * A stream yields message ids in descending or ascending order; all streams of a search have the
+ * same direction. They are merged, so that an id in two streams comes once. A number need not be
+ * the id of a message, because positions and ids share one sequence. A scheduled message has a
+ * position of its own, and another stream finds it by its id; such a position is marked
+ * `position_only`.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_SEARCH_STREAM_H
 #define POSTOFFICE_STORAGE_SEARCH_STREAM_H
@@ -48,12 +48,12 @@ struct streams {
     uint32_t capacity;
 };
 
-/* Adds a stream that begins after `from`, unless it is empty. The caller sets its
- * members from `kind` to `prefix`, and `progress` for STREAM_OPEN. The transaction is the
- * store's or the index's. */
-int streams_add(struct streams *streams, struct transaction *transaction,
-                struct arena *arena, const struct stream *stream,
-                enum database database, uint64_t from, struct error *error);
+/* Adds a stream that begins after `from`, unless it is empty. The caller sets its members from
+ * `kind` to `prefix`, and `progress` for STREAM_OPEN. The transaction is the store's or the
+ * index's. */
+int streams_add(struct streams *streams, struct transaction *transaction, struct arena *arena,
+                const struct stream *stream, enum database database, uint64_t from,
+                struct error *error);
 /* Returns NULL when all streams have ended. */
 static inline const struct stream *streams_top(const struct streams *streams)
 {

@@ -1,5 +1,5 @@
-/* The kind seeds the hash of the name, which seeds that of the value. So a value
- * under one name is not found under another. */
+/* The kind seeds the hash of the name, which seeds that of the value. So a value under one name is
+ * not found under another. */
 #include "storage/search_term.h"
 
 #include "base/bounds.h"
@@ -10,11 +10,9 @@
 
 enum { ITEM_SIZE = 4, HEADER_SIZE = 2 };
 
-uint64_t term_hash(enum search_term_kind kind, struct slice name,
-                   struct slice value)
+uint64_t term_hash(enum search_term_kind kind, struct slice name, struct slice value)
 {
-    uint64_t seed =
-        XXH3_64bits_withSeed(name.data, name.length, (uint64_t)kind);
+    uint64_t seed = XXH3_64bits_withSeed(name.data, name.length, (uint64_t)kind);
     return XXH3_64bits_withSeed(value.data, value.length, seed);
 }
 
@@ -29,55 +27,47 @@ void term_fields_of(struct slice indexed_fields, struct arena *arena,
            text_list_next(&indexed_fields, &pointer) == 0) {
         struct term_field *field = &ret_fields->fields[ret_fields->count];
         field->pointer = pointer;
-        if (json_pointer_split(pointer, arena, BOUND_FILTER_DEPTH,
-                               &field->tokens, &field->token_count) == 0)
+        if (json_pointer_split(pointer, arena, BOUND_FILTER_DEPTH, &field->tokens,
+                               &field->token_count) == 0)
             ret_fields->count++;
     }
 }
 
-static uint32_t add(struct term_entry *entries, uint32_t count,
-                    const struct message *message, uint64_t hash)
+static uint32_t add(struct term_entry *entries, uint32_t count, const struct message *message,
+                    uint64_t hash)
 {
-    entries[count] = (struct term_entry){
-        .topic_id = message->topic_id, .hash = hash, .id = message->id};
+    entries[count] =
+        (struct term_entry){.topic_id = message->topic_id, .hash = hash, .id = message->id};
     return count + 1;
 }
 
-static uint32_t add_field(struct term_entry *entries, uint32_t count,
-                          const struct message *message,
+static uint32_t add_field(struct term_entry *entries, uint32_t count, const struct message *message,
                           const struct term_field *field, struct arena *arena)
 {
     struct slice texts[FIELD_TEXTS_MAX];
     struct json_value value;
-    if (!field_find(message->payload, field->tokens, field->token_count,
-                    &value))
+    if (!field_find(message->payload, field->tokens, field->token_count, &value))
         return count;
     uint32_t found = field_texts(&value, arena, texts);
     for (uint32_t i = 0; i < found; i++)
-        count = add(entries, count, message,
-                    term_hash(SEARCH_FIELD, field->pointer, texts[i]));
+        count = add(entries, count, message, term_hash(SEARCH_FIELD, field->pointer, texts[i]));
     return count;
 }
 
-uint32_t term_entries(const struct message *message,
-                      const struct term_fields *fields, struct arena *arena,
-                      struct term_entry *entries)
+uint32_t term_entries(const struct message *message, const struct term_fields *fields,
+                      struct arena *arena, struct term_entry *entries)
 {
     static const struct slice none = {0};
     struct slice attributes = message->attributes;
     struct slice name;
     struct slice value;
     uint32_t count = 0;
-    while (count < BOUND_ATTRIBUTES &&
-           attribute_next(&attributes, &name, &value) == 0)
-        count = add(entries, count, message,
-                    term_hash(SEARCH_ATTRIBUTE, name, value));
+    while (count < BOUND_ATTRIBUTES && attribute_next(&attributes, &name, &value) == 0)
+        count = add(entries, count, message, term_hash(SEARCH_ATTRIBUTE, name, value));
     if (message->key.length > 0)
-        count = add(entries, count, message,
-                    term_hash(SEARCH_KEY, none, message->key));
+        count = add(entries, count, message, term_hash(SEARCH_KEY, none, message->key));
     if (message_is_later(message))
-        count =
-            add(entries, count, message, term_hash(SEARCH_LATER, none, none));
+        count = add(entries, count, message, term_hash(SEARCH_LATER, none, none));
     for (uint32_t i = 0; i < fields->count; i++)
         count = add_field(entries, count, message, &fields->fields[i], arena);
     return count;
@@ -95,16 +85,13 @@ struct key term_key(uint32_t topic_id, uint64_t hash)
 uint32_t term_run_fit(const struct term_entry *entries, uint32_t count)
 {
     uint32_t fit = 1;
-    while (fit < count && fit < RUN_TERM_MAX &&
-           entries[fit].topic_id == entries[0].topic_id &&
-           entries[fit].hash == entries[0].hash &&
-           entries[fit].id - entries[0].id <= UINT32_MAX)
+    while (fit < count && fit < RUN_TERM_MAX && entries[fit].topic_id == entries[0].topic_id &&
+           entries[fit].hash == entries[0].hash && entries[fit].id - entries[0].id <= UINT32_MAX)
         fit++;
     return fit;
 }
 
-void term_run_encode(struct encoder *out, const struct term_entry *entries,
-                     uint32_t count)
+void term_run_encode(struct encoder *out, const struct term_entry *entries, uint32_t count)
 {
     out->length = 0;
     encoder_u16(out, (uint16_t)count);
@@ -112,8 +99,7 @@ void term_run_encode(struct encoder *out, const struct term_entry *entries,
         encoder_u32(out, (uint32_t)(entries[i].id - entries[0].id));
 }
 
-int term_run_decode(uint64_t first, struct slice content,
-                    struct term_run *ret_run)
+int term_run_decode(uint64_t first, struct slice content, struct term_run *ret_run)
 {
     struct decoder in = decoder_of(content);
     struct term_run run = {.first = first, .count = decoder_u16(&in)};
@@ -146,8 +132,7 @@ uint64_t term_run_below(const struct term_run *run, uint64_t before)
 uint64_t term_run_above(const struct term_run *run, uint64_t after)
 {
     uint32_t low = 0;
-    uint32_t high =
-        run->count; /* The id at `high`, if any, is above `after`. */
+    uint32_t high = run->count; /* The id at `high`, if any, is above `after`. */
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         if (term_run_id(run, middle) <= after)

@@ -1,8 +1,8 @@
-/* search_term.h - the terms by which messages are indexed: attributes, keys, the
- * payload's fields that their topic names, and whether they were scheduled.
+/* search_term.h - the terms by which messages are indexed: attributes, keys, the payload's fields
+ * that their topic names, and whether they were scheduled.
  *
- * The index stores a term as a hash of 64 bits. A collision gives needless
- * candidates but never a wrong answer, because each candidate is examined.
+ * The index stores a term as a hash of 64 bits. A collision gives needless candidates but never a
+ * wrong answer, because each candidate is examined.
  *
  *     term  topic u32, hash u64, first id u64     run of ids
  *     run   count u16 | offset u32 [count]        from the first id
@@ -16,8 +16,7 @@
 #include "storage/schema.h"
 #include "storage/search.h"
 
-uint64_t term_hash(enum search_term_kind kind, struct slice name,
-                   struct slice value);
+uint64_t term_hash(enum search_term_kind kind, struct slice name, struct slice value);
 
 /* One index entry: a term of one message. */
 struct term_entry {
@@ -39,15 +38,14 @@ struct term_fields {
 void term_fields_of(struct slice indexed_fields, struct arena *arena,
                     struct term_fields *ret_fields);
 
-/* The most entries that one message has: its attributes, its key, the mark of a
- * scheduled message, and two texts for each field. */
+/* The most entries that one message has: its attributes, its key, the mark of a scheduled message,
+ * and two texts for each field. */
 enum {
     TERM_ENTRIES_MAX = BOUND_ATTRIBUTES + 2 + 2 * BOUND_INDEXED_FIELDS,
 };
 /* Fills `entries`, which has room for TERM_ENTRIES_MAX, and returns their number. */
-uint32_t term_entries(const struct message *message,
-                      const struct term_fields *fields, struct arena *arena,
-                      struct term_entry *entries);
+uint32_t term_entries(const struct message *message, const struct term_fields *fields,
+                      struct arena *arena, struct term_entry *entries);
 
 /* ---- Runs ---- */
 
@@ -57,8 +55,7 @@ enum { RUN_TERM_MAX = 1024 };
 struct key term_key(uint32_t topic_id, uint64_t hash);
 /* Returns how many of the sorted entries fit into one run. */
 uint32_t term_run_fit(const struct term_entry *entries, uint32_t count);
-void term_run_encode(struct encoder *out, const struct term_entry *entries,
-                     uint32_t count);
+void term_run_encode(struct encoder *out, const struct term_entry *entries, uint32_t count);
 
 struct term_run {
     uint64_t first;
@@ -66,8 +63,7 @@ struct term_run {
     const uint8_t *table;
 };
 /* Returns 0 or ERR_CORRUPT. */
-int term_run_decode(uint64_t first, struct slice content,
-                    struct term_run *ret_run);
+int term_run_decode(uint64_t first, struct slice content, struct term_run *ret_run);
 uint64_t term_run_id(const struct term_run *run, uint32_t index);
 /* Returns the lowest id above `after`; 0: none. */
 uint64_t term_run_above(const struct term_run *run, uint64_t after);

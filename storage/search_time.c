@@ -1,11 +1,11 @@
-/* This is a binary search over runs of different lengths: each probe takes the run
- * that begins at or before the middle. */
+/* This is a binary search over runs of different lengths: each probe takes the run that begins at
+ * or before the middle. */
 #include "storage/search_time.h"
 
 #include "storage/body.h"
 
-/* The result of probing one run: its first id, its length, and the index of its
- * first message at or after `ms` (count: none). */
+/* The result of probing one run: its first id, its length, and the index of its first message at or
+ * after `ms` (count: none). */
 struct probe {
     uint64_t first_id;
     uint32_t count;
@@ -14,15 +14,14 @@ struct probe {
     uint64_t last_ms;
 };
 
-static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below,
-                    uint64_t ms, struct probe *ret_probe, struct error *error)
+static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below, uint64_t ms,
+                    struct probe *ret_probe, struct error *error)
 {
     int rc = body_run_at(reader, id, error);
     if (rc != 0)
         return rc;
-    struct probe probe = {.first_id = reader->first_id,
-                          .count = reader->run.count,
-                          .found = reader->run.count};
+    struct probe probe = {
+        .first_id = reader->first_id, .count = reader->run.count, .found = reader->run.count};
     for (uint32_t i = 0; i < probe.count && probe.found == probe.count; i++) {
         struct message message;
         if (probe.first_id + i >= below)
@@ -41,10 +40,10 @@ static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below,
     return 0;
 }
 
-/* Halves the range [low, high) in which runs are left to probe. *best is the first
- * message at or after `ms` above that range. */
-static int narrow(struct body_reader *reader, uint64_t ms, uint64_t *low,
-                  uint64_t *high, uint64_t *best, struct error *error)
+/* Halves the range [low, high) in which runs are left to probe. *best is the first message at or
+ * after `ms` above that range. */
+static int narrow(struct body_reader *reader, uint64_t ms, uint64_t *low, uint64_t *high,
+                  uint64_t *best, struct error *error)
 {
     struct probe probe;
     uint64_t middle = *low + (*high - *low) / 2;
@@ -65,8 +64,7 @@ static int narrow(struct body_reader *reader, uint64_t ms, uint64_t *low,
     return 0;
 }
 
-int search_id_from(struct view *view, uint64_t ms, uint64_t *ret_id,
-                   struct error *error)
+int search_id_from(struct view *view, uint64_t ms, uint64_t *ret_id, struct error *error)
 {
     struct body_reader reader = {0};
     uint64_t best = UINT64_MAX;
@@ -84,8 +82,7 @@ int search_id_from(struct view *view, uint64_t ms, uint64_t *ret_id,
     return rc == ERR_END ? 0 : rc;
 }
 
-int search_time_at(struct view *view, uint64_t id, uint64_t *ret_ms,
-                   struct error *error)
+int search_time_at(struct view *view, uint64_t id, uint64_t *ret_ms, struct error *error)
 {
     struct body_reader reader = {0};
     struct probe probe = {0};

@@ -1,5 +1,5 @@
-/* The log's clock never runs back, so runs are in the order of their keys, and each
- * ends before the next begins. */
+/* The log's clock never runs back, so runs are in the order of their keys, and each ends before the
+ * next begins. */
 #include "storage/settlement.h"
 
 #include "base/memory.h"
@@ -20,17 +20,16 @@ void settlements_close(struct settlements *settlements)
     *settlements = (struct settlements){0};
 }
 
-void settlements_note(struct settlements *settlements, uint32_t publisher_id,
-                      uint64_t position, uint64_t ms)
+void settlements_note(struct settlements *settlements, uint32_t publisher_id, uint64_t position,
+                      uint64_t ms)
 {
     if (settlements == NULL || ms < settlements->latest_ms)
         return;
-    settlements->items =
-        memory_grow(settlements->items, &settlements->capacity,
-                    settlements->count, sizeof *settlements->items);
+    settlements->items = memory_grow(settlements->items, &settlements->capacity, settlements->count,
+                                     sizeof *settlements->items);
     settlements->latest_ms = ms;
-    settlements->items[settlements->count++] = (struct settlement){
-        .ms = ms, .position = position, .publisher_id = publisher_id};
+    settlements->items[settlements->count++] =
+        (struct settlement){.ms = ms, .position = position, .publisher_id = publisher_id};
 }
 
 void settlements_undo(struct settlements *settlements, uint64_t count)
@@ -44,15 +43,14 @@ void settlements_undo(struct settlements *settlements, uint64_t count)
 static uint16_t run_fit(const struct settlement *items, size_t count)
 {
     uint16_t fit = 1;
-    while (fit < count && fit < RUN_SETTLEMENTS_MAX &&
-           items[fit].ms - items[0].ms <= UINT32_MAX)
+    while (fit < count && fit < RUN_SETTLEMENTS_MAX && items[fit].ms - items[0].ms <= UINT32_MAX)
         fit++;
     return fit;
 }
 
 /* Times are stored as offsets from the time in the run's key. */
-static void run_encode(struct encoder *out, uint64_t first_ms,
-                       const struct settlement *items, uint16_t count)
+static void run_encode(struct encoder *out, uint64_t first_ms, const struct settlement *items,
+                       uint16_t count)
 {
     uint64_t publishers = 0;
     for (uint16_t i = 0; i < count; i++)
@@ -76,9 +74,8 @@ static struct key run_key(uint64_t first_ms, uint64_t index, uint16_t part)
     return key;
 }
 
-int settlements_flush(struct settlements *settlements,
-                      struct transaction *transaction, struct encoder *scratch,
-                      uint64_t index, struct error *error)
+int settlements_flush(struct settlements *settlements, struct transaction *transaction,
+                      struct encoder *scratch, uint64_t index, struct error *error)
 {
     const struct settlement *items = settlements->items;
     size_t left = settlements->count;
@@ -87,8 +84,8 @@ int settlements_flush(struct settlements *settlements,
         uint16_t fit = run_fit(items, left);
         struct key key = run_key(items[0].ms, index, part);
         run_encode(scratch, items[0].ms, items, fit);
-        rc = record_insert(transaction, DATABASE_SETTLED, key_slice(&key),
-                           encoder_slice(scratch), error);
+        rc = record_insert(transaction, DATABASE_SETTLED, key_slice(&key), encoder_slice(scratch),
+                           error);
         items += fit;
         left -= fit;
     }
@@ -96,24 +93,20 @@ int settlements_flush(struct settlements *settlements,
     return rc;
 }
 
-int settlement_run_shorten(struct transaction *transaction,
-                           struct encoder *scratch, struct slice key,
-                           const struct settlement *items, uint32_t count,
+int settlement_run_shorten(struct transaction *transaction, struct encoder *scratch,
+                           struct slice key, const struct settlement *items, uint32_t count,
                            struct error *error)
 {
     run_encode(scratch, get_key_u64(key.data), items, (uint16_t)count);
-    return record_put(transaction, DATABASE_SETTLED, key,
-                      encoder_slice(scratch), error);
+    return record_put(transaction, DATABASE_SETTLED, key, encoder_slice(scratch), error);
 }
 
-int settlements_set_clock(struct settlements *settlements,
-                          struct transaction *transaction, uint64_t now_ms,
-                          struct error *error)
+int settlements_set_clock(struct settlements *settlements, struct transaction *transaction,
+                          uint64_t now_ms, struct error *error)
 {
     struct key from = key_of_u64(now_ms + 1);
     struct cursor cursor = {0};
-    int rc = cursor_open_at(transaction, DATABASE_SETTLED, key_slice(&from),
-                            &cursor, error);
+    int rc = cursor_open_at(transaction, DATABASE_SETTLED, key_slice(&from), &cursor, error);
     while (rc == 0) {
         rc = cursor_delete(&cursor, error);
         if (rc == 0)
@@ -126,8 +119,7 @@ int settlements_set_clock(struct settlements *settlements,
 
 /* ---- Reading ---- */
 
-int settlement_run_decode(struct slice key, struct slice content,
-                          struct settlement_run *ret_run)
+int settlement_run_decode(struct slice key, struct slice content, struct settlement_run *ret_run)
 {
     struct decoder in = decoder_of(content);
     struct settlement_run run = {.count = decoder_u16(&in)};
@@ -140,8 +132,7 @@ int settlement_run_decode(struct slice key, struct slice content,
     return 0;
 }
 
-struct settlement settlement_run_at(const struct settlement_run *run,
-                                    uint32_t index)
+struct settlement settlement_run_at(const struct settlement_run *run, uint32_t index)
 {
     const uint8_t *item = run->table + (size_t)index * ITEM_SIZE;
     return (struct settlement){.publisher_id = get_u32(item),
@@ -151,8 +142,7 @@ struct settlement settlement_run_at(const struct settlement_run *run,
 
 static int enter_run(struct settlement_walk *walk, struct error *error)
 {
-    int rc = settlement_run_decode(walk->cursor.key, walk->cursor.content,
-                                   &walk->run);
+    int rc = settlement_run_decode(walk->cursor.key, walk->cursor.content, &walk->run);
     if (rc != 0)
         return record_error(error, rc, DATABASE_SETTLED, walk->cursor.key);
     walk->left = walk->run.count;
@@ -170,8 +160,7 @@ int settlement_walk_open(struct transaction *transaction, uint64_t upto_ms,
     if (rc == 0)
         rc = enter_run(walk, error);
     walk->ended = rc == ERR_END;
-    while (rc == 0 && walk->left > 0 &&
-           settlement_run_at(&walk->run, walk->left - 1).ms > upto_ms)
+    while (rc == 0 && walk->left > 0 && settlement_run_at(&walk->run, walk->left - 1).ms > upto_ms)
         walk->left--;
     return rc == ERR_END ? 0 : rc;
 }
@@ -190,8 +179,7 @@ int settlement_walk_pass(struct settlement_walk *walk, struct error *error)
     return rc;
 }
 
-int settlement_walk_back(struct settlement_walk *walk, struct settlement *ret,
-                         struct error *error)
+int settlement_walk_back(struct settlement_walk *walk, struct settlement *ret, struct error *error)
 {
     int rc = walk->ended ? ERR_END : 0;
     if (rc == 0 && walk->left == 0)

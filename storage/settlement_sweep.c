@@ -1,11 +1,10 @@
-/* Removes outdated entries from `done`. A run is rewritten once most of its entries
- * are outdated, and deleted with its last entry.
+/* Removes outdated entries from `done`. A run is rewritten once most of its entries are outdated,
+ * and deleted with its last entry.
  *
- * Each commit examines some runs, going round from the oldest. It examines two
- * entries for each one that has become outdated, so that `done` shrinks at least as
- * fast as the deliveries, however many publishers a message had. Work that one
- * commit has no time for is left to the next. An entry below its topic's first
- * position is outdated without a lookup. */
+ * Each commit examines some runs, going round from the oldest. It examines two entries for each one
+ * that has become outdated, so that `done` shrinks at least as fast as the deliveries, however many
+ * publishers a message had. Work that one commit has no time for is left to the next. An entry
+ * below its topic's first position is outdated without a lookup. */
 #include "storage/apply.h"
 #include "storage/delivery_row.h"
 #include "storage/outcome.h"
@@ -18,11 +17,10 @@ enum {
 };
 
 /* Sets *ret_true if the delivery was last settled at the entry's time. */
-static int item_check(struct store *store, const struct settlement *item,
-                      bool *ret_true, struct error *error)
+static int item_check(struct store *store, const struct settlement *item, bool *ret_true,
+                      struct error *error)
 {
-    const struct publisher_state *publisher =
-        machine_publisher(store, item->publisher_id);
+    const struct publisher_state *publisher = machine_publisher(store, item->publisher_id);
     struct delivery_row row;
     struct settled settled;
     *ret_true = false;
@@ -32,15 +30,13 @@ static int item_check(struct store *store, const struct settlement *item,
     if (topic == NULL || topic->row.first_position == 0 ||
         item->position < topic->row.first_position)
         return 0;
-    int rc = delivery_row_get(&store->transaction, publisher->id,
-                              item->position, &row, error);
+    int rc = delivery_row_get(&store->transaction, publisher->id, item->position, &row, error);
     if (rc == 0) {
         *ret_true = row.state != DELIVERY_RETRYING && row.since_ms == item->ms;
         return 0;
     }
     if (rc == ERR_NOT_FOUND)
-        rc = outcome_find(&store->transaction, publisher->id, item->position,
-                          &settled, error);
+        rc = outcome_find(&store->transaction, publisher->id, item->position, &settled, error);
     if (rc == 0)
         *ret_true = settled.processed_ms == item->ms;
     return rc == ERR_NOT_FOUND ? 0 : rc;
@@ -54,8 +50,7 @@ struct sweep {
     uint32_t kept_count;
 };
 
-static int look_at(struct sweep *sweep, const struct settlement *item,
-                   struct error *error)
+static int look_at(struct sweep *sweep, const struct settlement *item, struct error *error)
 {
     bool is_true = false;
     int rc = item_check(sweep->store, item, &is_true, error);
@@ -65,10 +60,9 @@ static int look_at(struct sweep *sweep, const struct settlement *item,
     return rc;
 }
 
-/* Examines a sample of the entries, and all of them if most of the sample is
- * outdated. */
-static int run_check(struct sweep *sweep, const struct settlement_run *run,
-                     bool *ret_rewrite, struct error *error)
+/* Examines a sample of the entries, and all of them if most of the sample is outdated. */
+static int run_check(struct sweep *sweep, const struct settlement_run *run, bool *ret_rewrite,
+                     struct error *error)
 {
     uint32_t step = run->count > SAMPLES ? run->count / SAMPLES : 1;
     uint32_t samples = 0;
@@ -90,8 +84,7 @@ static int run_check(struct sweep *sweep, const struct settlement_run *run,
     return rc;
 }
 
-/* Sweeps the run at or after store->sweep_from, and moves that past it. Errors:
- * ERR_END. */
+/* Sweeps the run at or after store->sweep_from, and moves that past it. Errors: ERR_END. */
 static int run_sweep(struct sweep *sweep, struct error *error)
 {
     struct store *store = sweep->store;
@@ -99,25 +92,22 @@ static int run_sweep(struct sweep *sweep, struct error *error)
     struct settlement_run run;
     struct key key = {0};
     bool rewrite = false;
-    int rc = cursor_open_at(&store->transaction, DATABASE_SETTLED,
-                            key_slice(&store->sweep_from), &cursor, error);
+    int rc = cursor_open_at(&store->transaction, DATABASE_SETTLED, key_slice(&store->sweep_from),
+                            &cursor, error);
     if (rc == 0 && settlement_run_decode(cursor.key, cursor.content, &run) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_SETTLED, cursor.key);
     if (rc == 0) {
         memcpy(key.bytes, cursor.key.data, cursor.key.length);
         key.length = cursor.key.length;
-        sweep->kept =
-            arena_take(&store->arena, run.count * sizeof *sweep->kept);
+        sweep->kept = arena_take(&store->arena, run.count * sizeof *sweep->kept);
         rc = run_check(sweep, &run, &rewrite, error);
     }
     cursor_close(&cursor);
     if (rc == 0 && rewrite)
         rc = sweep->kept_count == 0
-                 ? record_delete(&store->transaction, DATABASE_SETTLED,
-                                 key_slice(&key), error)
-                 : settlement_run_shorten(
-                       &store->transaction, machine_scratch(store),
-                       key_slice(&key), sweep->kept, sweep->kept_count, error);
+                 ? record_delete(&store->transaction, DATABASE_SETTLED, key_slice(&key), error)
+                 : settlement_run_shorten(&store->transaction, machine_scratch(store),
+                                          key_slice(&key), sweep->kept, sweep->kept_count, error);
     store->sweep_from = key;
     if (rc == 0)
         key_u8(&store->sweep_from, 0); /* This gives the smallest later key. */
@@ -141,7 +131,6 @@ int settlements_sweep(struct store *store, struct error *error)
             rc = 0;
         }
     }
-    store->settlements.undone =
-        all ? 0 : (owed - (most - sweep.budget)) / ENTRIES_EACH;
+    store->settlements.undone = all ? 0 : (owed - (most - sweep.budget)) / ENTRIES_EACH;
     return rc;
 }

@@ -1,15 +1,12 @@
-/* Addition commutes, so the sum does not depend on the order in which records were
- * written. */
+/* Addition commutes, so the sum does not depend on the order in which records were written. */
 #include "storage/state_hash.h"
 
 #include <xxhash.h>
 
-struct state_hash state_hash_term(uint8_t database, struct slice key,
-                                  struct slice content)
+struct state_hash state_hash_term(uint8_t database, struct slice key, struct slice content)
 {
     XXH64_hash_t seed = XXH3_64bits_withSeed(key.data, key.length, database);
-    XXH128_hash_t term =
-        XXH3_128bits_withSeed(content.data, content.length, seed);
+    XXH128_hash_t term = XXH3_128bits_withSeed(content.data, content.length, seed);
     return (struct state_hash){.low = term.low64, .high = term.high64};
 }
 

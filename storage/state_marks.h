@@ -1,10 +1,9 @@
-/* state_marks.h - the state hash at a few log indexes, so that members at different
- * indexes can compare their states.
+/* state_marks.h - the state hash at a few log indexes, so that members at different indexes can
+ * compare their states.
  *
- * The marks are the newest entry, for idle members, and the last two multiples of
- * 1024, 8192, 65,536 and 524,288. So two members that are up to half a million
- * entries apart have a mark in common: the slower one has passed one of the other's
- * last two.
+ * The marks are the newest entry, for idle members, and the last two multiples of 1024, 8192,
+ * 65,536 and 524,288. So two members that are up to half a million entries apart have a mark in
+ * common: the slower one has passed one of the other's last two.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_STATE_MARKS_H
 #define POSTOFFICE_STORAGE_STATE_MARKS_H
@@ -32,8 +31,8 @@ static inline bool state_marks_passes(uint64_t from, uint64_t index)
     return (index - 1) / STATE_MARK_EVERY * STATE_MARK_EVERY >= from;
 }
 
-/* Records that the state had this hash from entry `from` until just before entry
- * `index`. Entries without commands are not applied, so marks may lie in between. */
+/* Records that the state had this hash from entry `from` until just before entry `index`. Entries
+ * without commands are not applied, so marks may lie in between. */
 void state_marks_pass(struct state_marks *marks, uint64_t from, uint64_t index,
                       struct state_hash hash);
 

@@ -1,9 +1,9 @@
-/* Applies entries and commits them. What is applied but not committed can be
- * recovered from the log.
+/* Applies entries and commits them. What is applied but not committed can be recovered from the
+ * log.
  *
- * While a commit is under way, `transaction` is not open, and apply writes to
- * `deferred`. The first read, or the commit's end, opens the next transaction and
- * writes the deferred list to it (resume()). */
+ * While a commit is under way, `transaction` is not open, and apply writes to `deferred`. The first
+ * read, or the commit's end, opens the next transaction and writes the deferred list to it
+ * (resume()). */
 #include "base/list.h"
 #include "storage/apply.h"
 #include "storage/meta.h"
@@ -18,12 +18,11 @@ static int must_be_empty(struct store *store, struct error *error)
 {
     for (int i = 0; i < DATABASE_COUNT; i++) {
         struct cursor cursor = {0};
-        int rc = cursor_open_at(&store->transaction, (enum database)i,
-                                slice_of(NULL, 0), &cursor, error);
+        int rc = cursor_open_at(&store->transaction, (enum database)i, slice_of(NULL, 0), &cursor,
+                                error);
         cursor_close(&cursor);
         if (rc == 0)
-            rc =
-                error_set(error, ERR_CORRUPT, "database meta lacks the format");
+            rc = error_set(error, ERR_CORRUPT, "database meta lacks the format");
         if (rc != ERR_END)
             return rc;
     }
@@ -33,8 +32,7 @@ static int must_be_empty(struct store *store, struct error *error)
 /* All sequences begin at 1: 0 means none. */
 static int fill(struct store *store, struct error *error)
 {
-    int rc =
-        transaction_begin(store->environment, true, &store->transaction, error);
+    int rc = transaction_begin(store->environment, true, &store->transaction, error);
     if (rc == 0)
         rc = must_be_empty(store, error);
     if (rc == 0)
@@ -56,8 +54,7 @@ static int fill(struct store *store, struct error *error)
 
 static int load(struct store *store, struct error *error)
 {
-    int rc = transaction_begin(store->environment, false, &store->transaction,
-                               error);
+    int rc = transaction_begin(store->environment, false, &store->transaction, error);
     if (rc == 0)
         rc = meta_get_level(&store->transaction, &store->level, error);
     if (rc == 0)
@@ -68,19 +65,17 @@ static int load(struct store *store, struct error *error)
     return rc;
 }
 
-int store_open(const char *directory, const struct store_options *options,
-               struct store **ret_store, struct error *error)
+int store_open(const char *directory, const struct store_options *options, struct store **ret_store,
+               struct error *error)
 {
     struct store *store = memory_new_zeroed(1, sizeof *store);
     term_feed_open(&store->term_feed);
     tally_open(&store->tally);
-    store->idempotency_keys_max = options->idempotency_keys_max != 0
-                                      ? options->idempotency_keys_max
-                                      : BOUND_IDEMPOTENCY_KEYS;
+    store->idempotency_keys_max =
+        options->idempotency_keys_max != 0 ? options->idempotency_keys_max : BOUND_IDEMPOTENCY_KEYS;
     struct environment_options environment = {.map_bytes = options->map_bytes,
                                               .end = DATABASE_COUNT};
-    int rc =
-        environment_open(directory, &environment, &store->environment, error);
+    int rc = environment_open(directory, &environment, &store->environment, error);
     committer_open(&store->committer, store->environment);
     if (rc == 0) {
         rc = load(store, error);
@@ -120,8 +115,7 @@ void store_close(struct store *store)
 
 /* ---- Apply ---- */
 
-static int count_commands(struct slice entry, uint32_t *ret_count,
-                          struct error *error)
+static int count_commands(struct slice entry, uint32_t *ret_count, struct error *error)
 {
     struct command command;
     uint32_t count = 0;
@@ -134,8 +128,7 @@ static int count_commands(struct slice entry, uint32_t *ret_count,
     return 0;
 }
 
-static int results_take(struct arena *arena, uint32_t count,
-                        struct command_result **ret_results,
+static int results_take(struct arena *arena, uint32_t count, struct command_result **ret_results,
                         struct error *error)
 {
     struct command_result *results = arena_try(arena, count * sizeof *results);
@@ -146,8 +139,8 @@ static int results_take(struct arena *arena, uint32_t count,
     return 0;
 }
 
-static int apply_entry(struct store *store, struct slice entry,
-                       struct command_result *results, struct error *error)
+static int apply_entry(struct store *store, struct slice entry, struct command_result *results,
+                       struct error *error)
 {
     struct command command;
     assert(results != NULL);
@@ -165,8 +158,8 @@ static int apply_entry(struct store *store, struct slice entry,
     return machine_flush(store, error);
 }
 
-/* Waits for the commit under way, and publishes its index. Without a thread, no
- * transaction is open afterwards. */
+/* Waits for the commit under way, and publishes its index. Without a thread, no transaction is open
+ * afterwards. */
 static int take_end(struct store *store, struct error *error)
 {
     store->transaction.deferred = NULL;
@@ -183,8 +176,7 @@ static int take_end(struct store *store, struct error *error)
     return 0;
 }
 
-/* Waits for the commit under way, opens the next transaction, and writes what was
- * deferred. */
+/* Waits for the commit under way, opens the next transaction, and writes what was deferred. */
 static int resume(struct transaction *transaction, struct error *error)
 {
     struct store *store = container_of(transaction, struct store, transaction);
@@ -214,24 +206,21 @@ int machine_begin(struct store *store, struct error *error)
 
 static int failed_before(struct error *error)
 {
-    return error_set(error, ERR_UNAVAILABLE,
-                     "the store has failed and accepts no more entries");
+    return error_set(error, ERR_UNAVAILABLE, "the store has failed and accepts no more entries");
 }
 
 /* Notes the hash at the marks that lie before the entry. */
 static int pass_marks(struct store *store, uint64_t index, struct error *error)
 {
-    int rc =
-        store->hash_waits && state_marks_passes(store->applied_index, index)
-            ? resume(&store->transaction, error)
-            : 0;
+    int rc = store->hash_waits && state_marks_passes(store->applied_index, index)
+                 ? resume(&store->transaction, error)
+                 : 0;
     state_marks_pass(&store->marks, store->applied_index, index, store->hash);
     return rc;
 }
 
-int store_apply(struct store *store, uint64_t index, struct slice entry,
-                struct arena *arena, struct command_result **ret_results,
-                uint32_t *ret_count, struct error *error)
+int store_apply(struct store *store, uint64_t index, struct slice entry, struct arena *arena,
+                struct command_result **ret_results, uint32_t *ret_count, struct error *error)
 {
     uint32_t count = 0;
     if (store->failed)
@@ -255,8 +244,7 @@ int store_apply(struct store *store, uint64_t index, struct slice entry,
         rc = apply_entry(store, entry, results, error);
     if (rc != 0) {
         store->failed = true;
-        return error_wrap(error, rc, "apply entry %llu",
-                          (unsigned long long)index);
+        return error_wrap(error, rc, "apply entry %llu", (unsigned long long)index);
     }
     store->applied_index = index;
     store->hash = store->transaction.hash;
@@ -268,9 +256,8 @@ int store_apply(struct store *store, uint64_t index, struct slice entry,
 
 static int prepare_commit(struct store *store, struct error *error)
 {
-    int rc =
-        settlements_flush(&store->settlements, &store->transaction,
-                          machine_scratch(store), store->applied_index, error);
+    int rc = settlements_flush(&store->settlements, &store->transaction, machine_scratch(store),
+                               store->applied_index, error);
     if (rc == 0)
         rc = settlements_sweep(store, error);
     if (rc == 0)
@@ -303,8 +290,7 @@ int store_commit_begin(struct store *store, struct error *error)
 
 bool store_commit_ended(struct store *store)
 {
-    return store->transaction.deferred == NULL ||
-           committer_done(&store->committer);
+    return store->transaction.deferred == NULL || committer_done(&store->committer);
 }
 
 int store_commit_end(struct store *store, struct error *error)
@@ -313,8 +299,7 @@ int store_commit_end(struct store *store, struct error *error)
         return failed_before(error);
     if (store->transaction.deferred == NULL)
         return 0;
-    int rc = store->changed ? resume(&store->transaction, error)
-                            : take_end(store, error);
+    int rc = store->changed ? resume(&store->transaction, error) : take_end(store, error);
     store->failed = rc != 0;
     return rc;
 }
@@ -325,8 +310,7 @@ int store_commit(struct store *store, struct error *error)
     return rc == 0 ? store_commit_end(store, error) : rc;
 }
 
-void store_start_committer(struct store *store, void (*ended)(void *context),
-                           void *context)
+void store_start_committer(struct store *store, void (*ended)(void *context), void *context)
 {
     assert(store->transaction.txn == NULL && !store->changed);
     committer_start(&store->committer, ended, context);
@@ -383,8 +367,7 @@ bool store_hash_known(const struct store *store)
 struct state_marks store_marks(const struct store *store)
 {
     struct state_marks marks = store->marks;
-    marks.marks[0] =
-        (struct state_mark){.index = store->applied_index, .hash = store->hash};
+    marks.marks[0] = (struct state_mark){.index = store->applied_index, .hash = store->hash};
     return marks;
 }
 
@@ -393,8 +376,7 @@ uint64_t store_backlog(struct store *store)
     return tally_totals(store).backlog;
 }
 
-int store_space(struct store *store, struct store_space *ret_space,
-                struct error *error)
+int store_space(struct store *store, struct store_space *ret_space, struct error *error)
 {
     return environment_space(store->environment, ret_space, error);
 }

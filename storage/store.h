@@ -1,14 +1,14 @@
 /* store.h - the replicated state machine on LMDB: open, apply, commit.
  *
- * The LMDB environment is the durable state. The index of the last applied entry is
- * written in the same transaction, so a restart continues exactly after it. Apply is
- * deterministic: it uses no clock, no randomness and no I/O but LMDB. A command that
- * cannot be carried out (unknown topic, name taken, stale grant) has a result and is
- * no failure. If apply itself fails (corruption, disk), the node must stop rather
- * than diverge. Every record carries a checksum, which is verified when it is read.
+ * The LMDB environment is the durable state. The index of the last applied entry is written in the
+ * same transaction, so a restart continues exactly after it. Apply is deterministic: it uses no
+ * clock, no randomness and no I/O but LMDB. A command that cannot be carried out (unknown topic,
+ * name taken, stale grant) has a result and is no failure. If apply itself fails (corruption,
+ * disk), the node must stop rather than diverge. Every record carries a checksum, which is verified
+ * when it is read.
  *
- * Thread: one at a time for open, apply and commit (writer.h); commits may have a
- * thread of their own (store_start_committer()). Views (query.h) may be on any thread. */
+ * Thread: one at a time for open, apply and commit (writer.h); commits may have a thread of their
+ * own (store_start_committer()). Views (query.h) may be on any thread. */
 #ifndef POSTOFFICE_STORAGE_STORE_H
 #define POSTOFFICE_STORAGE_STORE_H
 
@@ -22,65 +22,60 @@ struct store;
 
 struct store_options {
     uint64_t map_bytes; /* The largest size that the store may reach. */
-    /* The limit of stored idempotency keys; 0: BOUND_IDEMPOTENCY_KEYS. The results
-     * of apply depend on it, so it must always be the same on all nodes. */
+    /* The limit of stored idempotency keys; 0: BOUND_IDEMPOTENCY_KEYS. The results of apply depend
+     * on it, so it must always be the same on all nodes. */
     uint64_t idempotency_keys_max;
 };
 
 /* Creates the directory's files when missing (and syncs the directory).
  * Errors: ERR_IO, ERR_NO_SPACE, ERR_CORRUPT, ERR_VERSION. */
-int store_open(const char *directory, const struct store_options *options,
-               struct store **ret_store, struct error *error);
+int store_open(const char *directory, const struct store_options *options, struct store **ret_store,
+               struct error *error);
 /* Aborts an open transaction. NULL is fine. */
 void store_close(struct store *store);
 
 /* The result of one command. */
 struct command_result {
-    /* 0, or why nothing was carried out: ERR_NOT_FOUND, ERR_EXISTS, ERR_STALE,
-     * ERR_CONFLICT. MESSAGES: ERR_NO_SPACE beyond the topic's max_backlog_bytes. With
-     * an idempotency key: ERR_EXISTS for a repeated request, with the first id and
-     * count; ERR_CONFLICT if the key is another request's; ERR_BUSY if no more keys
-     * can be stored. */
+    /* 0, or why nothing was carried out: ERR_NOT_FOUND, ERR_EXISTS, ERR_STALE, ERR_CONFLICT.
+     * MESSAGES: ERR_NO_SPACE beyond the topic's max_backlog_bytes. With an idempotency key:
+     * ERR_EXISTS for a repeated request, with the first id and count; ERR_CONFLICT if the key is
+     * another request's; ERR_BUSY if no more keys can be stored. */
     int code;
-    /* MESSAGES: their number. PURGE: the removed rows. CIRCUIT, PUBLISHER_UPDATE: 1 if
-     * the circuit has opened or closed. */
+    /* MESSAGES: their number. PURGE: the removed rows. CIRCUIT, PUBLISHER_UPDATE: 1 if the circuit
+     * has opened or closed. */
     uint32_t count;
-    /* The id of the first message, or of the topic or publisher. REPLAY_STEP: the
-     * publisher's. */
+    /* The id of the first message, or of the topic or publisher. REPLAY_STEP: the publisher's. */
     uint64_t id;
-    /* MESSAGES, RELEASE: the first position; 0: it is scheduled for later.
-     * PUBLISHER_CREATE: its first position. Steps: where to continue; 0: done.
-     * DISCARD: the position that a scheduled message has got; 0: none. */
+    /* MESSAGES, RELEASE: the first position; 0: it is scheduled for later. PUBLISHER_CREATE: its
+     * first position. Steps: where to continue; 0: done. DISCARD: the position that a scheduled
+     * message has got; 0: none. */
     uint64_t position;
     uint32_t topic_id; /* MESSAGES, RETRY, DISCARD: the message's topic. */
     uint64_t time_ms;  /* The log's clock at this command. */
 };
 
-/* Applies the entry at `index`, beginning a transaction when none is open.
- * An entry at or below the applied index is skipped (count 0). The results,
- * one per command, live in `arena`. Errors are fatal for this node. */
-int store_apply(struct store *store, uint64_t index, struct slice entry,
-                struct arena *arena, struct command_result **ret_results,
-                uint32_t *ret_count, struct error *error);
+/* Applies the entry at `index`, beginning a transaction when none is open. An entry at or below the
+ * applied index is skipped (count 0). The results, one per command, live in `arena`. Errors are
+ * fatal for this node. */
+int store_apply(struct store *store, uint64_t index, struct slice entry, struct arena *arena,
+                struct command_result **ret_results, uint32_t *ret_count, struct error *error);
 
-/* Makes everything that was applied visible to new views. It becomes durable with
- * the next commit or store_sync(): a power cut may undo the last commit as a whole.
- * Does nothing if nothing was applied. Errors are fatal. */
+/* Makes everything that was applied visible to new views. It becomes durable with the next commit
+ * or store_sync(): a power cut may undo the last commit as a whole. Does nothing if nothing was
+ * applied. Errors are fatal. */
 int store_commit(struct store *store, struct error *error);
 
-/* Commit in two steps. Entries that are applied in between belong to the next
- * commit. Messages, grants and successful deliveries do not wait for this commit;
- * other commands wait as soon as they read. If the commit fails, the store_apply()
- * that waits for it returns the error. */
+/* Commit in two steps. Entries that are applied in between belong to the next commit. Messages,
+ * grants and successful deliveries do not wait for this commit; other commands wait as soon as they
+ * read. If the commit fails, the store_apply() that waits for it returns the error. */
 int store_commit_begin(struct store *store, struct error *error);
 int store_commit_end(struct store *store, struct error *error);
 /* Returns whether store_commit_end() would return without waiting. */
 bool store_commit_ended(struct store *store);
 
-/* Starts a thread for commits, which calls `ended` after each. Without it they run
- * inside store_commit_end(). No entry may have been applied since the last commit. */
-void store_start_committer(struct store *store, void (*ended)(void *context),
-                           void *context);
+/* Starts a thread for commits, which calls `ended` after each. Without it they run inside
+ * store_commit_end(). No entry may have been applied since the last commit. */
+void store_start_committer(struct store *store, void (*ended)(void *context), void *context);
 /* Ends that thread, and drops what is not committed. */
 void store_stop_committer(struct store *store);
 
@@ -93,8 +88,8 @@ uint64_t store_durable_index(const struct store *store);   /* Any thread. */
 /* Since the last commit. */
 uint64_t store_pending_bytes(const struct store *store);
 
-/* The hash is known unless outcomes or requests with a key were applied during a
- * commit that has not been ended yet. Thread: the writer. */
+/* The hash is known unless outcomes or requests with a key were applied during a commit that has
+ * not been ended yet. Thread: the writer. */
 bool store_hash_known(const struct store *store);
 struct state_hash store_state_hash(const struct store *store);
 
@@ -109,7 +104,6 @@ struct store_space {
     uint64_t reusable_bytes; /* Freed pages in it. */
     uint64_t map_bytes;
 };
-int store_space(struct store *store, struct store_space *ret_space,
-                struct error *error);
+int store_space(struct store *store, struct store_space *ret_space, struct error *error);
 
 #endif

@@ -34,13 +34,11 @@ static void set_busy(struct tally_summary *summary, uint32_t id, bool busy)
         while (summary->words <= word)
             summary->busy[summary->words++] = 0;
     }
-    summary->busy[word] =
-        busy ? summary->busy[word] | bit : summary->busy[word] & ~bit;
+    summary->busy[word] = busy ? summary->busy[word] | bit : summary->busy[word] & ~bit;
 }
 
 /* Replaces the publisher's part of the totals. */
-static void count(struct publisher_tally *tally,
-                  struct publisher_state *publisher,
+static void count(struct publisher_tally *tally, struct publisher_state *publisher,
                   struct publisher_totals part)
 {
     struct publisher_totals *totals = &tally->now.totals;
@@ -49,8 +47,7 @@ static void count(struct publisher_tally *tally,
     totals->dead += part.dead - publisher->counted.dead;
     totals->ambiguous += part.ambiguous - publisher->counted.ambiguous;
     publisher->counted = part;
-    set_busy(&tally->now, publisher->id,
-             part.backlog + part.dead + part.ambiguous > 0);
+    set_busy(&tally->now, publisher->id, part.backlog + part.dead + part.ambiguous > 0);
 }
 
 void tally_publisher(struct store *store, struct publisher_state *publisher)
@@ -77,8 +74,8 @@ void tally_topic(struct store *store, struct topic_state *topic)
     if (topic->uncounted || topic->counted_messages == topic->row.messages)
         return;
     topic->uncounted = true;
-    tally->topics = memory_grow(tally->topics, &tally->topics_capacity,
-                                tally->topics_count, sizeof *tally->topics);
+    tally->topics = memory_grow(tally->topics, &tally->topics_capacity, tally->topics_count,
+                                sizeof *tally->topics);
     tally->topics[tally->topics_count++] = topic->id;
 }
 
@@ -87,8 +84,7 @@ struct publisher_totals tally_totals(struct store *store)
     struct publisher_tally *tally = &store->tally;
     while (tally->topics_count > 0) {
         struct publisher_state *publisher;
-        struct topic_state *topic =
-            machine_topic(store, tally->topics[--tally->topics_count]);
+        struct topic_state *topic = machine_topic(store, tally->topics[--tally->topics_count]);
         if (topic == NULL)
             continue;
         topic->uncounted = false;
@@ -102,8 +98,7 @@ struct publisher_totals tally_totals(struct store *store)
 /* ---- For views ---- */
 
 /* `busy` has room for the bits. */
-static struct tally_summary copy_of(const struct tally_summary *summary,
-                                    uint64_t *busy)
+static struct tally_summary copy_of(const struct tally_summary *summary, uint64_t *busy)
 {
     struct tally_summary copy = *summary;
     copy.busy = busy;
@@ -118,26 +113,23 @@ void tally_commit(struct store *store)
     (void)tally_totals(store);
     tally->now.index = store->applied_index;
     pthread_mutex_lock(&tally->mutex);
-    struct tally_summary *kept =
-        &tally->commits[tally->commits_count++ % TALLY_COMMITS];
+    struct tally_summary *kept = &tally->commits[tally->commits_count++ % TALLY_COMMITS];
     size_t size = tally->now.words * sizeof *kept->busy;
     *kept = copy_of(&tally->now, memory_resize(kept->busy, size));
     pthread_mutex_unlock(&tally->mutex);
 }
 
-bool tally_find(struct publisher_tally *tally, uint64_t index,
-                struct arena *arena, struct tally_summary *ret_summary)
+bool tally_find(struct publisher_tally *tally, uint64_t index, struct arena *arena,
+                struct tally_summary *ret_summary)
 {
     bool found = false;
     pthread_mutex_lock(&tally->mutex);
-    for (uint64_t age = 1;
-         !found && age <= TALLY_COMMITS && age <= tally->commits_count; age++) {
+    for (uint64_t age = 1; !found && age <= TALLY_COMMITS && age <= tally->commits_count; age++) {
         const struct tally_summary *kept =
             &tally->commits[(tally->commits_count - age) % TALLY_COMMITS];
         found = kept->index == index;
         if (found)
-            *ret_summary = copy_of(
-                kept, arena_take(arena, kept->words * sizeof *kept->busy));
+            *ret_summary = copy_of(kept, arena_take(arena, kept->words * sizeof *kept->busy));
     }
     pthread_mutex_unlock(&tally->mutex);
     return found;
@@ -156,8 +148,7 @@ uint32_t tally_next_busy(const struct tally_summary *summary, uint32_t id)
     for (size_t word = from / WORD_BITS; word < summary->words; word++) {
         uint64_t bits = summary->busy[word] & mask;
         if (bits != 0)
-            return (uint32_t)(word * WORD_BITS) +
-                   (uint32_t)__builtin_ctzll(bits);
+            return (uint32_t)(word * WORD_BITS) + (uint32_t)__builtin_ctzll(bits);
         mask = UINT64_MAX;
     }
     return 0;

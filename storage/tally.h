@@ -1,7 +1,6 @@
-/* tally.h - the totals of all publishers, and the set of those with a backlog or
- * dead letters. Both are updated as the state changes, so that neither a commit nor
- * a list scans all publishers. They are in memory only, and are counted when the
- * store opens.
+/* tally.h - the totals of all publishers, and the set of those with a backlog or dead letters. Both
+ * are updated as the state changes, so that neither a commit nor a list scans all publishers. They
+ * are in memory only, and are counted when the store opens.
  * Thread: the store's writer; any for tally_find(). */
 #ifndef POSTOFFICE_STORAGE_TALLY_H
 #define POSTOFFICE_STORAGE_TALLY_H
@@ -52,10 +51,10 @@ struct publisher_totals tally_totals(struct store *store);
 /* Keeps the summary for the views of the commit that begins. */
 void tally_commit(struct store *store);
 
-/* Copies the summary of the commit that ends with this entry. Returns false if it is not
- * kept any more. */
-bool tally_find(struct publisher_tally *tally, uint64_t index,
-                struct arena *arena, struct tally_summary *ret_summary);
+/* Copies the summary of the commit that ends with this entry. Returns false if it is not kept any
+ * more. */
+bool tally_find(struct publisher_tally *tally, uint64_t index, struct arena *arena,
+                struct tally_summary *ret_summary);
 bool tally_is_busy(const struct tally_summary *summary, uint32_t id);
 /* Returns the first busy publisher above this id; 0: there is none. */
 uint32_t tally_next_busy(const struct tally_summary *summary, uint32_t id);

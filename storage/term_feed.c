@@ -14,12 +14,11 @@ void term_batch_close(struct term_batch *batch)
 
 static size_t batch_bytes(const struct term_batch *batch)
 {
-    return batch->span_count * sizeof *batch->spans +
-           batch->entry_count * sizeof *batch->entries;
+    return batch->span_count * sizeof *batch->spans + batch->entry_count * sizeof *batch->entries;
 }
 
-static void *append(void *items, size_t *capacity, size_t *count,
-                    const void *more, size_t more_count, size_t size)
+static void *append(void *items, size_t *capacity, size_t *count, const void *more,
+                    size_t more_count, size_t size)
 {
     if (*count + more_count > *capacity) {
         *capacity = 2 * (*count + more_count);
@@ -45,20 +44,18 @@ void term_feed_close(struct term_feed *feed)
     pthread_mutex_destroy(&feed->mutex);
 }
 
-static void extend_spans(struct term_batch *batch,
-                         const struct message *message)
+static void extend_spans(struct term_batch *batch, const struct message *message)
 {
-    struct term_span *last =
-        batch->span_count > 0 ? &batch->spans[batch->span_count - 1] : NULL;
+    struct term_span *last = batch->span_count > 0 ? &batch->spans[batch->span_count - 1] : NULL;
     if (last != NULL && last->topic_id == message->topic_id &&
         last->first_id + last->count == message->id) {
         last->count++;
         return;
     }
-    batch->spans = memory_grow(batch->spans, &batch->span_capacity,
-                               batch->span_count, sizeof *batch->spans);
-    batch->spans[batch->span_count++] = (struct term_span){
-        .first_id = message->id, .count = 1, .topic_id = message->topic_id};
+    batch->spans =
+        memory_grow(batch->spans, &batch->span_capacity, batch->span_count, sizeof *batch->spans);
+    batch->spans[batch->span_count++] =
+        (struct term_span){.first_id = message->id, .count = 1, .topic_id = message->topic_id};
 }
 
 void term_feed_add(struct term_feed *feed, const struct message *message)
@@ -72,20 +69,18 @@ void term_feed_add(struct term_feed *feed, const struct message *message)
     extend_spans(batch, message);
     uint32_t count = term_entries(message, &no_fields, NULL, entries);
     for (uint32_t i = 0; i < count; i++) {
-        batch->entries = memory_grow(batch->entries, &batch->entry_capacity,
-                                     batch->entry_count, sizeof *entries);
+        batch->entries = memory_grow(batch->entries, &batch->entry_capacity, batch->entry_count,
+                                     sizeof *entries);
         batch->entries[batch->entry_count++] = entries[i];
     }
 }
 
 static void hand_over(struct term_batch *ready, const struct term_batch *more)
 {
-    ready->spans =
-        append(ready->spans, &ready->span_capacity, &ready->span_count,
-               more->spans, more->span_count, sizeof *ready->spans);
-    ready->entries =
-        append(ready->entries, &ready->entry_capacity, &ready->entry_count,
-               more->entries, more->entry_count, sizeof *ready->entries);
+    ready->spans = append(ready->spans, &ready->span_capacity, &ready->span_count, more->spans,
+                          more->span_count, sizeof *ready->spans);
+    ready->entries = append(ready->entries, &ready->entry_capacity, &ready->entry_count,
+                            more->entries, more->entry_count, sizeof *ready->entries);
 }
 
 void term_feed_seal(struct term_feed *feed)
@@ -102,13 +97,11 @@ void term_feed_seal(struct term_feed *feed)
 void term_feed_commit(struct term_feed *feed)
 {
     struct term_batch *sealed = &feed->sealed;
-    if (feed->sealed_gathers == atomic_load(&feed->wanted) &&
-        sealed->span_count == 0)
+    if (feed->sealed_gathers == atomic_load(&feed->wanted) && sealed->span_count == 0)
         return;
     pthread_mutex_lock(&feed->mutex);
     if (feed->sealed_gathers && !feed->sealed_cut &&
-        batch_bytes(&feed->ready) + batch_bytes(sealed) <=
-            BOUND_TERM_FEED_BYTES)
+        batch_bytes(&feed->ready) + batch_bytes(sealed) <= BOUND_TERM_FEED_BYTES)
         hand_over(&feed->ready, sealed);
     else
         feed->complete = false;

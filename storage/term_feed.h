@@ -3,11 +3,10 @@
  *     apply --add--> pending --seal--> sealed --commit--> ready --take--> a step
  *                                                                 of the index
  *
- * Computing a message's terms costs almost nothing while apply has the message.
- * Reading it again later, with its checksum and its pages, costs as much as storing
- * it. Messages that do not fit, or that came before the first take, are left out,
- * and the index reads them from the store. It also does so for topics with indexed
- * fields, whose terms are not in the feed.
+ * Computing a message's terms costs almost nothing while apply has the message. Reading it again
+ * later, with its checksum and its pages, costs as much as storing it. Messages that do not fit, or
+ * that came before the first take, are left out, and the index reads them from the store. It also
+ * does so for topics with indexed fields, whose terms are not in the feed.
  * Thread: stated at each function. */
 #ifndef POSTOFFICE_STORAGE_TERM_FEED_H
 #define POSTOFFICE_STORAGE_TERM_FEED_H
@@ -38,8 +37,8 @@ void term_batch_close(struct term_batch *batch); /* A zeroed one is fine. */
 struct term_feed {
     /* Only the writer uses this and the next five. */
     struct term_batch pending;
-    bool gathers; /* Terms have been collected since the last seal. */
-    bool cut;     /* `pending` lacks some messages. */
+    bool gathers;             /* Terms have been collected since the last seal. */
+    bool cut;                 /* `pending` lacks some messages. */
     struct term_batch sealed; /* The terms of the commit under way. */
     bool sealed_gathers;
     bool sealed_cut;
@@ -54,13 +53,12 @@ void term_feed_close(struct term_feed *feed);
 
 /* Adds a message whose id is above all earlier ones. Thread: the writer. */
 void term_feed_add(struct term_feed *feed, const struct message *message);
-/* Call it when a commit begins, after the previous one has ended. Thread: the
- * writer. */
+/* Call it when a commit begins, after the previous one has ended. Thread: the writer. */
 void term_feed_seal(struct term_feed *feed);
 /* Call it when new views see the sealed messages. Thread: the writer. */
 void term_feed_commit(struct term_feed *feed);
-/* Takes what was committed since the last call; every later view sees it. The caller
- * closes the batch. Returns false if it is incomplete. Thread: the index's. */
+/* Takes what was committed since the last call; every later view sees it. The caller closes the
+ * batch. Returns false if it is incomplete. Thread: the index's. */
 bool term_feed_take(struct term_feed *feed, struct term_batch *ret_batch);
 
 #endif

@@ -10,11 +10,9 @@ struct verify_report {
     struct state_hash hash;
 };
 
-/* Reads every record, verifies its checksum, and compares the sum of all with the
- * stored state hash. It holds the view all that time. ERR_CORRUPT names the first
- * bad record, or says that the sums differ: then a record was lost, or an old one
- * has come back. */
-int verify_all(struct view *view, struct verify_report *ret_report,
-               struct error *error);
+/* Reads every record, verifies its checksum, and compares the sum of all with the stored state
+ * hash. It holds the view all that time. ERR_CORRUPT names the first bad record, or says that the
+ * sums differ: then a record was lost, or an old one has come back. */
+int verify_all(struct view *view, struct verify_report *ret_report, struct error *error);
 
 #endif

@@ -1,5 +1,5 @@
-/* A view reads LMDB, and of the writer's memory only copies of the tally, so
- * that it may live on any thread. */
+/* A view reads LMDB, and of the writer's memory only copies of the tally, so that it may live on
+ * any thread. */
 #include "storage/view.h"
 
 #include "storage/machine.h"
@@ -11,8 +11,7 @@ static int read_applied(struct view *view, struct error *error)
 {
     struct slice key = slice_text(META_KEY_APPLIED);
     struct slice content;
-    int rc =
-        record_get(&view->transaction, DATABASE_META, key, &content, error);
+    int rc = record_get(&view->transaction, DATABASE_META, key, &content, error);
     if (rc == 0)
         rc = applied_row_decode(content, &view->applied) == 0
                  ? 0
@@ -26,8 +25,7 @@ int view_begin(struct store *store, struct view **ret_view, struct error *error)
 {
     struct view *view = memory_new_zeroed(1, sizeof *view);
     view->tally = &store->tally;
-    int rc =
-        transaction_begin(store->environment, false, &view->transaction, error);
+    int rc = transaction_begin(store->environment, false, &view->transaction, error);
     if (rc == 0)
         rc = read_applied(view, error);
     if (rc != 0) {
@@ -55,20 +53,18 @@ uint64_t view_applied_index(const struct view *view)
 
 struct state_hash view_state_hash(const struct view *view)
 {
-    return (struct state_hash){.low = view->applied.hash_low,
-                               .high = view->applied.hash_high};
+    return (struct state_hash){.low = view->applied.hash_low, .high = view->applied.hash_high};
 }
 
 /* ---- Rows ---- */
 
-int view_topic(struct view *view, uint32_t id, struct arena *arena,
-               struct topic *ret_topic, struct error *error)
+int view_topic(struct view *view, uint32_t id, struct arena *arena, struct topic *ret_topic,
+               struct error *error)
 {
     struct key key = key_of_u32(id);
     struct slice content;
     struct topic_row row;
-    int rc = record_get(&view->transaction, DATABASE_TOPIC, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&view->transaction, DATABASE_TOPIC, key_slice(&key), &content, error);
     if (rc != 0)
         return rc;
     rc = topic_row_decode(content, &row);
@@ -78,10 +74,8 @@ int view_topic(struct view *view, uint32_t id, struct arena *arena,
         return record_error(error, rc, DATABASE_TOPIC, key_slice(&key));
     ret_topic->id = id;
     ret_topic->options.name = arena_copy(arena, ret_topic->options.name);
-    ret_topic->options.origin_host =
-        arena_copy(arena, ret_topic->options.origin_host);
-    ret_topic->options.indexed_fields =
-        arena_copy(arena, ret_topic->options.indexed_fields);
+    ret_topic->options.origin_host = arena_copy(arena, ret_topic->options.origin_host);
+    ret_topic->options.indexed_fields = arena_copy(arena, ret_topic->options.indexed_fields);
     ret_topic->created_ms = row.created_ms;
     ret_topic->messages = row.messages;
     ret_topic->gone = row.gone;
@@ -99,8 +93,7 @@ int view_publisher(struct view *view, uint32_t id, struct arena *arena,
     struct key key = key_of_u32(id);
     struct slice content;
     struct publisher_row row;
-    int rc = record_get(&view->transaction, DATABASE_PUBLISHER, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&view->transaction, DATABASE_PUBLISHER, key_slice(&key), &content, error);
     if (rc != 0)
         return rc;
     rc = publisher_row_decode(content, &row);
@@ -121,26 +114,22 @@ int view_publisher(struct view *view, uint32_t id, struct arena *arena,
     return 0;
 }
 
-int view_progress(struct view *view, uint32_t publisher_id,
-                  struct progress *ret_progress, struct error *error)
+int view_progress(struct view *view, uint32_t publisher_id, struct progress *ret_progress,
+                  struct error *error)
 {
     struct key key = key_of_u32(publisher_id);
     struct slice content;
-    int rc = record_get(&view->transaction, DATABASE_PROGRESS, key_slice(&key),
-                        &content, error);
+    int rc = record_get(&view->transaction, DATABASE_PROGRESS, key_slice(&key), &content, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, ERR_CORRUPT, "database hot lacks publisher %u",
-                         publisher_id);
+        return error_set(error, ERR_CORRUPT, "database hot lacks publisher %u", publisher_id);
     if (rc != 0)
         return rc;
     rc = progress_decode(content, ret_progress);
-    return rc == 0
-               ? 0
-               : record_error(error, rc, DATABASE_PROGRESS, key_slice(&key));
+    return rc == 0 ? 0 : record_error(error, rc, DATABASE_PROGRESS, key_slice(&key));
 }
 
-int view_message(struct view *view, uint64_t id, struct arena *arena,
-                 struct message *ret_message, struct error *error)
+int view_message(struct view *view, uint64_t id, struct arena *arena, struct message *ret_message,
+                 struct error *error)
 {
     struct slice record;
     int rc = 0;
@@ -155,8 +144,7 @@ int view_message(struct view *view, uint64_t id, struct arena *arena,
     /* A client has chosen the payload's size, so the allocation may fail. */
     uint8_t *copy = arena_try(arena, record.length);
     if (copy == NULL)
-        return error_set(error, ERR_NO_MEMORY, "message of %zu bytes",
-                         record.length);
+        return error_set(error, ERR_NO_MEMORY, "message of %zu bytes", record.length);
     memcpy(copy, record.data, record.length);
     record.data = copy;
     return message_next(&record, ret_message);
@@ -167,8 +155,7 @@ int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
 {
     struct log_walk walk = {0};
     struct log_pair pair;
-    int rc =
-        log_walk_open(&view->transaction, topic_id, position, &walk, error);
+    int rc = log_walk_open(&view->transaction, topic_id, position, &walk, error);
     if (rc == 0)
         rc = log_walk_next(&walk, &pair, error);
     log_walk_close(&walk);
@@ -177,15 +164,15 @@ int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
     return rc == ERR_END ? ERR_NOT_FOUND : rc;
 }
 
-int view_first_due(struct view *view, uint32_t publisher_id,
-                   uint64_t *ret_due_ms, struct error *error)
+int view_first_due(struct view *view, uint32_t publisher_id, uint64_t *ret_due_ms,
+                   struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(publisher_id);
     uint64_t position;
     *ret_due_ms = 0;
-    int rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE,
-                            key_slice(&prefix), &cursor, error);
+    int rc =
+        cursor_open_at(&view->transaction, DATABASE_RETRY_DUE, key_slice(&prefix), &cursor, error);
     if (rc == 0 && cursor_within(&cursor, key_slice(&prefix)) &&
         key_read_due(cursor.key, ret_due_ms, &position) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_RETRY_DUE, cursor.key);
@@ -193,10 +180,8 @@ int view_first_due(struct view *view, uint32_t publisher_id,
     return rc == ERR_END ? 0 : rc;
 }
 
-void view_circuit(const struct progress *progress, struct arena *arena,
-                  struct circuit *ret_circuit)
+void view_circuit(const struct progress *progress, struct arena *arena, struct circuit *ret_circuit)
 {
     *ret_circuit = progress->circuit;
-    ret_circuit->error.response =
-        arena_copy(arena, progress->circuit.error.response);
+    ret_circuit->error.response = arena_copy(arena, progress->circuit.error.response);
 }

@@ -44,21 +44,17 @@ struct writer {
 
 static void measure_space(struct writer *writer, uint64_t now_ms)
 {
-    if (writer->measured_ms != 0 &&
-        now_ms - writer->measured_ms < SPACE_INTERVAL_MS)
+    if (writer->measured_ms != 0 && now_ms - writer->measured_ms < SPACE_INTERVAL_MS)
         return;
     writer->measured_ms = now_ms;
     struct store_space space = {0};
     struct statvfs disk;
-    if (store_space(writer->store, &space, NULL) != 0 ||
-        statvfs(writer->directory, &disk) != 0)
+    if (store_space(writer->store, &space, NULL) != 0 || statvfs(writer->directory, &disk) != 0)
         return;
     pthread_mutex_lock(&writer->mutex);
     writer->statistics.space = space;
-    writer->statistics.disk_free_bytes =
-        (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize;
-    writer->statistics.disk_total_bytes =
-        (uint64_t)disk.f_blocks * (uint64_t)disk.f_frsize;
+    writer->statistics.disk_free_bytes = (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize;
+    writer->statistics.disk_total_bytes = (uint64_t)disk.f_blocks * (uint64_t)disk.f_frsize;
     pthread_mutex_unlock(&writer->mutex);
 }
 
@@ -107,8 +103,7 @@ static void release_waiters(struct writer *writer, bool all)
     STAILQ_CONCAT(&waiting, &writer->waiting);
     uint64_t committed = store_committed_index(writer->store);
     while ((item = queue_items_pop(&waiting)) != NULL) {
-        struct writer_waiter *waiter =
-            container_of(item, struct writer_waiter, link);
+        struct writer_waiter *waiter = container_of(item, struct writer_waiter, link);
         if (all || waiter->index <= committed)
             waiter->ready(waiter);
         else
@@ -194,8 +189,7 @@ static int commit_all(struct writer *writer)
     return rc == 0 && writer->committing ? end_commit(writer) : rc;
 }
 
-/* Syncs the last commit of an idle period, which no later commit makes
- * durable. */
+/* Syncs the last commit of an idle period, which no later commit makes durable. */
 static int sync_when_idle(struct writer *writer)
 {
     if (writer->changed_ms != 0 || writer->committing ||
@@ -211,11 +205,10 @@ static int sync_when_idle(struct writer *writer)
 static int apply_one(struct writer *writer, struct writer_item *item)
 {
     struct error error = {0};
-    int rc = store_apply(writer->store, item->index, item->entry, &item->arena,
-                         &item->results, &item->count, &error);
+    int rc = store_apply(writer->store, item->index, item->entry, &item->arena, &item->results,
+                         &item->count, &error);
     if (rc != 0) {
-        error_wrap(&error, rc, "apply entry %llu",
-                   (unsigned long long)item->index);
+        error_wrap(&error, rc, "apply entry %llu", (unsigned long long)item->index);
         fail(writer, &error);
         return rc;
     }
@@ -233,8 +226,8 @@ static int apply_all(struct writer *writer)
     queue_take(&writer->todo, &todo);
     while ((next = queue_items_pop(&todo)) != NULL) {
         struct writer_item *item = container_of(next, struct writer_item, link);
-        /* After a failure, returns the entries without applying them: the
-         * caller owns their memory. */
+        /* After a failure, returns the entries without applying them: the caller owns their
+         * memory. */
         if (rc == 0)
             rc = apply_one(writer, item);
         if (rc == 0) {
@@ -254,8 +247,7 @@ static int apply_all(struct writer *writer)
     return rc;
 }
 
-/* Sleeps until there is an entry, a waiter, or a commit that is due or has
- * ended. */
+/* Sleeps until there is an entry, a waiter, or a commit that is due or has ended. */
 static bool wait_for_work(struct writer *writer)
 {
     release_waiters(writer, false);
@@ -303,8 +295,8 @@ static void *writer_main(void *argument)
     return NULL;
 }
 
-struct writer *writer_start(struct store *store, const char *directory,
-                            void (*wake)(void *context), void *context)
+struct writer *writer_start(struct store *store, const char *directory, void (*wake)(void *context),
+                            void *context)
 {
     struct writer *writer = memory_new_zeroed(1, sizeof *writer);
     writer->store = store;
@@ -327,8 +319,8 @@ struct writer *writer_start(struct store *store, const char *directory,
     return writer;
 }
 
-/* The thread clears commit_planned before it checks the queue for the last
- * time, so that it misses no item. */
+/* The thread clears commit_planned before it checks the queue for the last time, so that it misses
+ * no item. */
 void writer_push(struct writer *writer, struct writer_item *item, bool awaited)
 {
     item->arena = (struct arena){0};

@@ -1,5 +1,4 @@
-/* random.h - seeded random numbers for tests (splitmix64): the same on every
- * machine. */
+/* random.h - seeded random numbers for tests (splitmix64): the same on every machine. */
 #ifndef POSTOFFICE_TESTS_RANDOM_H
 #define POSTOFFICE_TESTS_RANDOM_H
 

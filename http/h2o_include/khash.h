@@ -1,5 +1,5 @@
-/* khash.h - stands in for the header that <h2o/http2_internal.h> includes and that
- * Debian does not ship. It can only look into h2o's table of streams. */
+/* khash.h - stands in for the header that <h2o/http2_internal.h> includes and that Debian does not
+ * ship. It can only look into h2o's table of streams. */
 #ifndef POSTOFFICE_HTTP_H2O_INCLUDE_KHASH_H
 #define POSTOFFICE_HTTP_H2O_INCLUDE_KHASH_H
 
@@ -14,15 +14,13 @@ struct stream_table {
 
 typedef uint32_t khiter_t;
 
-static inline int stream_table_has(const struct stream_table *table,
-                                   khiter_t bucket)
+static inline int stream_table_has(const struct stream_table *table, khiter_t bucket)
 {
     return (table->flags[bucket / 16] >> (bucket % 16 * 2) & 3) == 0;
 }
 
 /* Starts at the bucket that the key has unless it collided. */
-static inline khiter_t stream_table_find(const struct stream_table *table,
-                                         uint64_t key)
+static inline khiter_t stream_table_find(const struct stream_table *table, uint64_t key)
 {
     for (uint32_t i = 0; i < table->bucket_count; i++) {
         khiter_t bucket = (khiter_t)((key + i) & (table->bucket_count - 1));

@@ -5,8 +5,7 @@
 enum {
     /* A size has at most so many digits, including leading zeros. */
     DIGITS_MAX = 2 * sizeof(size_t),
-    LINE_BYTES_MAX =
-        1024, /* An extension or a trailer has at most so many bytes. */
+    LINE_BYTES_MAX = 1024, /* An extension or a trailer has at most so many bytes. */
 };
 
 /* Each state is named after what it expects next. */
@@ -60,13 +59,12 @@ static enum state behind_digits(struct chunked *chunked, char byte)
 {
     if (byte == '\r')
         return SIZE_LF;
-    return digit_of(byte) < 0 ? before_extension(chunked, byte)
-                              : take_digit(chunked, byte);
+    return digit_of(byte) < 0 ? before_extension(chunked, byte) : take_digit(chunked, byte);
 }
 
 /* Skips a byte of an extension or a trailer. */
-static enum state within_line(struct chunked *chunked, char byte,
-                              enum state within, enum state ended)
+static enum state within_line(struct chunked *chunked, char byte, enum state within,
+                              enum state ended)
 {
     bool control = ((unsigned char)byte < ' ' && byte != '\t') || byte == 127;
     if (byte == '\r')
@@ -134,12 +132,10 @@ static enum state step_leniently(struct chunked *chunked, char byte)
 
 struct slice chunked_next(struct chunked *chunked, struct slice *input)
 {
-    while (input->length > 0 && chunked->state != DATA &&
-           chunked->state < END) {
+    while (input->length > 0 && chunked->state != DATA && chunked->state < END) {
         char byte = (char)input->data[0];
         chunked->state =
-            (uint8_t)(chunked->lenient ? step_leniently(chunked, byte)
-                                       : step(chunked, byte));
+            (uint8_t)(chunked->lenient ? step_leniently(chunked, byte) : step(chunked, byte));
         *input = slice_after(*input, 1);
     }
     struct slice data = slice_of(input->data, 0);
@@ -156,8 +152,7 @@ struct slice chunked_next(struct chunked *chunked, struct slice *input)
 ssize_t chunked_decode(struct chunked *chunked, char *bytes, size_t *length)
 {
     struct slice input = slice_of(bytes, *length), data;
-    for (*length = 0; (data = chunked_next(chunked, &input)).length > 0;
-         *length += data.length)
+    for (*length = 0; (data = chunked_next(chunked, &input)).length > 0; *length += data.length)
         memmove(bytes + *length, data.data, data.length);
     if (chunked->state != END)
         return chunked->state == BROKEN ? CHUNKED_BROKEN : CHUNKED_UNFINISHED;

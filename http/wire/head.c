@@ -6,13 +6,11 @@
 static bool is_token(uint8_t byte)
 {
     static const uint8_t marks[256] = {
-        ['!'] = 1,  ['#'] = 1, ['$'] = 1, ['%'] = 1, ['&'] = 1,
-        ['\''] = 1, ['*'] = 1, ['+'] = 1, ['-'] = 1, ['.'] = 1,
-        ['^'] = 1,  ['_'] = 1, ['`'] = 1, ['|'] = 1, ['~'] = 1,
+        ['!'] = 1, ['#'] = 1, ['$'] = 1, ['%'] = 1, ['&'] = 1, ['\''] = 1, ['*'] = 1, ['+'] = 1,
+        ['-'] = 1, ['.'] = 1, ['^'] = 1, ['_'] = 1, ['`'] = 1, ['|'] = 1,  ['~'] = 1,
     };
     uint8_t letter = byte | 0x20;
-    return (letter >= 'a' && letter <= 'z') || (byte >= '0' && byte <= '9') ||
-           marks[byte] != 0;
+    return (letter >= 'a' && letter <= 'z') || (byte >= '0' && byte <= '9') || marks[byte] != 0;
 }
 
 static size_t token_length(struct slice text)
@@ -44,10 +42,8 @@ size_t head_skip(struct slice bytes)
 size_t head_length(struct slice bytes, size_t *seen)
 {
     while (*seen < bytes.length) {
-        const uint8_t *end =
-            memchr(bytes.data + *seen, '\n', bytes.length - *seen);
-        size_t next =
-            end == NULL ? bytes.length : (size_t)(end - bytes.data) + 1;
+        const uint8_t *end = memchr(bytes.data + *seen, '\n', bytes.length - *seen);
+        size_t next = end == NULL ? bytes.length : (size_t)(end - bytes.data) + 1;
         size_t empty = empty_line(slice_after(bytes, next));
         if (empty > 0)
             return next + empty;
@@ -84,8 +80,8 @@ static struct slice without_blanks(struct slice value)
 {
     while (value.length > 0 && (value.data[0] == ' ' || value.data[0] == '\t'))
         value = slice_after(value, 1);
-    while (value.length > 0 && (value.data[value.length - 1] == ' ' ||
-                                value.data[value.length - 1] == '\t'))
+    while (value.length > 0 &&
+           (value.data[value.length - 1] == ' ' || value.data[value.length - 1] == '\t'))
         value.length--;
     return value;
 }
@@ -103,8 +99,8 @@ static const char *read_field(struct slice line, struct head *head)
         return "A header has a control character.";
     if (head->field_count == HEAD_FIELDS_MAX)
         return HEAD_TOO_MANY_FIELDS;
-    head->fields[head->field_count++] = (struct head_field){
-        .name = slice_of(line.data, length), .value = value};
+    head->fields[head->field_count++] =
+        (struct head_field){.name = slice_of(line.data, length), .value = value};
     return NULL;
 }
 
@@ -125,8 +121,8 @@ struct framing {
     unsigned hosts;
 };
 
-/* Returns 400 if the end of the body cannot be found, and 501 if the body has a further coding
- * (RFC 9112, section 6.1). */
+/* Returns 400 if the end of the body cannot be found, and 501 if the body has a further coding (RFC
+ * 9112, section 6.1). */
 static int status_of_codings(struct slice list)
 {
     struct slice last = list;
@@ -138,8 +134,8 @@ static int status_of_codings(struct slice list)
 }
 
 /* Returns the status to refuse it with, or 0. */
-static int check_field(const struct head_field *field, struct head *head,
-                       struct framing *framing, const char **ret_fault)
+static int check_field(const struct head_field *field, struct head *head, struct framing *framing,
+                       const char **ret_fault)
 {
     struct slice value = field->value;
     switch (field->name.length) {
@@ -147,8 +143,7 @@ static int check_field(const struct head_field *field, struct head *head,
         framing->hosts += slice_is_word(field->name, "host");
         return 0;
     case sizeof "expect" - 1:
-        if (head->old || field->value.length == 0 ||
-            !slice_is_word(field->name, "expect"))
+        if (head->old || field->value.length == 0 || !slice_is_word(field->name, "expect"))
             return 0;
         head->continues = true;
         *ret_fault = "The only known value of Expect is 100-continue.";
@@ -162,9 +157,7 @@ static int check_field(const struct head_field *field, struct head *head,
             return 0;
         framing->lengths++;
         *ret_fault = "Content-Length is not a number of bytes.";
-        return header_number(&value, &head->body_bytes) && value.length == 0
-                   ? 0
-                   : 400;
+        return header_number(&value, &head->body_bytes) && value.length == 0 ? 0 : 400;
     case sizeof "transfer-encoding" - 1:
         if (!slice_is_word(field->name, "transfer-encoding"))
             return 0;
@@ -177,8 +170,7 @@ static int check_field(const struct head_field *field, struct head *head,
     }
 }
 
-static const char *find_fault(const struct head *head,
-                              const struct framing *framing)
+static const char *find_fault(const struct head *head, const struct framing *framing)
 {
     if (framing->encodings > 0 && framing->lengths > 0)
         return "Transfer-Encoding and Content-Length are both given.";
@@ -198,23 +190,20 @@ static const char *find_fault(const struct head *head,
 static const char *read_first_line(struct slice line, struct head *head)
 {
     static const char version[] = " HTTP/1.";
-    size_t version_length =
-        sizeof version; /* The digit takes the place of the NUL. */
+    size_t version_length = sizeof version; /* The digit takes the place of the NUL. */
     size_t length = token_length(line);
     head->method = slice_of(line.data, length);
     if (length == 0 || length == line.length || line.data[length] != ' ')
         return "The request line is not METHOD TARGET HTTP/1.1.";
     struct slice rest = slice_after(line, length + 1);
     size_t target = 0;
-    while (target < rest.length && rest.data[target] > ' ' &&
-           rest.data[target] != 127)
+    while (target < rest.length && rest.data[target] > ' ' && rest.data[target] != 127)
         target++;
     head->target = slice_of(rest.data, target);
     rest = slice_after(rest, target);
     if (target == 0 || rest.length != version_length ||
         memcmp(rest.data, version, version_length - 1) != 0 ||
-        rest.data[version_length - 1] < '0' ||
-        rest.data[version_length - 1] > '9')
+        rest.data[version_length - 1] < '0' || rest.data[version_length - 1] > '9')
         return "The request line is not METHOD TARGET HTTP/1.1.";
     head->old = rest.data[version_length - 1] == '0';
     head->persists = !head->old;
@@ -238,8 +227,8 @@ int head_read(struct slice bytes, struct head *head, const char **ret_fault)
     int status = 0;
     memset(head, 0, offsetof(struct head, fields));
     *ret_fault = read_first_line(next_line(&bytes), head);
-    for (struct slice line = next_line(&bytes);
-         *ret_fault == NULL && line.length > 0; line = next_line(&bytes))
+    for (struct slice line = next_line(&bytes); *ret_fault == NULL && line.length > 0;
+         line = next_line(&bytes))
         *ret_fault = read_field(line, head);
     if (*ret_fault != NULL)
         return 400;

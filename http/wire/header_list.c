@@ -19,16 +19,15 @@ bool header_list_has(struct slice list, const char *word)
 
 void header_connection(struct slice list, bool *persists)
 {
-    *persists = !header_list_has(list, "close") &&
-                (*persists || header_list_has(list, "keep-alive"));
+    *persists =
+        !header_list_has(list, "close") && (*persists || header_list_has(list, "keep-alive"));
 }
 
 bool header_number(struct slice *text, uint64_t *ret_number)
 {
     uint64_t number = 0;
     size_t length = 0;
-    for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9;
-         length++)
+    for (; length < text->length && (uint8_t)(text->data[length] - '0') <= 9; length++)
         if (__builtin_mul_overflow(number, 10, &number) ||
             __builtin_add_overflow(number, text->data[length] - '0', &number))
             return false;

@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-/* Removes the next element from the list, and returns it trimmed. An element that contains a
- * comma is returned in parts. */
+/* Removes the next element from the list, and returns it trimmed. An element that contains a comma
+ * is returned in parts. */
 struct slice header_list_next(struct slice *list);
 
 /* Returns whether the list has this element, with or without parameters. */

@@ -9,16 +9,14 @@ enum { SPARE_LINE_BYTES = 1024 }; /* Larger buffers are freed after use. */
 
 /* ---- Lines ---- */
 
-static enum response_end invalid(struct response_reader *reader,
-                                 const char *fault)
+static enum response_end invalid(struct response_reader *reader, const char *fault)
 {
     reader->fault = fault;
     return RESPONSE_INVALID;
 }
 
 /* Reads "HTTP/1.1 200 OK". The reason may be missing. */
-static enum response_end read_status(struct response_reader *reader,
-                                     struct slice line)
+static enum response_end read_status(struct response_reader *reader, struct slice line)
 {
     uint64_t status = 0;
     if (!slice_take_prefix(&line, "HTTP/"))
@@ -38,8 +36,7 @@ static enum response_end read_status(struct response_reader *reader,
     return RESPONSE_MORE;
 }
 
-static enum response_end read_header(struct response_reader *reader,
-                                     struct slice line)
+static enum response_end read_header(struct response_reader *reader, struct slice line)
 {
     struct slice name = slice_take_until(&line, ':');
     if (slice_is_word(name, "transfer-encoding"))
@@ -50,9 +47,8 @@ static enum response_end read_header(struct response_reader *reader,
         return RESPONSE_MORE;
     line = slice_trim(line);
     reader->has_length = true;
-    return header_number(&line, &reader->left)
-               ? RESPONSE_MORE
-               : invalid(reader, "invalid Content-Length");
+    return header_number(&line, &reader->left) ? RESPONSE_MORE
+                                               : invalid(reader, "invalid Content-Length");
 }
 
 /* Finds out where the response ends, whose headers end here. */
@@ -83,19 +79,16 @@ static bool is_empty(struct slice line)
     return slice_is(line, "\n") || slice_is(line, "\r\n");
 }
 
-static enum response_end pass(response_part part, struct slice bytes,
-                              void *context)
+static enum response_end pass(response_part part, struct slice bytes, void *context)
 {
     /* libcurl's callbacks may change the bytes, ours do not. */
-    return part((char *)(uintptr_t)bytes.data, 1, bytes.length, context) ==
-                   bytes.length
+    return part((char *)(uintptr_t)bytes.data, 1, bytes.length, context) == bytes.length
                ? RESPONSE_MORE
                : RESPONSE_REFUSED;
 }
 
 /* Reads a line with its line feed. */
-static enum response_end read_line(struct response_reader *reader,
-                                   struct slice line)
+static enum response_end read_line(struct response_reader *reader, struct slice line)
 {
     const struct response_port *port = reader->port;
     enum response_end end = RESPONSE_MORE;
@@ -107,25 +100,21 @@ static enum response_end read_line(struct response_reader *reader,
     if (end != RESPONSE_MORE || was_status)
         return end;
     if (!is_empty(line))
-        return reader->state == RESPONSE_HEADERS ? read_header(reader, line)
-                                                 : RESPONSE_MORE;
-    return reader->state == RESPONSE_HEADERS ? end_headers(reader)
-                                             : RESPONSE_COMPLETE;
+        return reader->state == RESPONSE_HEADERS ? read_header(reader, line) : RESPONSE_MORE;
+    return reader->state == RESPONSE_HEADERS ? end_headers(reader) : RESPONSE_COMPLETE;
 }
 
 /* ---- Pieces ---- */
 
 /* Keeps the beginning of a line for the next piece. It recognizes other protocols by their first
  * bytes, because their servers may never end the line. */
-static enum response_end keep_line(struct response_reader *reader,
-                                   struct slice piece)
+static enum response_end keep_line(struct response_reader *reader, struct slice piece)
 {
     static const char http[] = "HTTP/";
     encoder_bytes(&reader->line, piece);
     struct slice line = encoder_slice(&reader->line);
     size_t known = line.length < 5 ? line.length : 5;
-    if (reader->state == RESPONSE_STATUS &&
-        strncasecmp((const char *)line.data, http, known) != 0)
+    if (reader->state == RESPONSE_STATUS && strncasecmp((const char *)line.data, http, known) != 0)
         return invalid(reader, "the answer is not HTTP");
     return line.length <= BOUND_RESPONSE_READ
                ? RESPONSE_MORE
@@ -133,12 +122,10 @@ static enum response_end keep_line(struct response_reader *reader,
 }
 
 /* Removes a line, or its beginning, from the front of the piece. */
-static enum response_end take_line(struct response_reader *reader,
-                                   struct slice *piece)
+static enum response_end take_line(struct response_reader *reader, struct slice *piece)
 {
     const uint8_t *feed = memchr(piece->data, '\n', piece->length);
-    size_t length =
-        feed == NULL ? piece->length : (size_t)(feed - piece->data) + 1;
+    size_t length = feed == NULL ? piece->length : (size_t)(feed - piece->data) + 1;
     struct slice line = slice_of(piece->data, length);
     *piece = slice_after(*piece, length);
     if (feed == NULL)
@@ -152,15 +139,13 @@ static enum response_end take_line(struct response_reader *reader,
 }
 
 /* Removes bytes of the body from the front of the piece. */
-static enum response_end take_body(struct response_reader *reader,
-                                   struct slice *piece)
+static enum response_end take_body(struct response_reader *reader, struct slice *piece)
 {
     size_t length = piece->length;
     if (reader->state != RESPONSE_BODY_REST && length > reader->left)
         length = (size_t)reader->left;
     enum response_end end =
-        pass(reader->port->body, slice_of(piece->data, length),
-             reader->port->context);
+        pass(reader->port->body, slice_of(piece->data, length), reader->port->context);
     *piece = slice_after(*piece, length);
     if (end != RESPONSE_MORE || reader->state == RESPONSE_BODY_REST)
         return end;
@@ -169,8 +154,7 @@ static enum response_end take_body(struct response_reader *reader,
 }
 
 /* Removes a part of a chunk from the front of the piece, with the framing before it. */
-static enum response_end take_chunk(struct response_reader *reader,
-                                    struct slice *piece)
+static enum response_end take_chunk(struct response_reader *reader, struct slice *piece)
 {
     struct slice data = chunked_next(&reader->chunks, piece);
     if (data.length > 0)
@@ -182,26 +166,22 @@ static enum response_end take_chunk(struct response_reader *reader,
     return RESPONSE_MORE;
 }
 
-void response_begin(struct response_reader *reader,
-                    const struct response_port *port)
+void response_begin(struct response_reader *reader, const struct response_port *port)
 {
     if (reader->line.capacity > SPARE_LINE_BYTES)
         encoder_close(&reader->line);
     struct encoder line = reader->line;
     line.length = 0;
-    *reader = (struct response_reader){
-        .port = port, .line = line, .chunks.lenient = true};
+    *reader = (struct response_reader){.port = port, .line = line, .chunks.lenient = true};
 }
 
-enum response_end response_read(struct response_reader *reader,
-                                struct slice piece)
+enum response_end response_read(struct response_reader *reader, struct slice piece)
 {
     enum response_end end = RESPONSE_MORE;
     while (end == RESPONSE_MORE && piece.length > 0) {
         if (reader->state == RESPONSE_CHUNKS)
             end = take_chunk(reader, &piece);
-        else if (reader->state == RESPONSE_BODY ||
-                 reader->state == RESPONSE_BODY_REST)
+        else if (reader->state == RESPONSE_BODY || reader->state == RESPONSE_BODY_REST)
             end = take_body(reader, &piece);
         else
             end = take_line(reader, &piece);

@@ -1,9 +1,9 @@
 /* response.h - reads an HTTP/1.x response from pieces of any size.
  *
- * It is as lenient as libcurl, because a message is delivered again if its receiver's answer is
- * not understood. It reads the headers that say where the response ends (RFC 9112, section 6),
- * and passes each line on. Call response_begin(), and then response_read() for as long as it
- * returns RESPONSE_MORE.
+ * It is as lenient as libcurl, because a message is delivered again if its receiver's answer is not
+ * understood. It reads the headers that say where the response ends (RFC 9112, section 6), and
+ * passes each line on. Call response_begin(), and then response_read() for as long as it returns
+ * RESPONSE_MORE.
  * No I/O. Thread: one at a time. */
 #ifndef POSTOFFICE_HTTP_WIRE_RESPONSE_H
 #define POSTOFFICE_HTTP_WIRE_RESPONSE_H
@@ -11,11 +11,10 @@
 #include "base/codec.h"
 #include "http/wire/chunked.h"
 
-/* These callbacks have the form of libcurl's. One gets each line with its line feed, including
- * the status line, the empty line and trailers. The other gets each piece of the body. A result
- * other than the length ends the reading. */
-typedef size_t (*response_part)(char *bytes, size_t size, size_t count,
-                                void *context);
+/* These callbacks have the form of libcurl's. One gets each line with its line feed, including the
+ * status line, the empty line and trailers. The other gets each piece of the body. A result other
+ * than the length ends the reading. */
+typedef size_t (*response_part)(char *bytes, size_t size, size_t count, void *context);
 
 struct response_port {
     void *context;
@@ -53,11 +52,9 @@ struct response_reader {
 };
 
 /* Begins a response in a zeroed or used struct, whose memory is used again. */
-void response_begin(struct response_reader *reader,
-                    const struct response_port *port);
+void response_begin(struct response_reader *reader, const struct response_port *port);
 /* Reads the next bytes. They are changed neither by this nor by the port. */
-enum response_end response_read(struct response_reader *reader,
-                                struct slice piece);
+enum response_end response_read(struct response_reader *reader, struct slice piece);
 /* Returns how the response ends if the connection ends here. */
 enum response_end response_close(struct response_reader *reader);
 void response_free(struct response_reader *reader);

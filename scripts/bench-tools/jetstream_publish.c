@@ -2,8 +2,8 @@
  *
  *     jetstream_publish PORT CONNECTIONS SECONDS PAYLOAD_BYTES
  *
- * Each connection sends a message to the subject `bench` once the one before it is
- * acknowledged. Prints the same figures as figures.lua. */
+ * Each connection sends a message to the subject `bench` once the one before it is acknowledged.
+ * Prints the same figures as figures.lua. */
 #include <arpa/inet.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -60,26 +60,21 @@ static void publish(struct client *client)
     send_all(client->fd, client->request, client->request_length);
 }
 
-static void begin(struct client *client, int number, uint16_t port,
-                  size_t payload_bytes)
+static void begin(struct client *client, int number, uint16_t port, size_t payload_bytes)
 {
-    struct sockaddr_in to = {.sin_family = AF_INET,
-                             .sin_port = htons(port),
-                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in to = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     char hello[128];
     int length =
-        snprintf(hello, sizeof hello,
-                 "CONNECT {\"verbose\":false}\r\nSUB acks.%d 1\r\n", number);
+        snprintf(hello, sizeof hello, "CONNECT {\"verbose\":false}\r\nSUB acks.%d 1\r\n", number);
     client->fd = socket(AF_INET, SOCK_STREAM, 0);
-    if (client->fd < 0 ||
-        connect(client->fd, (struct sockaddr *)&to, sizeof to) != 0)
+    if (client->fd < 0 || connect(client->fd, (struct sockaddr *)&to, sizeof to) != 0)
         die("connect");
     send_all(client->fd, hello, (size_t)length);
     client->request = malloc(payload_bytes + 128);
     if (client->request == NULL)
         die("malloc");
-    length = snprintf(client->request, 128, "PUB bench acks.%d %zu\r\n", number,
-                      payload_bytes);
+    length = snprintf(client->request, 128, "PUB bench acks.%d %zu\r\n", number, payload_bytes);
     memset(client->request + length, 'x', payload_bytes);
     client->request_length = (size_t)length + payload_bytes + 2;
     memcpy(client->request + client->request_length - 2, "\r\n", 2);
@@ -137,8 +132,8 @@ static int compare(const void *a, const void *b)
     return left < right ? -1 : left > right;
 }
 
-/* Adds the requests that a client would have sent at its usual pace while one took long,
- * with the times that they would have waited, as wrk does. Returns the new count. */
+/* Adds the requests that a client would have sent at its usual pace while one took long, with the
+ * times that they would have waited, as wrk does. Returns the new count. */
 static size_t add_omitted(size_t requests, uint32_t usual_us)
 {
     size_t all = requests;

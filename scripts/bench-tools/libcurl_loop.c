@@ -2,10 +2,10 @@
  *
  *     libcurl_loop URL REQUESTS CONNECTIONS BODY_BYTES
  *
- * Posts bodies from memory over kept connections, as many at once as there are
- * connections, with headers like those of Postoffice. Prints how many seconds that
- * took and how many of CPU time. One thread with an epoll loop of its own, and
- * handles that are used again: the fastest way that libcurl offers. */
+ * Posts bodies from memory over kept connections, as many at once as there are connections, with
+ * headers like those of Postoffice. Prints how many seconds that took and how many of CPU time. One
+ * thread with an epoll loop of its own, and handles that are used again: the fastest way that
+ * libcurl offers. */
 #include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,8 +39,7 @@ static int set_timer(CURLM *multi, long timeout_ms, void *argument)
     return 0;
 }
 
-static int watch(CURL *easy, curl_socket_t fd, int what, void *argument,
-                 void *known)
+static int watch(CURL *easy, curl_socket_t fd, int what, void *argument, void *known)
 {
     struct epoll_event event = {.data.fd = fd};
 
@@ -54,8 +53,7 @@ static int watch(CURL *easy, curl_socket_t fd, int what, void *argument,
         event.events |= EPOLLIN;
     if (what != CURL_POLL_IN)
         event.events |= EPOLLOUT;
-    if (epoll_ctl(loop.epoll, known == NULL ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd,
-                  &event) != 0)
+    if (epoll_ctl(loop.epoll, known == NULL ? EPOLL_CTL_ADD : EPOLL_CTL_MOD, fd, &event) != 0)
         die("epoll_ctl");
     curl_multi_assign(loop.multi, fd, &loop);
     return 0;
@@ -101,26 +99,22 @@ static void run(void)
     int running;
 
     while (loop.to_end > 0) {
-        const int count =
-            epoll_wait(loop.epoll, events, EVENTS_MAX, (int)loop.timeout_ms);
+        const int count = epoll_wait(loop.epoll, events, EVENTS_MAX, (int)loop.timeout_ms);
         for (int i = 0; i < count; i++) {
             int flags = 0;
             if (events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR))
                 flags |= CURL_CSELECT_IN;
             if (events[i].events & EPOLLOUT)
                 flags |= CURL_CSELECT_OUT;
-            curl_multi_socket_action(loop.multi, events[i].data.fd, flags,
-                                     &running);
+            curl_multi_socket_action(loop.multi, events[i].data.fd, flags, &running);
         }
         if (count == 0 || loop.timeout_ms == 0)
-            curl_multi_socket_action(loop.multi, CURL_SOCKET_TIMEOUT, 0,
-                                     &running);
+            curl_multi_socket_action(loop.multi, CURL_SOCKET_TIMEOUT, 0, &running);
         collect();
     }
 }
 
-static CURL *make_handle(const char *url, struct curl_slist *headers,
-                         const char *body, long length)
+static CURL *make_handle(const char *url, struct curl_slist *headers, const char *body, long length)
 {
     CURL *easy = curl_easy_init();
 
@@ -190,8 +184,7 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &ended);
     getrusage(RUSAGE_SELF, &used);
     printf("%.6f %.6f\n",
-           (double)(ended.tv_sec - began.tv_sec) +
-               (double)(ended.tv_nsec - began.tv_nsec) / 1e9,
+           (double)(ended.tv_sec - began.tv_sec) + (double)(ended.tv_nsec - began.tv_nsec) / 1e9,
            seconds_of(used.ru_utime) + seconds_of(used.ru_stime));
     for (long i = 0; i < connections; i++)
         curl_easy_cleanup(handles[i]);

@@ -3,14 +3,13 @@
  *     receiver PORT [latency|pubsub]
  *     receiver PORT tls CERTIFICATE KEY
  *
- * Answers 200 to every request on 127.0.0.1:PORT over kept-alive connections
- * and counts them; on SIGTERM it prints the count and ends. With `latency` a
- * body is the time at which its message was sent, in nanoseconds of
- * CLOCK_MONOTONIC, and behind the count stand median and 99th percentile of
- * what it took until here, in microseconds. With `pubsub` it answers as Google
- * Pub/Sub does, and counts messages. With `tls` it speaks HTTPS. It understands what Postoffice sends,
- * Content-Length bodies, and nothing else: a request that it cannot read closes
- * its connection. One thread, level-triggered epoll, one write per answer. */
+ * Answers 200 to every request on 127.0.0.1:PORT over kept-alive connections and counts them; on
+ * SIGTERM it prints the count and ends. With `latency` a body is the time at which its message was
+ * sent, in nanoseconds of CLOCK_MONOTONIC, and behind the count stand median and 99th percentile of
+ * what it took until here, in microseconds. With `pubsub` it answers as Google Pub/Sub does, and
+ * counts messages. With `tls` it speaks HTTPS. It understands what Postoffice sends, Content-Length
+ * bodies, and nothing else: a request that it cannot read closes its connection. One thread,
+ * level-triggered epoll, one write per answer. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -108,8 +107,7 @@ static void print_figures(void)
     printf("\n");
 }
 
-static void count_messages(struct connection *connection, const char *part,
-                           size_t length)
+static void count_messages(struct connection *connection, const char *part, size_t length)
 {
     for (size_t i = 0; i < length; i++) {
         if (part[i] != data_name[connection->matched])
@@ -129,19 +127,18 @@ static bool answer_pubsub(struct connection *connection)
     size_t used = 0;
 
     for (unsigned i = 0; i < connection->messages; i++)
-        used += (size_t)snprintf(ids + used, sizeof(ids) - used, "%s\"%lu\"",
-                                 i > 0 ? "," : "", ++requests);
+        used += (size_t)snprintf(ids + used, sizeof(ids) - used, "%s\"%lu\"", i > 0 ? "," : "",
+                                 ++requests);
     connection->messages = 0;
-    const int length =
-        snprintf(text, sizeof(text),
-                 "HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n"
-                 "content-length: %zu\r\n\r\n{\"messageIds\":[%s]}",
-                 used + 17, ids);
+    const int length = snprintf(text, sizeof(text),
+                                "HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n"
+                                "content-length: %zu\r\n\r\n{\"messageIds\":[%s]}",
+                                used + 17, ids);
     return write(connection->fd, text, (size_t)length) == length;
 }
 
-/* Takes whole requests off the front of what was read. Returns how many were
- * completed, or -1 when the header is beyond reading. */
+/* Takes whole requests off the front of what was read. Returns how many were completed, or -1 when
+ * the header is beyond reading. */
 static int take_requests(struct connection *connection)
 {
     int completed = 0;
@@ -151,8 +148,7 @@ static int take_requests(struct connection *connection)
         const size_t left = connection->used - taken;
         if (speaks_pubsub)
             count_messages(connection, connection->header + taken,
-                           connection->body_left < left ? connection->body_left
-                                                        : left);
+                           connection->body_left < left ? connection->body_left : left);
         if (connection->body_left > left) {
             connection->body_left -= left;
             taken = connection->used;
@@ -190,18 +186,15 @@ static ssize_t read_some(struct connection *connection)
         return read(connection->fd, to, room);
     const int got = SSL_read(connection->tls, to, (int)room);
     errno = EAGAIN;
-    return got > 0                                                      ? got
-           : SSL_get_error(connection->tls, got) == SSL_ERROR_WANT_READ ? -1
-                                                                        : 0;
+    return got > 0 ? got : SSL_get_error(connection->tls, got) == SSL_ERROR_WANT_READ ? -1 : 0;
 }
 
 static bool write_answer(struct connection *connection)
 {
     const int length = sizeof(answer) - 1;
 
-    return connection->tls == NULL
-               ? write(connection->fd, answer, length) == length
-               : SSL_write(connection->tls, answer, length) == length;
+    return connection->tls == NULL ? write(connection->fd, answer, length) == length
+                                   : SSL_write(connection->tls, answer, length) == length;
 }
 
 /* False when the connection has ended. */

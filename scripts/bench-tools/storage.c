@@ -71,8 +71,8 @@ static void apply(struct bench *bench)
     struct command_result *results;
     uint32_t count;
     uint64_t began = cpu_us();
-    must(store_apply(bench->store, ++bench->index, encoder_slice(&bench->entry),
-                     &bench->arena, &results, &count, &error),
+    must(store_apply(bench->store, ++bench->index, encoder_slice(&bench->entry), &bench->arena,
+                     &results, &count, &error),
          &error);
     for (uint32_t i = 0; i < count; i++)
         must(results[i].code, &error);
@@ -84,17 +84,15 @@ static void apply(struct bench *bench)
         commit(bench);
 }
 
-static void report(struct bench *bench, const char *what, uint64_t began_us,
-                   double messages)
+static void report(struct bench *bench, const char *what, uint64_t began_us, double messages)
 {
     commit(bench);
     double wall = (double)(clock_us() - began_us);
-    printf("%-22s %8.2f us apply, %6.2f us commit a message; %9.0f/s; "
-           "%llu commits, longest %.1f ms\n",
-           what, (double)bench->apply_us / messages,
-           (double)bench->commit_us / messages, messages / wall * 1e6,
-           (unsigned long long)bench->commits,
-           (double)bench->commit_max_us / 1000);
+    printf(
+        "%-22s %8.2f us apply, %6.2f us commit a message; %9.0f/s; %llu commits, longest %.1f ms\n",
+        what, (double)bench->apply_us / messages, (double)bench->commit_us / messages,
+        messages / wall * 1e6, (unsigned long long)bench->commits,
+        (double)bench->commit_max_us / 1000);
     bench->apply_us = bench->commit_us = 0;
     bench->commits = bench->commit_max_us = 0;
 }
@@ -104,20 +102,18 @@ static void setup(struct bench *bench, uint32_t topics)
     for (uint32_t i = 0; i < topics; i++) {
         char name[16];
         snprintf(name, sizeof name, "t%u", i);
-        struct topic_options topic = {.name = slice_text(name),
-                                      .origin_host = slice_text("h")};
+        struct topic_options topic = {.name = slice_text(name), .origin_host = slice_text("h")};
         struct command_publisher_create create = {
             .topic_id = i + 1,
-            .options = {.target = slice_text("http://127.0.0.1/"),
-                        .type = PUBLISHER_HTTP}};
+            .options = {.target = slice_text("http://127.0.0.1/"), .type = PUBLISHER_HTTP}};
         command_topic_create_encode(&bench->entry, 1000, &topic);
         command_publisher_create_encode(&bench->entry, 1000, &create);
     }
     apply(bench);
 }
 
-static void publish(struct bench *bench, uint32_t messages, uint32_t per_entry,
-                    uint32_t bytes, uint32_t topics)
+static void publish(struct bench *bench, uint32_t messages, uint32_t per_entry, uint32_t bytes,
+                    uint32_t topics)
 {
     uint8_t *payload = memory_new(bytes);
     memset(payload, 'x', bytes);
@@ -147,11 +143,10 @@ static void deliver(struct bench *bench, uint32_t messages, uint32_t topics,
         struct outcome list[IN_FLIGHT];
         for (uint32_t k = 0; k < IN_FLIGHT; k++) {
             open[k] = 1 + (uint64_t)(i + k) * topics;
-            list[k] = (struct outcome){
-                .position = open[k],
-                .state = state,
-                .next_attempt_ms = 90000 + i,
-                .attempt = {.number = 1, .status = 200, .started_ms = 1000}};
+            list[k] = (struct outcome){.position = open[k],
+                                       .state = state,
+                                       .next_attempt_ms = 90000 + i,
+                                       .attempt = {.number = 1, .status = 200, .started_ms = 1000}};
         }
         struct command_grant grant = {.publisher_id = 1,
                                       .from = i == 0 ? 1 : open[0] - topics + 1,
@@ -166,9 +161,8 @@ static void deliver(struct bench *bench, uint32_t messages, uint32_t topics,
         command_outcomes_encode(&bench->entry, 1000, &outcomes);
         apply(bench);
     }
-    report(bench,
-           state == DELIVERY_DELIVERED ? "grant and deliver" : "grant and fail",
-           began, count);
+    report(bench, state == DELIVERY_DELIVERED ? "grant and deliver" : "grant and fail", began,
+           count);
 }
 
 static void feed(struct bench *bench, uint32_t messages, uint32_t topics)
@@ -182,8 +176,8 @@ static void feed(struct bench *bench, uint32_t messages, uint32_t topics)
     for (;;) {
         struct feed_item *items;
         uint32_t count;
-        must(query_feed(view, 1, from, BOUND_FEED_MESSAGES, BOUND_FEED_BYTES,
-                        &bench->arena, &items, &count, &error),
+        must(query_feed(view, 1, from, BOUND_FEED_MESSAGES, BOUND_FEED_BYTES, &bench->arena, &items,
+                        &count, &error),
              &error);
         if (count == 0)
             break;
@@ -193,8 +187,7 @@ static void feed(struct bench *bench, uint32_t messages, uint32_t topics)
     }
     view_end(view);
     printf("%-22s %8.2f us a message, %llu of %u\n", "feed",
-           (double)(cpu_us() - began) / (double)got, (unsigned long long)got,
-           messages / topics);
+           (double)(cpu_us() - began) / (double)got, (unsigned long long)got, messages / topics);
 }
 
 static void look_up(struct bench *bench, uint32_t messages)
@@ -208,14 +201,12 @@ static void look_up(struct bench *bench, uint32_t messages)
     for (int i = 0; i < LOOKS; i++) {
         struct message_view message;
         id = (id * 6364136223846793005u + 1442695040888963407u);
-        must(query_message(view, 1 + (id >> 33) % messages, &bench->arena,
-                           &message, &error),
+        must(query_message(view, 1 + (id >> 33) % messages, &bench->arena, &message, &error),
              &error);
         arena_close(&bench->arena);
     }
     view_end(view);
-    printf("%-22s %8.2f us\n", "look at one message",
-           (double)(cpu_us() - began) / LOOKS);
+    printf("%-22s %8.2f us\n", "look at one message", (double)(cpu_us() - began) / LOOKS);
 }
 
 static void verify(struct bench *bench)
@@ -229,11 +220,9 @@ static void verify(struct bench *bench)
     must(verify_all(view, &whole, &error), &error);
     view_end(view);
     must(store_space(bench->store, &space, &error), &error);
-    printf("%-22s %8.2f ms, %llu records, %llu bytes; file %llu, reusable "
-           "%llu\n",
-           "verify", (double)(clock_us() - began) / 1000,
-           (unsigned long long)whole.records, (unsigned long long)whole.bytes,
-           (unsigned long long)space.file_bytes,
+    printf("%-22s %8.2f ms, %llu records, %llu bytes; file %llu, reusable %llu\n", "verify",
+           (double)(clock_us() - began) / 1000, (unsigned long long)whole.records,
+           (unsigned long long)whole.bytes, (unsigned long long)space.file_bytes,
            (unsigned long long)space.reusable_bytes);
 }
 
@@ -247,8 +236,8 @@ int main(int count, char **arguments)
                         "[TOPICS]]]]\n");
         return 2;
     }
-    /* Pages that the heap gives back are faulted in again with the next batch;
-     * that costs more than all the rest. */
+    /* Pages that the heap gives back are faulted in again with the next batch; that costs more than
+     * all the rest. */
     if (getenv("KEEP_HEAP") != NULL) {
         mallopt(M_MMAP_THRESHOLD, 64 << 20);
         mallopt(M_TRIM_THRESHOLD, 256 << 20);

@@ -39,8 +39,8 @@ static void take_done(void *context)
         return;
     writer_take_done(bench->writer, &done);
     while ((next = queue_items_pop(&done)) != NULL) {
-        struct item *item = container_of(
-            container_of(next, struct writer_item, link), struct item, item);
+        struct item *item =
+            container_of(container_of(next, struct writer_item, link), struct item, item);
         bench->took_us[bench->count++] = (uint32_t)(now_us - item->pushed_us);
         arena_close(&item->item.arena);
         encoder_close(&item->entry);
@@ -51,13 +51,12 @@ static void take_done(void *context)
 static void encode_entry(struct encoder *out, uint64_t index)
 {
     static const uint8_t payload[PAYLOAD_BYTES];
-    const struct topic_options topic = {.name = slice_text("t"),
-                                        .origin_host = slice_text("h")};
+    const struct topic_options topic = {.name = slice_text("t"), .origin_host = slice_text("h")};
     if (index == 1)
         command_topic_create_encode(out, 1000, &topic);
     for (int i = 0; index > 1 && i < PER_ENTRY; i++) {
-        const struct message message = {
-            .topic_id = 1, .payload = slice_of(payload, sizeof payload)};
+        const struct message message = {.topic_id = 1,
+                                        .payload = slice_of(payload, sizeof payload)};
         size_t begun = command_messages_begin(out, 1000 + index, 1);
         message_encode(out, &message);
         command_end(out, begun);
@@ -88,13 +87,11 @@ int main(int argc, char **argv)
 {
     const struct store_options options = {.map_bytes = UINT64_C(16) << 30};
     uint32_t entries = argc > 2 ? (uint32_t)atoi(argv[2]) : 2000;
-    struct bench bench = {.took_us =
-                              memory_new_zeroed(entries + 1, sizeof(uint32_t))};
+    struct bench bench = {.took_us = memory_new_zeroed(entries + 1, sizeof(uint32_t))};
     struct error error = {0};
     struct store *store;
     if (argc < 2 || store_open(argv[1], &options, &store, &error) != 0) {
-        fprintf(stderr, "usage: bench-writer DIRECTORY [ENTRIES] %s\n",
-                error.text);
+        fprintf(stderr, "usage: bench-writer DIRECTORY [ENTRIES] %s\n", error.text);
         return 2;
     }
     bench.writer = writer_start(store, argv[1], take_done, &bench);
@@ -105,12 +102,9 @@ int main(int argc, char **argv)
     take_done(&bench);
     qsort(bench.took_us, bench.count, sizeof *bench.took_us, by_size);
     struct writer_statistics statistics = writer_statistics(bench.writer);
-    printf("p50 %.2f ms, p99 %.2f ms, longest %.2f ms; %llu commits, "
-           "%.1f ms each\n",
-           bench.took_us[bench.count / 2] / 1e3,
-           bench.took_us[bench.count * 99 / 100] / 1e3,
-           bench.took_us[bench.count - 1] / 1e3,
-           (unsigned long long)statistics.commits,
+    printf("p50 %.2f ms, p99 %.2f ms, longest %.2f ms; %llu commits, %.1f ms each\n",
+           bench.took_us[bench.count / 2] / 1e3, bench.took_us[bench.count * 99 / 100] / 1e3,
+           bench.took_us[bench.count - 1] / 1e3, (unsigned long long)statistics.commits,
            (double)statistics.commit_us / 1e3 / (double)statistics.commits);
     writer_free(bench.writer);
     store_close(store);

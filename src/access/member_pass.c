@@ -1,5 +1,5 @@
-/* A pass has the format of a session. Its name has a tilde, which no token's name can have, and
- * its cluster id is that of no cluster. */
+/* A pass has the format of a session. Its name has a tilde, which no token's name can have, and its
+ * cluster id is that of no cluster. */
 #include "src/access/member_pass.h"
 
 enum { GOOD_FOR_S = 600 };
@@ -19,13 +19,11 @@ void member_pass_write(const struct session_keys *keys, uint64_t now_s,
     session_write(keys, no_cluster, &token, now_s + GOOD_FOR_S, text);
 }
 
-bool member_pass_is_good(const struct session_keys *keys, uint64_t now_s,
-                         struct slice text)
+bool member_pass_is_good(const struct session_keys *keys, uint64_t now_s, struct slice text)
 {
     const struct token token = nobody();
     struct session session;
     return session_read(text, &session) && session.expires_s > now_s &&
-           session.expires_s <= now_s + 2 * GOOD_FOR_S &&
-           slice_equal(session.name, token.name) &&
+           session.expires_s <= now_s + 2 * GOOD_FOR_S && slice_equal(session.name, token.name) &&
            session_belongs(&session, keys, no_cluster, &token);
 }

@@ -1,5 +1,5 @@
-/* member_pass.h - a token with which a joining node calls a member's API. It proves that the
- * node knows the cluster secret, is valid for some minutes, and may only read.
+/* member_pass.h - a token with which a joining node calls a member's API. It proves that the node
+ * knows the cluster secret, is valid for some minutes, and may only read.
  * Thread: any. */
 #ifndef POSTOFFICE_ACCESS_MEMBER_PASS_H
 #define POSTOFFICE_ACCESS_MEMBER_PASS_H
@@ -8,7 +8,6 @@
 
 void member_pass_write(const struct session_keys *keys, uint64_t now_s,
                        char text[SESSION_TEXT_SIZE]);
-bool member_pass_is_good(const struct session_keys *keys, uint64_t now_s,
-                         struct slice text);
+bool member_pass_is_good(const struct session_keys *keys, uint64_t now_s, struct slice text);
 
 #endif

@@ -11,20 +11,18 @@
 
 /* ---- Keys ---- */
 
-/* Nodes prove themselves under the same secret (raft/handshake.h), by texts of a
- * fixed length that the label does not have: no proof is this key. */
+/* Nodes prove themselves under the same secret (raft/handshake.h), by texts of a fixed length that
+ * the label does not have: no proof is this key. */
 static void derive(struct slice secret, uint8_t key[SESSION_KEY_SIZE])
 {
     static const char label[] = "postoffice web admin session";
     unsigned length = 0;
-    const uint8_t *made =
-        HMAC(EVP_sha256(), secret.data, (int)secret.length,
-             (const uint8_t *)label, sizeof label - 1, key, &length);
+    const uint8_t *made = HMAC(EVP_sha256(), secret.data, (int)secret.length,
+                               (const uint8_t *)label, sizeof label - 1, key, &length);
     assert(made != NULL && length == SESSION_KEY_SIZE);
 }
 
-void session_keys_set(struct session_keys *keys, struct slice secret,
-                      struct slice secret_also)
+void session_keys_set(struct session_keys *keys, struct slice secret, struct slice secret_also)
 {
     derive(secret, keys->own);
     keys->has_also = secret_also.length > 0;
@@ -34,12 +32,9 @@ void session_keys_set(struct session_keys *keys, struct slice secret,
 
 /* ---- Texts ---- */
 
-/* Each part but the last has a fixed length, so that two sessions never have
- * one input. */
-static void sign(const uint8_t key[SESSION_KEY_SIZE],
-                 const uint8_t cluster_id[SESSION_CLUSTER_ID],
-                 const struct token *token, struct slice text,
-                 char mac[SESSION_MAC_LENGTH + 1])
+/* Each part but the last has a fixed length, so that two sessions never have one input. */
+static void sign(const uint8_t key[SESSION_KEY_SIZE], const uint8_t cluster_id[SESSION_CLUSTER_ID],
+                 const struct token *token, struct slice text, char mac[SESSION_MAC_LENGTH + 1])
 {
     uint8_t input[SESSION_CLUSTER_ID + TOKEN_DIGEST_SIZE + SESSION_TEXT_SIZE];
     uint8_t digest[SESSION_KEY_SIZE];
@@ -47,24 +42,20 @@ static void sign(const uint8_t key[SESSION_KEY_SIZE],
     assert(text.length <= SESSION_TEXT_SIZE);
     memcpy(input, cluster_id, SESSION_CLUSTER_ID);
     memcpy(input + SESSION_CLUSTER_ID, token->digest, TOKEN_DIGEST_SIZE);
-    memcpy(input + SESSION_CLUSTER_ID + TOKEN_DIGEST_SIZE, text.data,
-           text.length);
-    const uint8_t *made = HMAC(
-        EVP_sha256(), key, SESSION_KEY_SIZE, input,
-        SESSION_CLUSTER_ID + TOKEN_DIGEST_SIZE + text.length, digest, &length);
+    memcpy(input + SESSION_CLUSTER_ID + TOKEN_DIGEST_SIZE, text.data, text.length);
+    const uint8_t *made =
+        HMAC(EVP_sha256(), key, SESSION_KEY_SIZE, input,
+             SESSION_CLUSTER_ID + TOKEN_DIGEST_SIZE + text.length, digest, &length);
     assert(made != NULL && length == sizeof digest);
     token_text_encode(digest, sizeof digest, mac);
 }
 
-void session_write(const struct session_keys *keys,
-                   const uint8_t cluster_id[SESSION_CLUSTER_ID],
-                   const struct token *token, uint64_t expires_s,
-                   char text[SESSION_TEXT_SIZE])
+void session_write(const struct session_keys *keys, const uint8_t cluster_id[SESSION_CLUSTER_ID],
+                   const struct token *token, uint64_t expires_s, char text[SESSION_TEXT_SIZE])
 {
     char *rest = text + SESSION_MAC_LENGTH + 1;
-    int length = snprintf(
-        rest, SESSION_TEXT_SIZE - SESSION_MAC_LENGTH - 1, "%" PRIu64 ".%.*s",
-        expires_s, (int)token->name.length, (const char *)token->name.data);
+    int length = snprintf(rest, SESSION_TEXT_SIZE - SESSION_MAC_LENGTH - 1, "%" PRIu64 ".%.*s",
+                          expires_s, (int)token->name.length, (const char *)token->name.data);
     sign(keys->own, cluster_id, token, slice_of(rest, (size_t)length), text);
     text[SESSION_MAC_LENGTH] = '.';
 }
@@ -74,9 +65,7 @@ static bool take_number(struct slice *text, uint64_t *ret_number)
     enum { DIGITS_MAX = 19 };
     uint64_t number = 0;
     size_t i = 0;
-    for (; i < text->length && i < DIGITS_MAX && text->data[i] >= '0' &&
-           text->data[i] <= '9';
-         i++)
+    for (; i < text->length && i < DIGITS_MAX && text->data[i] >= '0' && text->data[i] <= '9'; i++)
         number = number * 10 + (uint64_t)(text->data[i] - '0');
     *text = slice_of(text->data + i, text->length - i);
     *ret_number = number;
@@ -86,26 +75,23 @@ static bool take_number(struct slice *text, uint64_t *ret_number)
 bool session_read(struct slice text, struct session *ret_session)
 {
     struct session session;
-    if (text.length <= SESSION_MAC_LENGTH + 1 ||
-        text.length >= SESSION_TEXT_SIZE ||
+    if (text.length <= SESSION_MAC_LENGTH + 1 || text.length >= SESSION_TEXT_SIZE ||
         text.data[SESSION_MAC_LENGTH] != '.')
         return false;
     session.mac = slice_of(text.data, SESSION_MAC_LENGTH);
-    session.text = slice_of(text.data + SESSION_MAC_LENGTH + 1,
-                            text.length - SESSION_MAC_LENGTH - 1);
+    session.text =
+        slice_of(text.data + SESSION_MAC_LENGTH + 1, text.length - SESSION_MAC_LENGTH - 1);
     session.name = session.text;
-    if (!take_number(&session.name, &session.expires_s) ||
-        session.name.length < 2 || session.name.data[0] != '.')
+    if (!take_number(&session.name, &session.expires_s) || session.name.length < 2 ||
+        session.name.data[0] != '.')
         return false;
     session.name = slice_of(session.name.data + 1, session.name.length - 1);
     *ret_session = session;
     return true;
 }
 
-bool session_belongs(const struct session *session,
-                     const struct session_keys *keys,
-                     const uint8_t cluster_id[SESSION_CLUSTER_ID],
-                     const struct token *token)
+bool session_belongs(const struct session *session, const struct session_keys *keys,
+                     const uint8_t cluster_id[SESSION_CLUSTER_ID], const struct token *token)
 {
     char mac[SESSION_MAC_LENGTH + 1];
     sign(keys->own, cluster_id, token, session->text, mac);

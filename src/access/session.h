@@ -2,13 +2,13 @@
  *
  *     MAC . EXPIRES . NAME
  *
- * NAME is that of the token that somebody has signed in with, EXPIRES a time in
- * seconds since 1970, and MAC an HMAC-SHA256 of the cluster's id, the token's
- * digest and both. So no node keeps sessions, and each that knows the token can
- * check them alone. A session ends with its token, and by itself.
+ * NAME is that of the token that somebody has signed in with, EXPIRES a time in seconds since 1970,
+ * and MAC an HMAC-SHA256 of the cluster's id, the token's digest and both. So no node keeps
+ * sessions, and each that knows the token can check them alone. A session ends with its token, and
+ * by itself.
  *
- * The MAC's key is derived from the cluster secret: neither a token file nor a
- * backup is enough to forge a session. Thread: any. */
+ * The MAC's key is derived from the cluster secret: neither a token file nor a backup is enough to
+ * forge a session. Thread: any. */
 #ifndef POSTOFFICE_ACCESS_SESSION_H
 #define POSTOFFICE_ACCESS_SESSION_H
 
@@ -30,8 +30,7 @@ struct session_keys {
     bool has_also;
 };
 
-void session_keys_set(struct session_keys *keys, struct slice secret,
-                      struct slice secret_also);
+void session_keys_set(struct session_keys *keys, struct slice secret, struct slice secret_also);
 
 struct session {
     struct slice mac;
@@ -41,20 +40,16 @@ struct session {
 };
 
 /* Writes the session of a token's holder, with a terminating NUL. */
-void session_write(const struct session_keys *keys,
-                   const uint8_t cluster_id[SESSION_CLUSTER_ID],
-                   const struct token *token, uint64_t expires_s,
-                   char text[SESSION_TEXT_SIZE]);
+void session_write(const struct session_keys *keys, const uint8_t cluster_id[SESSION_CLUSTER_ID],
+                   const struct token *token, uint64_t expires_s, char text[SESSION_TEXT_SIZE]);
 
-/* Reads what a client presents, which is not to be believed yet. The session
- * borrows from the text. False: it has another form. */
+/* Reads what a client presents, which is not to be believed yet. The session borrows from the text.
+ * False: it has another form. */
 bool session_read(struct slice text, struct session *ret_session);
 
-/* Returns whether this session was made for the holder of this token, whose
- * name it has. The caller looks at its time. */
-bool session_belongs(const struct session *session,
-                     const struct session_keys *keys,
-                     const uint8_t cluster_id[SESSION_CLUSTER_ID],
-                     const struct token *token);
+/* Returns whether this session was made for the holder of this token, whose name it has. The caller
+ * looks at its time. */
+bool session_belongs(const struct session *session, const struct session_keys *keys,
+                     const uint8_t cluster_id[SESSION_CLUSTER_ID], const struct token *token);
 
 #endif

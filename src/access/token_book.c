@@ -27,12 +27,10 @@ struct token_book {
 /* ---- The table ---- */
 
 /* Returns the place of the token with this digest, or the free one where it belongs. */
-static uint32_t place_of(const struct token_book *book,
-                         const uint8_t digest[TOKEN_DIGEST_SIZE])
+static uint32_t place_of(const struct token_book *book, const uint8_t digest[TOKEN_DIGEST_SIZE])
 {
     uint32_t place = get_u32(digest) % PLACES;
-    while (book->table[place] != NULL &&
-           !token_digest_equal(book->table[place]->digest, digest))
+    while (book->table[place] != NULL && !token_digest_equal(book->table[place]->digest, digest))
         place = (place + 1) % PLACES;
     return place;
 }
@@ -42,8 +40,7 @@ static void enter(struct token_book *book, const struct token *token)
     book->table[place_of(book, token->digest)] = token;
 }
 
-/* Fills the table anew. If the file and the cluster have the same token, the file's
- * counts. */
+/* Fills the table anew. If the file and the cluster have the same token, the file's counts. */
 static void enter_all(struct token_book *book)
 {
     memset(book->table, 0, sizeof book->table);
@@ -92,9 +89,8 @@ static void add(struct token_book *book, const struct token *token)
     struct entry *entry = memory_new_zeroed(1, sizeof *entry);
     entry->token = *token;
     entry->token.name = arena_copy(&entry->texts, token->name);
-    entry->token.topics = token->topics.length == 0
-                              ? slice_of(NULL, 0)
-                              : arena_copy(&entry->texts, token->topics);
+    entry->token.topics =
+        token->topics.length == 0 ? slice_of(NULL, 0) : arena_copy(&entry->texts, token->topics);
     if (book->count < BOUND_TOKENS)
         book->cluster[book->count++] = entry;
     else
@@ -112,14 +108,12 @@ static void drop(struct token_book *book, uint32_t id)
     }
 }
 
-int token_book_load(struct token_book *book, struct view *view,
-                    struct error *error)
+int token_book_load(struct token_book *book, struct view *view, struct error *error)
 {
     struct arena arena = {0};
     struct token *tokens;
     uint32_t count = 0;
-    int rc =
-        query_tokens(view, 0, BOUND_TOKENS, &arena, &tokens, &count, error);
+    int rc = query_tokens(view, 0, BOUND_TOKENS, &arena, &tokens, &count, error);
     if (rc == 0) {
         forget_cluster(book);
         for (uint32_t i = 0; i < count; i++)
@@ -153,8 +147,7 @@ void token_book_set_file(struct token_book *book, struct token_list *list)
     enter_all(book);
 }
 
-const struct token *token_book_of_file(const struct token_book *book,
-                                       struct slice name)
+const struct token *token_book_of_file(const struct token_book *book, struct slice name)
 {
     for (uint32_t i = 0; i < book->file.count; i++)
         if (slice_equal(book->file.tokens[i].name, name))
@@ -169,8 +162,7 @@ bool token_book_is_closed(const struct token_book *book)
     return book->closed || book->file.count + book->count > 0;
 }
 
-const struct token *token_book_find(const struct token_book *book,
-                                    struct slice text)
+const struct token *token_book_find(const struct token_book *book, struct slice text)
 {
     uint8_t digest[TOKEN_DIGEST_SIZE];
     if (text.length == 0 || text.length > BOUND_TOKEN_TEXT)
@@ -187,8 +179,7 @@ bool token_book_has(const struct token_book *book, uint32_t id)
     return false;
 }
 
-const struct token *token_book_named(const struct token_book *book,
-                                     struct slice name)
+const struct token *token_book_named(const struct token_book *book, struct slice name)
 {
     for (uint32_t i = 0; i < book->count; i++)
         if (slice_equal(book->cluster[i]->token.name, name))

@@ -1,13 +1,13 @@
-/* token_book.h - the tokens that a node knows: those of its own file, and the
- * cluster's as of the last applied command.
+/* token_book.h - the tokens that a node knows: those of its own file, and the cluster's as of the
+ * last applied command.
  *
- * As soon as it knows one, every request needs one; with none, whoever reaches
- * the API may do everything (settings_check() sees to it that only this host
- * does). The cluster's tokens are loaded from a view at the start, then kept by
- * the commands that are applied; the file's are exchanged as a whole.
+ * As soon as it knows one, every request needs one; with none, whoever reaches the API may do
+ * everything (settings_check() sees to it that only this host does). The cluster's tokens are
+ * loaded from a view at the start, then kept by the commands that are applied; the file's are
+ * exchanged as a whole.
  *
- * A token is found by its digest in a hash table, and compared in constant time. The time
- * of the lookup depends on digests alone, from which no token follows.
+ * A token is found by its digest in a hash table, and compared in constant time. The time of the
+ * lookup depends on digests alone, from which no token follows.
  * Thread: the loop. */
 #ifndef POSTOFFICE_ACCESS_TOKEN_BOOK_H
 #define POSTOFFICE_ACCESS_TOKEN_BOOK_H
@@ -23,8 +23,7 @@ struct token_book *token_book_new(bool closed);
 void token_book_free(struct token_book *book); /* NULL is fine. */
 
 /* Every token of the cluster in the view. */
-int token_book_load(struct token_book *book, struct view *view,
-                    struct error *error);
+int token_book_load(struct token_book *book, struct view *view, struct error *error);
 /* Takes an applied command. */
 void token_book_apply(struct token_book *book, const struct applied *applied);
 
@@ -34,16 +33,12 @@ void token_book_set_file(struct token_book *book, struct token_list *list);
 /* Whether a request needs a token. */
 bool token_book_is_closed(const struct token_book *book);
 
-/* The token that is presented; NULL: it is none of ours. Valid until the book
- * changes. */
-const struct token *token_book_find(const struct token_book *book,
-                                    struct slice text);
+/* The token that is presented; NULL: it is none of ours. Valid until the book changes. */
+const struct token *token_book_find(const struct token_book *book, struct slice text);
 
 /* One of the cluster's, by id, by name; one of the file's. */
 bool token_book_has(const struct token_book *book, uint32_t id);
-const struct token *token_book_named(const struct token_book *book,
-                                     struct slice name);
-const struct token *token_book_of_file(const struct token_book *book,
-                                       struct slice name);
+const struct token *token_book_named(const struct token_book *book, struct slice name);
+const struct token *token_book_of_file(const struct token_book *book, struct slice name);
 
 #endif

@@ -1,5 +1,5 @@
-/* Reading. The first thing that is wrong ends it: half of a file's tokens
- * would lock people out, or let nobody know that they are not. */
+/* Reading. The first thing that is wrong ends it: half of a file's tokens would lock people out, or
+ * let nobody know that they are not. */
 #include "token_file.h"
 
 #include "base/bounds.h"
@@ -53,8 +53,7 @@ static bool read_digest(struct slice word, uint8_t digest[TOKEN_DIGEST_SIZE])
 {
     static const char prefix[] = "sha256:";
     size_t length = sizeof prefix - 1;
-    if (word.length != length + 2 * TOKEN_DIGEST_SIZE ||
-        memcmp(word.data, prefix, length) != 0)
+    if (word.length != length + 2 * TOKEN_DIGEST_SIZE || memcmp(word.data, prefix, length) != 0)
         return false;
     for (size_t i = 0; i < TOKEN_DIGEST_SIZE; i++) {
         int high = hex_value(word.data[length + 2 * i]);
@@ -66,8 +65,7 @@ static bool read_digest(struct slice word, uint8_t digest[TOKEN_DIGEST_SIZE])
     return true;
 }
 
-const char *token_topics_read(struct slice text, struct arena *arena,
-                              struct slice *ret_topics)
+const char *token_topics_read(struct slice text, struct arena *arena, struct slice *ret_topics)
 {
     struct encoder list = {0};
     uint32_t count = 0;
@@ -75,8 +73,7 @@ const char *token_topics_read(struct slice text, struct arena *arena,
     bool all = slice_is(text, "*");
     while (!all && fault == NULL && text.data != NULL) {
         const uint8_t *comma = memchr(text.data, ',', text.length);
-        size_t length =
-            comma == NULL ? text.length : (size_t)(comma - text.data);
+        size_t length = comma == NULL ? text.length : (size_t)(comma - text.data);
         struct slice name = slice_of(text.data, length);
         if (!topic_name_is_valid(name))
             fault = "is not a comma list of topic names, or *";
@@ -84,12 +81,10 @@ const char *token_topics_read(struct slice text, struct arena *arena,
             fault = "names too many topics";
         else
             text_list_add(&list, name);
-        text = comma == NULL ? slice_of(NULL, 0)
-                             : slice_of(comma + 1, text.length - length - 1);
+        text = comma == NULL ? slice_of(NULL, 0) : slice_of(comma + 1, text.length - length - 1);
     }
     if (fault == NULL)
-        *ret_topics =
-            all ? slice_of(NULL, 0) : arena_copy(arena, encoder_slice(&list));
+        *ret_topics = all ? slice_of(NULL, 0) : arena_copy(arena, encoder_slice(&list));
     encoder_close(&list);
     return fault;
 }
@@ -97,8 +92,7 @@ const char *token_topics_read(struct slice text, struct arena *arena,
 /* ---- Lines ---- */
 
 /* NULL, or what is wrong. */
-static const char *read_token(struct slice line, struct arena *arena,
-                              struct token *token)
+static const char *read_token(struct slice line, struct arena *arena, struct token *token)
 {
     static char words[160];
     const char *field;
@@ -153,17 +147,14 @@ static const char *add_line(struct token_list *list, struct slice line)
     return fault;
 }
 
-int token_file_parse(struct slice text, struct token_list *ret_list,
-                     struct error *error)
+int token_file_parse(struct slice text, struct token_list *ret_list, struct error *error)
 {
     struct token_list list = {0};
     const char *encoding = utf8_other_encoding(text);
     if (encoding != NULL)
-        return error_set(error, ERR_INVALID,
-                         "line 1: the file is %s, but UTF-8 is expected",
+        return error_set(error, ERR_INVALID, "line 1: the file is %s, but UTF-8 is expected",
                          encoding);
-    list.tokens =
-        arena_take(&list.arena, BOUND_TOKENS_OF_FILE * sizeof *list.tokens);
+    list.tokens = arena_take(&list.arena, BOUND_TOKENS_OF_FILE * sizeof *list.tokens);
     const char *fault = NULL;
     unsigned number = 0;
     text = utf8_without_mark(text);
@@ -181,20 +172,17 @@ int token_file_parse(struct slice text, struct token_list *ret_list,
 
 /* ---- The file ---- */
 
-static int read_whole(FILE *file, char *text, size_t *ret_length,
-                      struct error *error)
+static int read_whole(FILE *file, char *text, size_t *ret_length, struct error *error)
 {
     *ret_length = fread(text, 1, BOUND_TOKEN_FILE_BYTES + 1, file);
     if (ferror(file))
         return error_system(error, errno, "read");
     return *ret_length <= BOUND_TOKEN_FILE_BYTES
                ? 0
-               : error_set(error, ERR_INVALID, "larger than %d bytes",
-                           BOUND_TOKEN_FILE_BYTES);
+               : error_set(error, ERR_INVALID, "larger than %d bytes", BOUND_TOKEN_FILE_BYTES);
 }
 
-int token_file_read(const char *path, struct token_list *ret_list,
-                    struct error *error)
+int token_file_read(const char *path, struct token_list *ret_list, struct error *error)
 {
     FILE *file = fopen(path, "re");
     if (file == NULL) {

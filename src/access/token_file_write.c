@@ -1,6 +1,5 @@
-/* Writing: the whole file is made anew beside the old one and renamed over it.
- * Who writes holds a lock on the directory, so that no two lose a line to one
- * another. */
+/* Writing: the whole file is made anew beside the old one and renamed over it. Who writes holds a
+ * lock on the directory, so that no two lose a line to one another. */
 #include "token_file.h"
 
 #include "base/bounds.h"
@@ -22,9 +21,8 @@ struct edit {
     char *place;   /* The name that the new file has at first. */
     int directory; /* Locked. */
     mode_t mode;   /* Of the old file; else for its owner alone. */
-    uid_t
-        owner; /* Of the old file, or of the directory: a node that does not */
-    gid_t group; /* run as root must be able to read the file. -1: as made. */
+    uid_t owner;   /* Of the old file, or of the directory: a node that does not */
+    gid_t group;   /* run as root must be able to read the file. -1: as made. */
     struct encoder old_text;
     struct encoder new_text;
 };
@@ -34,9 +32,7 @@ static int read_old(struct edit *edit, struct error *error)
     struct stat status;
     FILE *file = fopen(edit->path, "re");
     if (file == NULL)
-        return errno == ENOENT
-                   ? 0
-                   : error_system(error, errno, "tokens file %s", edit->path);
+        return errno == ENOENT ? 0 : error_system(error, errno, "tokens file %s", edit->path);
     if (fstat(fileno(file), &status) == 0) {
         edit->mode = status.st_mode & 07777;
         edit->owner = status.st_uid;
@@ -123,8 +119,7 @@ static int edit_commit(struct edit *edit, struct error *error)
         return rc;
     }
     if (fsync(edit->directory) != 0)
-        return error_system(error, errno, "sync the directory of %s",
-                            edit->path);
+        return error_system(error, errno, "sync the directory of %s", edit->path);
     return 0;
 }
 
@@ -169,17 +164,15 @@ static void write_token(struct encoder *out, const struct token *token)
 static bool line_is_of(struct slice line, struct slice name)
 {
     size_t start = 0;
-    while (start < line.length &&
-           (line.data[start] == ' ' || line.data[start] == '\t'))
+    while (start < line.length && (line.data[start] == ' ' || line.data[start] == '\t'))
         start++;
     return line.length > start + name.length &&
            memcmp(line.data + start, name.data, name.length) == 0 &&
-           (line.data[start + name.length] == ' ' ||
-            line.data[start + name.length] == '\t');
+           (line.data[start + name.length] == ' ' || line.data[start + name.length] == '\t');
 }
 
-/* Copies all lines but the name's; true: there was one. A last line without
- * an end gets one, and a mark before the first goes. */
+/* Copies all lines but the name's; true: there was one. A last line without an end gets one, and a
+ * mark before the first goes. */
 static bool copy_without(struct edit *edit, struct slice name)
 {
     struct slice text = utf8_without_mark(encoder_slice(&edit->old_text));
@@ -200,15 +193,14 @@ static bool copy_without(struct edit *edit, struct slice name)
     return found;
 }
 
-int token_file_add(const char *path, const struct token *token,
-                   struct error *error)
+int token_file_add(const char *path, const struct token *token, struct error *error)
 {
     struct edit edit;
     struct token_list list;
     int rc = edit_begin(&edit, path, error);
     if (rc == 0 && copy_without(&edit, token->name))
-        rc = error_set(error, ERR_EXISTS, "%s has a token of the name %.*s",
-                       path, (int)token->name.length, token->name.data);
+        rc = error_set(error, ERR_EXISTS, "%s has a token of the name %.*s", path,
+                       (int)token->name.length, token->name.data);
     if (rc == 0) {
         write_token(&edit.new_text, token);
         rc = token_file_parse(encoder_slice(&edit.new_text), &list, error);
@@ -226,8 +218,8 @@ int token_file_remove(const char *path, struct slice name, struct error *error)
     struct edit edit;
     int rc = edit_begin(&edit, path, error);
     if (rc == 0 && !copy_without(&edit, name))
-        rc = error_set(error, ERR_NOT_FOUND, "%s has no token of the name %.*s",
-                       path, (int)name.length, name.data);
+        rc = error_set(error, ERR_NOT_FOUND, "%s has no token of the name %.*s", path,
+                       (int)name.length, name.data);
     if (rc == 0)
         rc = edit_commit(&edit, error);
     edit_close(&edit);

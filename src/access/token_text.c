@@ -28,8 +28,7 @@ void token_text_encode(const uint8_t *bytes, size_t count, char *text)
 int token_text_make(char text[TOKEN_TEXT_SIZE], struct error *error)
 {
     uint8_t random[RANDOM_BYTES];
-    static_assert(PREFIX_LENGTH + (RANDOM_BYTES * 8 + 5) / 6 ==
-                      TOKEN_TEXT_LENGTH,
+    static_assert(PREFIX_LENGTH + (RANDOM_BYTES * 8 + 5) / 6 == TOKEN_TEXT_LENGTH,
                   "prefix and six bits a letter");
     if (getrandom(random, sizeof random, 0) != (ssize_t)sizeof random)
         return error_system(error, errno, "randomness for a token");
@@ -45,8 +44,7 @@ void token_text_digest(struct slice text, uint8_t ret_digest[TOKEN_DIGEST_SIZE])
     SHA256(text.data, text.length, ret_digest);
 }
 
-bool token_digest_equal(const uint8_t a[TOKEN_DIGEST_SIZE],
-                        const uint8_t b[TOKEN_DIGEST_SIZE])
+bool token_digest_equal(const uint8_t a[TOKEN_DIGEST_SIZE], const uint8_t b[TOKEN_DIGEST_SIZE])
 {
     return CRYPTO_memcmp(a, b, TOKEN_DIGEST_SIZE) == 0;
 }

@@ -56,10 +56,9 @@ static int check_space(struct backup *backup, struct error *error)
     if (now_ms - backup->checked_ms < CHECK_MS)
         return 0;
     backup->checked_ms = now_ms;
-    struct writer_statistics now =
-        writer_statistics(backup->owner->parts.writer);
-    const char *reason = watermarks_pin_reason(
-        &now, backup->file_bytes, &backup->owner->parts.watermarks);
+    struct writer_statistics now = writer_statistics(backup->owner->parts.writer);
+    const char *reason =
+        watermarks_pin_reason(&now, backup->file_bytes, &backup->owner->parts.watermarks);
     return reason == NULL ? 0 : error_set(error, ERR_NO_SPACE, "%s", reason);
 }
 
@@ -131,8 +130,7 @@ static void *backup_main(void *argument)
     wait_for_commit(backup);
     int rc = view_begin(backup->owner->parts.store, &view, &error);
     if (rc == 0)
-        rc = copy_send(view, clock_wall_ms(), slice_of(NULL, 0), write_part,
-                       backup, &error);
+        rc = copy_send(view, clock_wall_ms(), slice_of(NULL, 0), write_part, backup, &error);
     view_end(view);
     if (rc == 0 && backup->filling.length > 0)
         rc = hand_on(backup, &error);
@@ -189,8 +187,8 @@ struct backups *backups_new(const struct backups_parts *parts)
     return backups;
 }
 
-int backup_open(struct backups *backups, void (*ready)(void *reader),
-                void *reader, struct backup **ret_backup)
+int backup_open(struct backups *backups, void (*ready)(void *reader), void *reader,
+                struct backup **ret_backup)
 {
     pthread_condattr_t attributes;
     if (backups->count >= BOUND_BACKUPS)
@@ -217,8 +215,7 @@ int backup_open(struct backups *backups, void (*ready)(void *reader),
     return 0;
 }
 
-int backup_take(struct backup *backup, struct encoder *part,
-                struct error *error)
+int backup_take(struct backup *backup, struct encoder *part, struct error *error)
 {
     int rc = 0;
     part->length = 0;
@@ -275,8 +272,7 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void backups_close(struct backups *backups, void (*closed)(void *context),
-                   void *context)
+void backups_close(struct backups *backups, void (*closed)(void *context), void *context)
 {
     backups->closed = closed;
     backups->closed_context = context;

@@ -1,10 +1,9 @@
-/* Polls the store's committed index instead of being woken by each commit:
- * searches find messages that are not indexed yet, too.
+/* Polls the store's committed index instead of being woken by each commit: searches find messages
+ * that are not indexed yet, too.
  *
  *     behind --step--> behind: the next step, after a pause as long as this one
  *        |
- *        +-- up to date --> rests half a second, sweeps now and then
- */
+ *        +-- up to date --> rests half a second, sweeps now and then */
 #include "indexer.h"
 
 #include "src/state/watermarks.h"
@@ -56,8 +55,7 @@ static bool rest(struct indexer *indexer, uint64_t ms)
     }
     pthread_mutex_lock(&indexer->mutex);
     while (!indexer->ending &&
-           pthread_cond_timedwait(&indexer->changed, &indexer->mutex, &until) ==
-               0)
+           pthread_cond_timedwait(&indexer->changed, &indexer->mutex, &until) == 0)
         ;
     bool ending = indexer->ending;
     pthread_mutex_unlock(&indexer->mutex);
@@ -91,8 +89,7 @@ static uint64_t work(struct indexer *indexer)
         rc = index_step(indexer->index, indexer->store, &more, &error);
     if (rc == 0 && !more)
         indexer->applied_index = committed;
-    if (rc == 0 && !more &&
-        (indexer->sweeps || began_ms >= indexer->swept_ms + SWEEP_EVERY_MS)) {
+    if (rc == 0 && !more && (indexer->sweeps || began_ms >= indexer->swept_ms + SWEEP_EVERY_MS)) {
         indexer->swept_ms = began_ms;
         rc = index_sweep(indexer->index, indexer->store, &sweeps, &error);
         indexer->sweeps = sweeps;
@@ -115,8 +112,8 @@ static void *indexer_main(void *argument)
     return NULL;
 }
 
-struct indexer *indexer_start(struct index *index, struct store *store,
-                              const char *directory, uint64_t free_bytes_min)
+struct indexer *indexer_start(struct index *index, struct store *store, const char *directory,
+                              uint64_t free_bytes_min)
 {
     struct indexer *indexer = memory_new_zeroed(1, sizeof *indexer);
     pthread_condattr_t attributes;

@@ -1,9 +1,8 @@
-/* indexer.h - the thread that builds the search index (storage/index.h) from the
- * store's commits.
+/* indexer.h - the thread that builds the search index (storage/index.h) from the store's commits.
  *
- * It runs at the lowest priority, in small steps, and pauses while the disk has
- * less free space than the store needs to go on delivering: publishing and
- * delivery come first, and searches are exact without the index.
+ * It runs at the lowest priority, in small steps, and pauses while the disk has less free space
+ * than the store needs to go on delivering: publishing and delivery come first, and searches are
+ * exact without the index.
  * Thread: the loop, for all functions. */
 #ifndef POSTOFFICE_API_INDEXER_H
 #define POSTOFFICE_API_INDEXER_H
@@ -13,8 +12,8 @@
 struct indexer;
 
 /* Borrows the index and the store until it is stopped. */
-struct indexer *indexer_start(struct index *index, struct store *store,
-                              const char *directory, uint64_t free_bytes_min);
+struct indexer *indexer_start(struct index *index, struct store *store, const char *directory,
+                              uint64_t free_bytes_min);
 /* Waits for the current step and joins the thread. NULL is fine. */
 void indexer_stop(struct indexer *indexer);
 

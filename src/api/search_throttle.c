@@ -16,20 +16,16 @@ enum {
     BUSY_PER_SECOND = 20, /* Log entries. */
 };
 
-void search_throttle_begin(struct search_throttle *throttle, uint64_t now_us,
-                           bool busy)
+void search_throttle_begin(struct search_throttle *throttle, uint64_t now_us, bool busy)
 {
-    *throttle = (struct search_throttle){.busy = busy,
-                                         .deadline_us =
-                                             now_us + BOUND_SEARCH_MS * 1000u,
-                                         .rest_us = now_us + FREE_US};
+    *throttle = (struct search_throttle){
+        .busy = busy, .deadline_us = now_us + BOUND_SEARCH_MS * 1000u, .rest_us = now_us + FREE_US};
 }
 
 uint64_t search_throttle_rest(struct search_throttle *throttle, uint64_t now_us)
 {
     uint64_t rest_us = REST_US;
-    if (!throttle->busy || now_us < throttle->rest_us ||
-        now_us >= throttle->deadline_us)
+    if (!throttle->busy || now_us < throttle->rest_us || now_us >= throttle->deadline_us)
         return 0;
     if (throttle->deadline_us - now_us < rest_us)
         rest_us = throttle->deadline_us - now_us;
@@ -50,15 +46,13 @@ bool search_throttle_spent(void *context)
     return now_us >= throttle->deadline_us;
 }
 
-bool search_load_update(struct search_load *load, uint64_t now_ms,
-                        uint64_t applied_index)
+bool search_load_update(struct search_load *load, uint64_t now_ms, uint64_t applied_index)
 {
     uint64_t passed_ms = now_ms - load->checked_ms;
     if (load->checked_ms != 0 && passed_ms < LOAD_MS)
         return load->busy;
-    load->busy =
-        load->checked_ms != 0 && (applied_index - load->applied_index) * 1000 >=
-                                     passed_ms * BUSY_PER_SECOND;
+    load->busy = load->checked_ms != 0 &&
+                 (applied_index - load->applied_index) * 1000 >= passed_ms * BUSY_PER_SECOND;
     load->checked_ms = now_ms;
     load->applied_index = applied_index;
     return load->busy;

@@ -54,15 +54,13 @@ void service_free(struct service *service)
     free(service);
 }
 
-void service_every_second(struct service *service,
-                          uint64_t certificate_expires_s)
+void service_every_second(struct service *service, uint64_t certificate_expires_s)
 {
     service->certificate_expires_s = certificate_expires_s;
     service_publish_notices(service);
     struct cluster_status cluster = cluster_status(service->parts.cluster);
     sync_time_update(&service->sync_time, clock_ms(),
-                     (struct sync_count){.syncs = cluster.syncs,
-                                         .us = cluster.sync_us_total});
+                     (struct sync_count){.syncs = cluster.syncs, .us = cluster.sync_us_total});
 }
 
 void service_attach(struct service *service, backend_done done, void *context)

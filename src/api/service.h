@@ -1,5 +1,5 @@
-/* service.h - implements http/backend.h: turns API operations into commands and
- * reads, and their results into answers.
+/* service.h - implements http/backend.h: turns API operations into commands and reads, and their
+ * results into answers.
  * Thread: the loop. */
 #ifndef POSTOFFICE_API_SERVICE_H
 #define POSTOFFICE_API_SERVICE_H
@@ -67,22 +67,18 @@ void service_free(struct service *service); /* NULL is fine. */
 /* Returns the table for http_server_open(). */
 struct backend service_backend(struct service *service);
 
-/* Answers requests that have waited for other members. Call it once a turn of
- * the loop. */
+/* Answers requests that have waited for other members. Call it once a turn of the loop. */
 void service_turn(struct service *service);
 
-/* Makes /readyz fail, because this node is shutting down. Everything else goes
- * on. */
+/* Makes /readyz fail, because this node is shutting down. Everything else goes on. */
 void service_begin_shutdown(struct service *service);
 
 /* Call it once a second, with the time at which the API's certificate expires. */
-void service_every_second(struct service *service,
-                          uint64_t certificate_expires_s);
+void service_every_second(struct service *service, uint64_t certificate_expires_s);
 /* Fills this node's status report for the other members. */
 void service_report(void *service, struct peer_report *ret_report);
 
-/* Sets where results go. NULL, once http is closed, drops those that are still
- * to come. */
+/* Sets where results go. NULL, once http is closed, drops those that are still to come. */
 void service_attach(struct service *service, backend_done done, void *context);
 
 #endif

@@ -1,16 +1,14 @@
 /* The audit log. */
 #include "service_internal.h"
 
-static int run_audit(struct service_read *read, struct view *view,
-                     struct error *error)
+static int run_audit(struct service_read *read, struct view *view, struct error *error)
 {
     struct audit_page *page = arena_take(&read->job.arena, sizeof *page);
     read->result.audit = page;
     return query_audit(view, &read->audit, &read->job.arena, page, error);
 }
 
-void service_audit_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_audit_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct audit_query *query)
 {
     struct service_read *read = service_read_new(context, ticket, run_audit);

@@ -1,18 +1,17 @@
 /* Changes to topics and publishers: options, pauses, rotations and deletions.
  *
- * A command has all options, a request only some; the rest is taken from the
- * catalog. Changes to the same topic or publisher are proposed one after
- * another, so that none undoes another that is still in flight, and so that
- * If-Match is compared with the state that the change will meet.
+ * A command has all options, a request only some; the rest is taken from the catalog. Changes to
+ * the same topic or publisher are proposed one after another, so that none undoes another that is
+ * still in flight, and so that If-Match is compared with the state that the change will meet.
  *
  *   request --no earlier change to it--> proposed --applied--> answered
  *      |                                                   |
  *      +-- waits until the earlier one is answered <-------+
  *
- * A change of options together with `active` is two commands in one log entry, so
- * that both are committed or neither is. Apply must not refuse one of them alone. It
- * would do so only for a target that another publisher has taken meanwhile, so that
- * targets in flight are checked here, those of new publishers included. */
+ * A change of options together with `active` is two commands in one log entry, so that both are
+ * committed or neither is. Apply must not refuse one of them alone. It would do so only for a
+ * target that another publisher has taken meanwhile, so that targets in flight are checked here,
+ * those of new publishers included. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -61,8 +60,7 @@ static bool is_of_topic(const struct service_edit *edit)
     return edit->kind == EDIT_TOPIC || edit->kind == EDIT_TOPIC_DELETION;
 }
 
-static bool same_subject(const struct service_edit *a,
-                         const struct service_edit *b)
+static bool same_subject(const struct service_edit *a, const struct service_edit *b)
 {
     return a->id != 0 && a->id == b->id && is_of_topic(a) == is_of_topic(b);
 }
@@ -88,8 +86,7 @@ static void finish(struct service_edit *edit)
         start(next);
 }
 
-static void refuse(struct service_edit *edit, int code, const char *field,
-                   const char *detail)
+static void refuse(struct service_edit *edit, int code, const char *field, const char *detail)
 {
     service_refuse(edit->service, edit->ticket, code, field, detail);
     finish(edit);
@@ -101,33 +98,28 @@ static bool is_stale(struct service_edit *edit, const char *tag)
     if (edit->if_match.length == 0 || entity_tag_match(edit->if_match, tag))
         return false;
     refuse(edit, ERR_STALE, NULL,
-           "It was changed after you had read it, so If-Match does not match. "
-           "Read it again.");
+           "It was changed after you had read it, so If-Match does not match. Read it again.");
     return true;
 }
 
 /* ---- Proposing ---- */
 
-static void answer(struct service_edit *edit, uint64_t index,
-                   const struct command_result *result)
+static void answer(struct service_edit *edit, uint64_t index, const struct command_result *result)
 {
-    struct backend_result answered = {.ticket = edit->ticket,
-                                      .code = edit->code};
+    struct backend_result answered = {.ticket = edit->ticket, .code = edit->code};
     if (edit->code == ERR_EXISTS)
         answered.field = "target";
     if (edit->code == ERR_CONFLICT && edit->kind == EDIT_TOPIC_DELETION)
-        answered.detail = "The topic has publishers, or messages that wait for "
-                          "their time: ?force=true deletes them too.";
+        answered.detail = "The topic has publishers, or messages that wait for their time: "
+                          "?force=true deletes them too.";
     if (edit->code == ERR_CONFLICT && edit->kind == EDIT_DELETION)
         answered.detail = "The publisher has messages to deliver.";
-    if (edit->code != 0 || edit->kind == EDIT_TOPIC_DELETION ||
-        edit->kind == EDIT_DELETION)
+    if (edit->code != 0 || edit->kind == EDIT_TOPIC_DELETION || edit->kind == EDIT_DELETION)
         service_answer(edit->service, &answered);
     else if (edit->kind == EDIT_TOPIC)
         service_topic_answer(edit->service, edit->ticket, edit->id, index);
     else
-        service_publisher_answer(edit->service, edit->ticket,
-                                 (uint32_t)result->id, index);
+        service_publisher_answer(edit->service, edit->ticket, (uint32_t)result->id, index);
 }
 
 static void on_applied(void *context, uint64_t ticket, int code, uint64_t index,
@@ -146,8 +138,7 @@ static void on_applied(void *context, uint64_t ticket, int code, uint64_t index,
 static struct encoder *begin_proposal(struct service_edit *edit)
 {
     struct proposer *proposer = edit->service->parts.proposer;
-    return edit->open++ == 0 ? proposer_begin(proposer)
-                             : proposer_begin_joined(proposer);
+    return edit->open++ == 0 ? proposer_begin(proposer) : proposer_begin_joined(proposer);
 }
 
 static void end_proposal(struct service_edit *edit)
@@ -160,8 +151,7 @@ static void end_proposal(struct service_edit *edit)
 
 static void start_topic(struct service_edit *edit)
 {
-    const struct topic *topic =
-        catalog_topic(edit->service->parts.catalog, edit->id);
+    const struct topic *topic = catalog_topic(edit->service->parts.catalog, edit->id);
     if (topic == NULL) {
         refuse(edit, ERR_NOT_FOUND, NULL, NULL);
         return;
@@ -171,21 +161,17 @@ static void start_topic(struct service_edit *edit)
     if (is_stale(edit, tag))
         return;
     if (edit->kind == EDIT_TOPIC_DELETION) {
-        struct command_topic_delete deletion = {.topic_id = edit->id,
-                                                .force = edit->force};
-        command_topic_delete_encode(begin_proposal(edit), clock_wall_ms(),
-                                    &deletion);
+        struct command_topic_delete deletion = {.topic_id = edit->id, .force = edit->force};
+        command_topic_delete_encode(begin_proposal(edit), clock_wall_ms(), &deletion);
         end_proposal(edit);
         return;
     }
-    struct command_topic_update update = {.topic_id = edit->id,
-                                          .options = topic->options};
+    struct command_topic_update update = {.topic_id = edit->id, .options = topic->options};
     const struct topic_options *from = &edit->topic.options;
     uint32_t given = edit->topic.given;
     /* What was shown comes back without the password. */
     if (given & TOPIC_GIVES_ORIGIN_HOST &&
-        !slice_equal(from->origin_host,
-                     target_masked(topic->options.origin_host, &edit->texts)))
+        !slice_equal(from->origin_host, target_masked(topic->options.origin_host, &edit->texts)))
         update.options.origin_host = from->origin_host;
     if (given & TOPIC_GIVES_RECOVERY)
         update.options.recovery_enabled = from->recovery_enabled;
@@ -195,10 +181,8 @@ static void start_topic(struct service_edit *edit)
         update.options.max_backlog_bytes = from->max_backlog_bytes;
     if (given & TOPIC_GIVES_INDEXED)
         update.options.indexed_fields = from->indexed_fields;
-    if (update.options.recovery_enabled &&
-        update.options.origin_host.length == 0) {
-        refuse(edit, ERR_INVALID, "origin_host",
-               "can't be blank while recovery is enabled");
+    if (update.options.recovery_enabled && update.options.origin_host.length == 0) {
+        refuse(edit, ERR_INVALID, "origin_host", "can't be blank while recovery is enabled");
         return;
     }
     command_topic_update_encode(begin_proposal(edit), clock_wall_ms(), &update);
@@ -207,18 +191,16 @@ static void start_topic(struct service_edit *edit)
 
 static void propose_active(struct service_edit *edit)
 {
-    struct command_pause pause = {.publisher_id = edit->id,
-                                  .paused = !edit->publisher.active,
-                                  .reason = edit->pause_reason};
+    struct command_pause pause = {
+        .publisher_id = edit->id, .paused = !edit->publisher.active, .reason = edit->pause_reason};
     if (pause.paused && pause.reason.length == 0)
         pause.reason = service_pause_reason(edit->service);
     command_pause_encode(begin_proposal(edit), clock_wall_ms(), &pause);
     end_proposal(edit);
 }
 
-/* Treats a new secret in place of an old one as a rotation: receivers that know
- * the old one go on working for a while. A removed secret is no longer used at
- * all. */
+/* Treats a new secret in place of an old one as a rotation: receivers that know the old one go on
+ * working for a while. A removed secret is no longer used at all. */
 static void settle_secret(const struct publisher_options *stored,
                           struct command_publisher_update *update)
 {
@@ -234,21 +216,18 @@ static void settle_secret(const struct publisher_options *stored,
 }
 
 /* Returns whether a command in flight gives this target to a publisher of the topic. */
-static bool is_claimed(const struct service *service, uint32_t topic_id,
-                       struct slice target)
+static bool is_claimed(const struct service *service, uint32_t topic_id, struct slice target)
 {
     const struct service_edit *each;
     bool claimed = false;
     TAILQ_FOREACH(each, &service->edits, link)
-    claimed |=
-        each->claim_topic_id == topic_id && slice_equal(each->claim, target);
+    claimed |= each->claim_topic_id == topic_id && slice_equal(each->claim, target);
     return claimed;
 }
 
-/* Applies the request to `options`, which are those of the publisher. Returns false if
- * it has refused the change. */
-static bool merge_options(struct service_edit *edit,
-                          const struct publisher *publisher,
+/* Applies the request to `options`, which are those of the publisher. Returns false if it has
+ * refused the change. */
+static bool merge_options(struct service_edit *edit, const struct publisher *publisher,
                           struct publisher_options *options)
 {
     struct service *service = edit->service;
@@ -261,15 +240,13 @@ static bool merge_options(struct service_edit *edit,
                    : "is invalid: a URL is expected");
         return false;
     }
-    publisher_options_merge(options, &edit->publisher.options,
-                            edit->publisher.given);
+    publisher_options_merge(options, &edit->publisher.options, edit->publisher.given);
     const char *field = publisher_options_conflict(options, &detail);
     if (field == NULL)
         field = publisher_options_gap(options, &detail);
     if (field == NULL)
-        field = publisher_secrets_keep(options, &publisher->options,
-                                       edit->publisher.given, &edit->texts,
-                                       &detail);
+        field = publisher_secrets_keep(options, &publisher->options, edit->publisher.given,
+                                       &edit->texts, &detail);
     if (field != NULL) {
         refuse(edit, ERR_INVALID, field, detail);
         return false;
@@ -279,8 +256,8 @@ static bool merge_options(struct service_edit *edit,
         refuse(edit, service_level_code(service), field, detail);
         return false;
     }
-    if (catalog_publisher_same(service->parts.catalog, publisher->topic_id,
-                               options, edit->id) != NULL ||
+    if (catalog_publisher_same(service->parts.catalog, publisher->topic_id, options, edit->id) !=
+            NULL ||
         (!slice_equal(options->target, publisher->options.target) &&
          is_claimed(service, publisher->topic_id, options->target))) {
         refuse(edit, ERR_EXISTS, "target", NULL);
@@ -289,8 +266,7 @@ static bool merge_options(struct service_edit *edit,
     return true;
 }
 
-static bool same_options(const struct publisher_options *a,
-                         const struct publisher_options *b)
+static bool same_options(const struct publisher_options *a, const struct publisher_options *b)
 {
     struct encoder one = {0};
     struct encoder other = {0};
@@ -302,8 +278,7 @@ static bool same_options(const struct publisher_options *a,
     return same;
 }
 
-static void start_change(struct service_edit *edit,
-                         const struct publisher *publisher)
+static void start_change(struct service_edit *edit, const struct publisher *publisher)
 {
     const struct backend_publisher_change *change = &edit->publisher;
     struct command_publisher_update update = {.publisher_id = edit->id,
@@ -311,10 +286,8 @@ static void start_change(struct service_edit *edit,
     if (!merge_options(edit, publisher, &update.options))
         return;
     /* Clients cannot compare secrets, so they send them again. That is no change. */
-    if (!change->gives_active &&
-        same_options(&update.options, &publisher->options)) {
-        service_publisher_get(edit->service, edit->ticket, BACKEND_LINEARIZABLE,
-                              edit->id);
+    if (!change->gives_active && same_options(&update.options, &publisher->options)) {
+        service_publisher_get(edit->service, edit->ticket, BACKEND_LINEARIZABLE, edit->id);
         finish(edit);
         return;
     }
@@ -324,8 +297,7 @@ static void start_change(struct service_edit *edit,
     /* Delivery follows each command at once: it must not run between the two. */
     if (change->gives_active && !change->active)
         propose_active(edit);
-    command_publisher_update_encode(begin_proposal(edit), clock_wall_ms(),
-                                    &update);
+    command_publisher_update_encode(begin_proposal(edit), clock_wall_ms(), &update);
     end_proposal(edit);
     if (change->gives_active && change->active)
         propose_active(edit);
@@ -333,27 +305,23 @@ static void start_change(struct service_edit *edit,
 
 static void start_deletion(struct service_edit *edit)
 {
-    const struct command_publisher_delete deletion = {
-        .publisher_id = edit->id, .if_settled = !edit->force};
-    command_publisher_delete_encode(begin_proposal(edit), clock_wall_ms(),
-                                    &deletion);
+    const struct command_publisher_delete deletion = {.publisher_id = edit->id,
+                                                      .if_settled = !edit->force};
+    command_publisher_delete_encode(begin_proposal(edit), clock_wall_ms(), &deletion);
     end_proposal(edit);
 }
 
-static void start_rotation(struct service_edit *edit,
-                           const struct publisher *publisher)
+static void start_rotation(struct service_edit *edit, const struct publisher *publisher)
 {
     char secret[SIGNATURE_SECRET_SIZE];
-    struct command_publisher_update update = {.publisher_id = edit->id,
-                                              .rotate = true,
-                                              .options = publisher->options};
+    struct command_publisher_update update = {
+        .publisher_id = edit->id, .rotate = true, .options = publisher->options};
     if (!signature_secret_new(secret)) {
         refuse(edit, ERR_UNAVAILABLE, NULL, "the system gives no random bytes");
         return;
     }
     update.options.secret = slice_text(secret);
-    command_publisher_update_encode(begin_proposal(edit), clock_wall_ms(),
-                                    &update);
+    command_publisher_update_encode(begin_proposal(edit), clock_wall_ms(), &update);
     end_proposal(edit);
     explicit_bzero(secret, sizeof secret);
 }
@@ -394,9 +362,8 @@ static void start(struct service_edit *edit)
 
 /* ---- Requests ---- */
 
-static struct service_edit *edit_new(struct service *service, uint64_t ticket,
-                                     enum edit_kind kind, uint32_t id,
-                                     struct slice if_match)
+static struct service_edit *edit_new(struct service *service, uint64_t ticket, enum edit_kind kind,
+                                     uint32_t id, struct slice if_match)
 {
     struct service_edit *edit = memory_new_zeroed(1, sizeof *edit);
     edit->service = service;
@@ -431,17 +398,14 @@ static void edit_submit(struct service_edit *edit)
 
 static uint32_t topic_id_of(const struct service *service, struct slice name)
 {
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, name);
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, name);
     return topic == NULL ? 0 : topic->id;
 }
 
-void service_topic_change(void *context, uint64_t ticket,
-                          const struct backend_topic_change *change)
+void service_topic_change(void *context, uint64_t ticket, const struct backend_topic_change *change)
 {
     struct service_edit *edit =
-        edit_new(context, ticket, EDIT_TOPIC,
-                 topic_id_of(context, change->name), change->if_match);
+        edit_new(context, ticket, EDIT_TOPIC, topic_id_of(context, change->name), change->if_match);
     edit->topic = *change;
     struct topic_options *options = &edit->topic.options;
     options->origin_host = arena_copy(&edit->texts, options->origin_host);
@@ -449,11 +413,11 @@ void service_topic_change(void *context, uint64_t ticket,
     edit_submit(edit);
 }
 
-void service_topic_delete(void *context, uint64_t ticket, struct slice name,
-                          bool force, struct slice if_match)
+void service_topic_delete(void *context, uint64_t ticket, struct slice name, bool force,
+                          struct slice if_match)
 {
-    struct service_edit *edit = edit_new(context, ticket, EDIT_TOPIC_DELETION,
-                                         topic_id_of(context, name), if_match);
+    struct service_edit *edit =
+        edit_new(context, ticket, EDIT_TOPIC_DELETION, topic_id_of(context, name), if_match);
     edit->force = force;
     edit_submit(edit);
 }
@@ -461,14 +425,12 @@ void service_topic_delete(void *context, uint64_t ticket, struct slice name,
 void service_publisher_propose(struct service *service, uint64_t ticket,
                                const struct command_publisher_create *create)
 {
-    struct service_edit *edit =
-        edit_new(service, ticket, EDIT_CREATION, 0, slice_of(NULL, 0));
+    struct service_edit *edit = edit_new(service, ticket, EDIT_CREATION, 0, slice_of(NULL, 0));
     edit->started = true;
     edit->claim_topic_id = create->topic_id;
     edit->claim = arena_copy(&edit->texts, create->options.target);
     TAILQ_INSERT_TAIL(&service->edits, edit, link);
-    command_publisher_create_encode(begin_proposal(edit), clock_wall_ms(),
-                                    create);
+    command_publisher_create_encode(begin_proposal(edit), clock_wall_ms(), create);
     end_proposal(edit);
 }
 
@@ -482,29 +444,25 @@ void service_publisher_change(void *context, uint64_t ticket,
     edit_submit(edit);
 }
 
-void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                             bool paused, struct slice reason,
-                             struct slice if_match)
+void service_publisher_pause(void *context, uint64_t ticket, uint32_t id, bool paused,
+                             struct slice reason, struct slice if_match)
 {
-    struct service_edit *edit =
-        edit_new(context, ticket, EDIT_PUBLISHER, id, if_match);
+    struct service_edit *edit = edit_new(context, ticket, EDIT_PUBLISHER, id, if_match);
     edit->publisher.gives_active = true;
     edit->publisher.active = !paused;
     edit->pause_reason = arena_copy(&edit->texts, reason);
     edit_submit(edit);
 }
 
-void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
-                              struct slice if_match)
+void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id, struct slice if_match)
 {
     edit_submit(edit_new(context, ticket, EDIT_ROTATION, id, if_match));
 }
 
-void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                              bool if_settled, struct slice if_match)
+void service_publisher_delete(void *context, uint64_t ticket, uint32_t id, bool if_settled,
+                              struct slice if_match)
 {
-    struct service_edit *edit =
-        edit_new(context, ticket, EDIT_DELETION, id, if_match);
+    struct service_edit *edit = edit_new(context, ticket, EDIT_DELETION, id, if_match);
     edit->force = !if_settled;
     edit_submit(edit);
 }

@@ -10,19 +10,16 @@ void service_asked_by(void *context, const struct author *author)
     service->author = *author;
 }
 
-void service_propose(struct service *service, proposal_done done,
-                     uint64_t ticket)
+void service_propose(struct service *service, proposal_done done, uint64_t ticket)
 {
     proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, done, service, ticket);
 }
 
-struct author service_author_keep(const struct service *service,
-                                  struct arena *arena)
+struct author service_author_keep(const struct service *service, struct arena *arena)
 {
     return (struct author){.who = arena_copy(arena, service->author.who),
-                           .request_id =
-                               arena_copy(arena, service->author.request_id)};
+                           .request_id = arena_copy(arena, service->author.request_id)};
 }
 
 static enum backend_caller_kind kind_of(const struct token *token)
@@ -39,20 +36,18 @@ struct backend_caller service_caller_of(const struct token *token)
                                    .topics = token->topics};
 }
 
-bool service_authenticate(void *context, struct slice text,
-                          struct backend_caller *ret_caller)
+bool service_authenticate(void *context, struct slice text, struct backend_caller *ret_caller)
 {
     struct service *service = context;
     const struct token_book *book = service->parts.tokens;
     if (!token_book_is_closed(book)) {
-        *ret_caller = (struct backend_caller){.kind = CALLER_ANONYMOUS,
-                                              .role = ROLE_ADMIN,
-                                              .name = slice_text("anonymous")};
+        *ret_caller = (struct backend_caller){
+            .kind = CALLER_ANONYMOUS, .role = ROLE_ADMIN, .name = slice_text("anonymous")};
         return true;
     }
     const struct token *token = token_book_find(book, text);
-    if (token == NULL && member_pass_is_good(service->parts.session_keys,
-                                             clock_wall_ms() / 1000, text)) {
+    if (token == NULL &&
+        member_pass_is_good(service->parts.session_keys, clock_wall_ms() / 1000, text)) {
         *ret_caller = (struct backend_caller){
             .kind = CALLER_OF_FILE,
             .role = ROLE_READ,
@@ -82,10 +77,10 @@ bool service_recognize(void *context, const struct backend_caller *caller)
 
 /* ---- Topics ---- */
 
-/* Reads everything from the view, also publishers, which the catalog has: the
- * answer must be as of the time that the caller asked for. */
-static int find_topic(struct service_read *read, struct view *view,
-                      struct topic *topic, struct error *error)
+/* Reads everything from the view, also publishers, which the catalog has: the answer must be as of
+ * the time that the caller asked for. */
+static int find_topic(struct service_read *read, struct view *view, struct topic *topic,
+                      struct error *error)
 {
     struct arena *arena = &read->job.arena;
     struct message_view message;
@@ -105,13 +100,11 @@ static int find_topic(struct service_read *read, struct view *view,
     if (rc == 0)
         rc = query_pipeline(view, publisher_id, arena, &pipeline, error);
     if (rc == 0)
-        rc =
-            query_topic(view, pipeline.publisher.topic_id, arena, topic, error);
+        rc = query_topic(view, pipeline.publisher.topic_id, arena, topic, error);
     return rc;
 }
 
-static int run_topic_of(struct service_read *read, struct view *view,
-                        struct error *error)
+static int run_topic_of(struct service_read *read, struct view *view, struct error *error)
 {
     struct topic *topic = arena_take(&read->job.arena, sizeof *topic);
     *topic = (struct topic){0};
@@ -120,8 +113,7 @@ static int run_topic_of(struct service_read *read, struct view *view,
     return find_topic(read, view, topic, error);
 }
 
-void service_topic_of(void *context, uint64_t ticket,
-                      enum backend_consistency consistency,
+void service_topic_of(void *context, uint64_t ticket, enum backend_consistency consistency,
                       enum backend_resource resource, uint64_t id)
 {
     struct service_read *read = service_read_new(context, ticket, run_topic_of);

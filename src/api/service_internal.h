@@ -1,7 +1,6 @@
-/* service_internal.h - shared by the files of the service: service.c (the table
- * of operations), service_answer.c, service_read.c (reads that answer requests),
- * service_status.c (health, space, members), service_metrics.c, and one file for
- * each resource. */
+/* service_internal.h - shared by the files of the service: service.c (the table of operations),
+ * service_answer.c, service_read.c (reads that answer requests), service_status.c (health, space,
+ * members), service_metrics.c, and one file for each resource. */
 #ifndef POSTOFFICE_API_SERVICE_INTERNAL_H
 #define POSTOFFICE_API_SERVICE_INTERNAL_H
 
@@ -15,7 +14,7 @@ struct service {
     struct service_parts parts;
     backend_done done;
     void *done_context;
-    struct author author; /* It asks for the current operation. */
+    struct author author;                /* It asks for the current operation. */
     LIST_HEAD(, token_wait) token_waits; /* service_token.c */
     TAILQ_HEAD(, service_edit) edits;    /* In flight or waiting, in order. */
     LIST_HEAD(, service_batch) batches;  /* In flight. */
@@ -38,29 +37,25 @@ struct service {
 /* Passes a result to http, with the id space filled in. */
 void service_answer(struct service *service, struct backend_result *result);
 
-/* Answers with an error before anything was started. The answer comes through
- * the read queue: done() must not run before the operation's call returns. */
-void service_refuse(struct service *service, uint64_t ticket, int code,
-                    const char *field, const char *detail);
+/* Answers with an error before anything was started. The answer comes through the read queue:
+ * done() must not run before the operation's call returns. */
+void service_refuse(struct service *service, uint64_t ticket, int code, const char *field,
+                    const char *detail);
 
-/* Answers with the error of a command, either of the proposal or of apply.
- * Returns false if there was none. `exists` is the field to name with
- * ERR_EXISTS. */
+/* Answers with the error of a command, either of the proposal or of apply. Returns false if there
+ * was none. `exists` is the field to name with ERR_EXISTS. */
 bool service_failed(struct service *service, uint64_t ticket, int code,
                     const struct command_result *result, const char *exists);
 
-/* Returns 0 if a change that needs hardly any space can be proposed now, else
- * the error to answer with. It does not check the disk: on a full one such
- * changes are needed most. */
+/* Returns 0 if a change that needs hardly any space can be proposed now, else the error to answer
+ * with. It does not check the disk: on a full one such changes are needed most. */
 int service_change_check(struct service *service);
 
-/* Completes a command that proposer_begin() has started, signed by the author of
- * the current operation. */
-void service_propose(struct service *service, proposal_done done,
-                     uint64_t ticket);
+/* Completes a command that proposer_begin() has started, signed by the author of the current
+ * operation. */
+void service_propose(struct service *service, proposal_done done, uint64_t ticket);
 /* Returns a copy of the author that outlives the operation, in the arena. */
-struct author service_author_keep(const struct service *service,
-                                  struct arena *arena);
+struct author service_author_keep(const struct service *service, struct arena *arena);
 
 /* ---- Reads (service_read.c) ---- */
 
@@ -73,12 +68,11 @@ struct service_read {
     bool behind;        /* Shows the result of an applied change. */
     struct reads *pool; /* Runs it. */
     /* Fills `result` from the job's arena, on a thread of the pool. */
-    int (*query)(struct service_read *read, struct view *view,
-                 struct error *error);
+    int (*query)(struct service_read *read, struct view *view, struct error *error);
     /* The query may set it. It adds to the result what only the loop knows. */
     void (*complete)(struct service_read *read);
-    /* Runs on the loop after that. Returns true if it has answered or will
-     * do so later. NULL: `result` is the answer. */
+    /* Runs on the loop after that. Returns true if it has answered or will do so later. NULL:
+     * `result` is the answer. */
     bool (*then)(struct service_read *read);
     uint64_t id;
     uint64_t id_space; /* Of the message `id`. */
@@ -100,80 +94,67 @@ struct service_read {
 };
 
 struct service_read *service_read_new(struct service *service, uint64_t ticket,
-                                      int (*query)(struct service_read *read,
-                                                   struct view *view,
+                                      int (*query)(struct service_read *read, struct view *view,
                                                    struct error *error));
-/* Submits a read. A linearizable one needs a leader with a valid lease: only
- * that knows that nothing newer was committed elsewhere. A local one shows the
- * store's last commit on any node. */
-void service_read_submit(struct service_read *read,
-                         enum backend_consistency consistency);
-/* Submits a read that shows at least the log entry at this index, to answer a
- * change with its result. */
+/* Submits a read. A linearizable one needs a leader with a valid lease: only that knows that
+ * nothing newer was committed elsewhere. A local one shows the store's last commit on any node. */
+void service_read_submit(struct service_read *read, enum backend_consistency consistency);
+/* Submits a read that shows at least the log entry at this index, to answer a change with its
+ * result. */
 void service_read_behind(struct service_read *read, uint64_t index);
 
-/* The query for a topic that this node does not know: a read, so that only the
- * leader says that it does not exist. Another node may not have applied its
- * creation yet. */
-int service_run_no_topic(struct service_read *read, struct view *view,
-                         struct error *error);
+/* The query for a topic that this node does not know: a read, so that only the leader says that it
+ * does not exist. Another node may not have applied its creation yet. */
+int service_run_no_topic(struct service_read *read, struct view *view, struct error *error);
 
 /* These complete a result with topics, with publishers, or with explanations. */
 void service_add_topic_rates(struct service_read *read);
 void service_add_activities(struct service_read *read);
 void service_add_explained_activities(struct service_read *read);
 
-struct publisher_activity service_activity(struct service *service,
-                                           uint32_t publisher_id);
+struct publisher_activity service_activity(struct service *service, uint32_t publisher_id);
 
 /* ---- Resources ---- */
 
 /* service_publish.c */
 
-/* Returns 0 if messages of `size` bytes would be accepted now, else ERR_BUSY,
- * ERR_UNAVAILABLE, ERR_TOO_LARGE or ERR_NO_SPACE, with the reason. */
-int service_publish_check(struct service *service, size_t size,
-                          const char **ret_detail);
+/* Returns 0 if messages of `size` bytes would be accepted now, else ERR_BUSY, ERR_UNAVAILABLE,
+ * ERR_TOO_LARGE or ERR_NO_SPACE, with the reason. */
+int service_publish_check(struct service *service, size_t size, const char **ret_detail);
 /* Publishes the notices that wait, if this node leads. */
 void service_publish_notices(struct service *service);
-void service_publish(void *context, uint64_t ticket,
-                     const struct backend_publish *publish);
-void service_publish_each(void *context, uint64_t ticket,
-                          const struct backend_publish *publishes,
+void service_publish(void *context, uint64_t ticket, const struct backend_publish *publish);
+void service_publish_each(void *context, uint64_t ticket, const struct backend_publish *publishes,
                           uint32_t count);
 void service_batches_free(struct service *service);
 
 /* service_topic.c */
-void service_topic_create(void *context, uint64_t ticket,
-                          const struct topic_options *options);
-void service_topic_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_topic_create(void *context, uint64_t ticket, const struct topic_options *options);
+void service_topic_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page);
-void service_topic_get(void *context, uint64_t ticket,
-                       enum backend_consistency consistency, struct slice name);
+void service_topic_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                       struct slice name);
 
 /* Answers with the topic as of the log entry at this index. */
-void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id,
-                          uint64_t index);
+void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id, uint64_t index);
 
 /* service_publisher.c */
-uint32_t
-service_publisher_faults(void *context, const struct publisher_options *options,
-                         struct backend_fault ret_faults[BACKEND_FAULTS_MAX]);
+uint32_t service_publisher_faults(void *context, const struct publisher_options *options,
+                                  struct backend_fault ret_faults[BACKEND_FAULTS_MAX]);
 void service_publisher_create(void *context, uint64_t ticket,
                               const struct backend_publisher_create *request);
-void service_publisher_get(void *context, uint64_t ticket,
-                           enum backend_consistency consistency, uint32_t id);
+void service_publisher_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                           uint32_t id);
 /* Returns the reason to propose for a pause that names none. */
 struct slice service_pause_reason(const struct service *service);
 /* Answers with the publisher as of the log entry at this index. */
-void service_publisher_answer(struct service *service, uint64_t ticket,
-                              uint32_t id, uint64_t index);
-/* Returns the code for a request that needs a higher feature level. If the level is
- * about to rise, as in a new cluster, the request is repeated: ERR_UNAVAILABLE. */
+void service_publisher_answer(struct service *service, uint64_t ticket, uint32_t id,
+                              uint64_t index);
+/* Returns the code for a request that needs a higher feature level. If the level is about to rise,
+ * as in a new cluster, the request is repeated: ERR_UNAVAILABLE. */
 int service_level_code(const struct service *service);
-/* Returns the option that the cluster's feature level does not know yet, and why;
- * NULL: it knows them all. */
+/* Returns the option that the cluster's feature level does not know yet, and why; NULL: it knows
+ * them all. */
 const char *service_publisher_too_new(const struct service *service,
                                       const struct publisher_options *options,
                                       const char **ret_text);
@@ -182,43 +163,33 @@ void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
                             const struct message *message);
 
 /* service_publisher_list.c */
-void service_publisher_list(void *context, uint64_t ticket,
-                            enum backend_consistency consistency,
+void service_publisher_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct publisher_query *query);
 
 /* service_identity.c */
 void service_asked_by(void *context, const struct author *author);
-bool service_authenticate(void *context, struct slice token,
-                          struct backend_caller *ret_caller);
+bool service_authenticate(void *context, struct slice token, struct backend_caller *ret_caller);
 struct backend_caller service_caller_of(const struct token *token);
 bool service_recognize(void *context, const struct backend_caller *caller);
-void service_topic_of(void *context, uint64_t ticket,
-                      enum backend_consistency consistency,
+void service_topic_of(void *context, uint64_t ticket, enum backend_consistency consistency,
                       enum backend_resource resource, uint64_t id);
 /* service_session.c */
-bool service_session_make(void *context, struct slice token,
-                          char ret_text[BACKEND_SESSION_SIZE]);
-bool service_session_caller(void *context, struct slice session,
-                            struct backend_caller *ret_caller);
+bool service_session_make(void *context, struct slice token, char ret_text[BACKEND_SESSION_SIZE]);
+bool service_session_caller(void *context, struct slice session, struct backend_caller *ret_caller);
 /* service_token.c */
-void service_token_create(void *context, uint64_t ticket,
-                          const struct token *token);
+void service_token_create(void *context, uint64_t ticket, const struct token *token);
 void service_token_revoke(void *context, uint64_t ticket, struct slice name);
-void service_token_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_token_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page);
 void service_token_waits_free(struct service *service);
 /* service_audit.c */
-void service_audit_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_audit_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct audit_query *query);
 
 /* service_history.c */
-void service_publisher_errors(void *context, uint64_t ticket,
-                              enum backend_consistency consistency,
+void service_publisher_errors(void *context, uint64_t ticket, enum backend_consistency consistency,
                               uint32_t id);
-void service_history_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+void service_history_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct history_query *query);
 int service_stats(void *context, const struct backend_stats_query *query,
                   struct backend_stats *ret_stats);
@@ -230,47 +201,38 @@ void service_topic_change(void *context, uint64_t ticket,
                           const struct backend_topic_change *change);
 void service_publisher_change(void *context, uint64_t ticket,
                               const struct backend_publisher_change *change);
-void service_topic_delete(void *context, uint64_t ticket, struct slice name,
-                          bool force, struct slice if_match);
+void service_topic_delete(void *context, uint64_t ticket, struct slice name, bool force,
+                          struct slice if_match);
 /* Proposes a new publisher that has been checked, and answers with it. */
 void service_publisher_propose(struct service *service, uint64_t ticket,
                                const struct command_publisher_create *create);
-void service_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                             bool paused, struct slice reason,
-                             struct slice if_match);
-void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
+void service_publisher_pause(void *context, uint64_t ticket, uint32_t id, bool paused,
+                             struct slice reason, struct slice if_match);
+void service_publisher_rotate(void *context, uint64_t ticket, uint32_t id, struct slice if_match);
+void service_publisher_delete(void *context, uint64_t ticket, uint32_t id, bool if_settled,
                               struct slice if_match);
-void service_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                              bool if_settled, struct slice if_match);
 void service_edits_free(struct service *service);
 
 /* service_message.c */
-void service_message_get(void *context, uint64_t ticket,
-                         enum backend_consistency consistency, uint64_t id);
-void service_message_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+void service_message_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                         uint64_t id);
+void service_message_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct backend_search *search);
-void service_message_explain(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint64_t id,
-                             uint32_t publisher_id);
-void service_message_retry(void *context, uint64_t ticket, uint64_t id,
-                           uint32_t publisher_id);
-void service_message_discard(void *context, uint64_t ticket, uint64_t id,
-                             uint32_t publisher_id);
+void service_message_explain(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint64_t id, uint32_t publisher_id);
+void service_message_retry(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
+void service_message_discard(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id);
 
 /* service_request.c */
-void service_message_request(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint64_t id,
-                             uint32_t publisher_id);
+void service_message_request(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint64_t id, uint32_t publisher_id);
 
 /* service_replay.c */
-void service_replay_start(void *context, uint64_t ticket,
-                          const struct backend_replay *replay);
-void service_replay_list(void *context, uint64_t ticket,
-                         enum backend_consistency consistency,
+void service_replay_start(void *context, uint64_t ticket, const struct backend_replay *replay);
+void service_replay_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                          const struct replay_query *query);
-void service_replay_get(void *context, uint64_t ticket,
-                        enum backend_consistency consistency, uint32_t id);
+void service_replay_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                        uint32_t id);
 void service_replay_cancel(void *context, uint64_t ticket, uint32_t id);
 
 /* service_status.c */
@@ -278,16 +240,14 @@ void service_replay_cancel(void *context, uint64_t ticket, uint32_t id);
 void service_cluster_id(void *context, char ret_text[BACKEND_CLUSTER_ID_SIZE]);
 void service_status(void *context, struct backend_status *ret_status);
 /* Fills only the fields for /livez, /readyz and /readyz/write. */
-void service_probe(struct service *service,
-                   const struct cluster_status *cluster,
+void service_probe(struct service *service, const struct cluster_status *cluster,
                    struct backend_status *status);
 /* Returns figures of the store's writer, at most 100 ms old. */
 const struct writer_statistics *service_statistics(struct service *service);
 
 /* service_members.c */
 void service_transfer(void *context, uint64_t ticket, uint32_t to);
-void service_member_add(void *context, uint64_t ticket, uint32_t node_id,
-                        struct slice address);
+void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct slice address);
 void service_member_remove(void *context, uint64_t ticket, uint32_t node_id);
 
 /* service_metrics.c */

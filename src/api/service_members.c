@@ -1,5 +1,5 @@
-/* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded
- * in the log with its author, and then carried out. */
+/* An operator's changes of the cluster: who leads, and who is a member. Each is first recorded in
+ * the log with its author, and then carried out. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -18,28 +18,23 @@ struct member_change {
 
 /* ---- Answers ---- */
 
-static void answer(struct member_change *change, int code, const char *field,
-                   const char *detail)
+static void answer(struct member_change *change, int code, const char *field, const char *detail)
 {
-    struct backend_result result = {.ticket = change->ticket,
-                                    .code = code,
-                                    .field = field,
-                                    .detail = detail};
+    struct backend_result result = {
+        .ticket = change->ticket, .code = code, .field = field, .detail = detail};
     service_answer(change->service, &result);
     free(change);
 }
 
 /* Answers in a later turn, for callers whose operation has not returned yet. The texts must be
  * static. */
-static void refuse(struct member_change *change, int code, const char *field,
-                   const char *detail)
+static void refuse(struct member_change *change, int code, const char *field, const char *detail)
 {
     service_refuse(change->service, change->ticket, code, field, detail);
     free(change);
 }
 
-static struct member_change *new_change(struct service *service,
-                                        uint64_t ticket, uint32_t node_id)
+static struct member_change *new_change(struct service *service, uint64_t ticket, uint32_t node_id)
 {
     struct member_change *change = memory_new_zeroed(1, sizeof *change);
     change->service = service;
@@ -49,12 +44,10 @@ static struct member_change *new_change(struct service *service,
 }
 
 /* Looks for a member by its address, or by its id if the address is NULL. */
-static bool is_member(const struct service *service, uint32_t node_id,
-                      const char *address)
+static bool is_member(const struct service *service, uint32_t node_id, const char *address)
 {
     struct cluster_member members[PEERS_MAX];
-    unsigned count =
-        cluster_members(service->parts.cluster, members, PEERS_MAX);
+    unsigned count = cluster_members(service->parts.cluster, members, PEERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (address == NULL ? members[i].node_id == node_id
                             : strcmp(members[i].address, address) == 0)
@@ -64,8 +57,7 @@ static bool is_member(const struct service *service, uint32_t node_id,
 
 /* ---- Leadership ---- */
 
-static const char no_target[] =
-    "is invalid: the id of another voter that is up is expected";
+static const char no_target[] = "is invalid: the id of another voter that is up is expected";
 
 static void on_handed_over(void *context, int code, bool drained)
 {
@@ -75,8 +67,7 @@ static void on_handed_over(void *context, int code, bool drained)
         answer(change, ERR_INVALID, "to", no_target);
     else if (code == ERR_CANCELLED)
         answer(change, ERR_UNKNOWN_OUTCOME, NULL,
-               "this node is stopping, and hands leadership to any voter that "
-               "is up");
+               "this node is stopping, and hands leadership to any voter that is up");
     else
         answer(change, code, NULL, NULL);
 }
@@ -85,8 +76,7 @@ static void on_handed_over(void *context, int code, bool drained)
 static bool has_target(const struct service *service, uint32_t to)
 {
     struct cluster_member members[PEERS_MAX];
-    unsigned count =
-        cluster_members(service->parts.cluster, members, PEERS_MAX);
+    unsigned count = cluster_members(service->parts.cluster, members, PEERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (members[i].voter && members[i].node_id != service->parts.node_id &&
             (to == 0 || members[i].node_id == to))
@@ -100,8 +90,7 @@ static void refuse_transfer(struct member_change *change, int code)
         refuse(change, ERR_INVALID, "to", no_target);
     else
         refuse(change, code, NULL,
-               code == ERR_BUSY ? "a leadership transfer is already in progress"
-                                : NULL);
+               code == ERR_BUSY ? "a leadership transfer is already in progress" : NULL);
 }
 
 /* ---- Members ---- */
@@ -113,8 +102,7 @@ static void on_changed(void *context, const struct error *error)
         code = ERR_UNAVAILABLE;
     else if (code == ERR_VERSION)
         code = ERR_CONFLICT;
-    answer(context, code, code == ERR_INVALID ? "raft" : NULL,
-           code == 0 ? NULL : error->text);
+    answer(context, code, code == ERR_INVALID ? "raft" : NULL, code == 0 ? NULL : error->text);
 }
 
 /* The client repeats its request, and the next leader removes this node. */
@@ -125,27 +113,24 @@ static void on_stepped_down(void *context, int code, bool drained)
     if (code == 0)
         answer(change, ERR_UNAVAILABLE, NULL, "another node leads now");
     else
-        answer(change, ERR_CONFLICT, NULL,
-               "it leads, and no other voter can take over now");
+        answer(change, ERR_CONFLICT, NULL, "it leads, and no other voter can take over now");
 }
 
 static void remove_leader(struct member_change *change)
 {
     int rc = has_target(change->service, 0)
-                 ? handover_start(change->service->parts.handover, 0, true,
-                                  on_stepped_down, change)
+                 ? handover_start(change->service->parts.handover, 0, true, on_stepped_down, change)
                  : ERR_NOT_FOUND;
     if (rc == ERR_NOT_FOUND)
-        refuse(change, ERR_CONFLICT, NULL,
-               "it is the only voter: nothing would be left");
+        refuse(change, ERR_CONFLICT, NULL, "it is the only voter: nothing would be left");
     else if (rc != 0)
         refuse_transfer(change, rc);
 }
 
 /* ---- The operations ---- */
 
-static void on_recorded(void *context, uint64_t ticket, int code,
-                        uint64_t index, const struct command_result *result)
+static void on_recorded(void *context, uint64_t ticket, int code, uint64_t index,
+                        const struct command_result *result)
 {
     struct member_change *change = context;
     const struct service_parts *parts = &change->service->parts;
@@ -153,14 +138,11 @@ static void on_recorded(void *context, uint64_t ticket, int code,
     (void)index;
     (void)result;
     if (code == 0 && change->type == COMMAND_TRANSFER)
-        code = handover_start(parts->handover, change->node_id, true,
-                              on_handed_over, change);
+        code = handover_start(parts->handover, change->node_id, true, on_handed_over, change);
     else if (code == 0 && change->type == COMMAND_MEMBER_ADD)
-        code = cluster_add_member(parts->cluster, change->address, on_changed,
-                                  change);
+        code = cluster_add_member(parts->cluster, change->address, on_changed, change);
     else if (code == 0)
-        code = cluster_remove_member(parts->cluster, change->node_id,
-                                     on_changed, change);
+        code = cluster_remove_member(parts->cluster, change->node_id, on_changed, change);
     if (code != 0 && change->type == COMMAND_TRANSFER)
         refuse_transfer(change, code);
     else if (code != 0)
@@ -168,14 +150,12 @@ static void on_recorded(void *context, uint64_t ticket, int code,
 }
 
 /* This comes first, because the log accepts no entries once a transfer has begun. */
-static void record(struct member_change *change, enum command_type type,
-                   uint32_t from, uint32_t to)
+static void record(struct member_change *change, enum command_type type, uint32_t from, uint32_t to)
 {
     struct proposer *proposer = change->service->parts.proposer;
     const struct command_transfer command = {.from = from, .to = to};
     change->type = type;
-    command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(),
-                            &command);
+    command_transfer_encode(proposer_begin(proposer), type, clock_wall_ms(), &command);
     proposer_sign(proposer, &change->service->author);
     proposer_end(proposer, on_recorded, change, change->ticket);
 }
@@ -208,8 +188,7 @@ void service_member_remove(void *context, uint64_t ticket, uint32_t node_id)
         record(change, COMMAND_MEMBER_REMOVE, node_id, 0);
 }
 
-void service_member_add(void *context, uint64_t ticket, uint32_t node_id,
-                        struct slice address)
+void service_member_add(void *context, uint64_t ticket, uint32_t node_id, struct slice address)
 {
     struct service *service = context;
     struct member_change *change = new_change(service, ticket, node_id);

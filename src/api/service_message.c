@@ -6,21 +6,18 @@
 /* ---- Explanations ---- */
 
 /* Finds the clause that did not match; none if the filter has changed since. */
-static void explain_filter(const struct explain *facts,
-                           struct filter_verdict *verdict)
+static void explain_filter(const struct explain *facts, struct filter_verdict *verdict)
 {
     struct filter *filter = NULL;
     struct filter_error fault;
     struct slice text = facts->publisher.publisher.options.filter;
     if (text.length == 0 || filter_compile(text, &filter, &fault) != 0)
         return;
-    filter_explain(filter, facts->message.attributes, facts->message.payload,
-                   verdict);
+    filter_explain(filter, facts->message.attributes, facts->message.payload, verdict);
     filter_unref(filter);
 }
 
-static void explanation_complete(struct backend_explanation *explanation,
-                                 uint64_t now_ms)
+static void explanation_complete(struct backend_explanation *explanation, uint64_t now_ms)
 {
     explanation->now_ms = now_ms;
     if (explanation->facts.reason == REASON_FILTERED)
@@ -28,8 +25,7 @@ static void explanation_complete(struct backend_explanation *explanation,
 }
 
 /* Allocates this many explanations as the read's result. */
-static struct backend_explanation *explanations_of(struct service_read *read,
-                                                   uint32_t count)
+static struct backend_explanation *explanations_of(struct service_read *read, uint32_t count)
 {
     struct backend_explanation *explanations =
         arena_take(&read->job.arena, count * sizeof *explanations);
@@ -42,8 +38,7 @@ static struct backend_explanation *explanations_of(struct service_read *read,
 
 /* ---- Single messages ---- */
 
-static int run_message(struct service_read *read, struct view *view,
-                       struct error *error)
+static int run_message(struct service_read *read, struct view *view, struct error *error)
 {
     struct arena *arena = &read->job.arena;
     struct message_view *message = arena_take(arena, sizeof *message);
@@ -52,32 +47,28 @@ static int run_message(struct service_read *read, struct view *view,
     int rc = query_message(view, read->id, arena, message, error);
     if (rc != 0)
         return rc;
-    uint32_t count = message->delivery_count < BOUND_EXPLAINED
-                         ? message->delivery_count
-                         : BOUND_EXPLAINED;
+    uint32_t count =
+        message->delivery_count < BOUND_EXPLAINED ? message->delivery_count : BOUND_EXPLAINED;
     struct backend_explanation *explanations = explanations_of(read, count);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
-        rc = query_explain_message(
-            view, message, message->deliveries[i].publisher_id, read->now_ms,
-            arena, &explanations[i].facts, error);
+        rc = query_explain_message(view, message, message->deliveries[i].publisher_id, read->now_ms,
+                                   arena, &explanations[i].facts, error);
         if (rc == 0)
             explanation_complete(&explanations[i], read->now_ms);
     }
     return rc;
 }
 
-/* Lists the members that certainly have the message: their log reaches the entry
- * as of which it was read. Only the leader knows how far the others are. */
+/* Lists the members that certainly have the message: their log reaches the entry as of which it was
+ * read. Only the leader knows how far the others are. */
 static bool fill_replicas(struct service_read *read)
 {
     struct cluster *cluster = read->service->parts.cluster;
     struct backend_result *result = &read->result;
     struct cluster_member members[BACKEND_MEMBERS_MAX];
-    if (result->code != 0 || read->consistency == BACKEND_LOCAL ||
-        !cluster_status(cluster).leading)
+    if (result->code != 0 || read->consistency == BACKEND_LOCAL || !cluster_status(cluster).leading)
         return false;
-    uint32_t *replicas =
-        arena_take(&read->job.arena, BACKEND_MEMBERS_MAX * sizeof *replicas);
+    uint32_t *replicas = arena_take(&read->job.arena, BACKEND_MEMBERS_MAX * sizeof *replicas);
     unsigned count = cluster_members(cluster, members, BACKEND_MEMBERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (members[i].match_index >= result->applied_index)
@@ -86,8 +77,7 @@ static bool fill_replicas(struct service_read *read)
     return false;
 }
 
-static struct service_read *message_read_new(struct service *service,
-                                             uint64_t ticket, uint64_t id)
+static struct service_read *message_read_new(struct service *service, uint64_t ticket, uint64_t id)
 {
     struct service_read *read = service_read_new(service, ticket, run_message);
     read->then = fill_replicas;
@@ -95,26 +85,24 @@ static struct service_read *message_read_new(struct service *service,
     return read;
 }
 
-void service_message_get(void *context, uint64_t ticket,
-                         enum backend_consistency consistency, uint64_t id)
+void service_message_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                         uint64_t id)
 {
     service_read_submit(message_read_new(context, ticket, id), consistency);
 }
 
-static int run_explain(struct service_read *read, struct view *view,
-                       struct error *error)
+static int run_explain(struct service_read *read, struct view *view, struct error *error)
 {
     struct backend_explanation *explanation = explanations_of(read, 1);
-    int rc = query_explain(view, read->id, read->publisher_id, read->now_ms,
-                           &read->job.arena, &explanation->facts, error);
+    int rc = query_explain(view, read->id, read->publisher_id, read->now_ms, &read->job.arena,
+                           &explanation->facts, error);
     if (rc == 0)
         explanation_complete(explanation, read->now_ms);
     return rc;
 }
 
-void service_message_explain(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint64_t id,
-                             uint32_t publisher_id)
+void service_message_explain(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint64_t id, uint32_t publisher_id)
 {
     struct service_read *read = service_read_new(context, ticket, run_explain);
     read->id = id;
@@ -124,16 +112,15 @@ void service_message_explain(void *context, uint64_t ticket,
 
 /* ---- Searches ---- */
 
-static int run_list(struct service_read *read, struct view *view,
-                    struct error *error)
+static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct message_page page;
     struct search_throttle throttle;
     search_throttle_begin(&throttle, clock_us(), read->busy);
     read->search.spent = search_throttle_spent;
     read->search.spent_context = &throttle;
-    int rc = query_messages(view, read->service->parts.index, &read->search,
-                            &read->job.arena, &page, error);
+    int rc = query_messages(view, read->service->parts.index, &read->search, &read->job.arena,
+                            &page, error);
     read->result.messages.all = page.messages;
     read->result.messages.count = page.count;
     read->result.messages.next = page.next;
@@ -143,16 +130,15 @@ static int run_list(struct service_read *read, struct view *view,
 }
 
 /* Limits the query to the topics that the caller's token allows. */
-static void fill_reach(const struct catalog *catalog, struct slice names,
-                       struct arena *arena, struct message_query *query)
+static void fill_reach(const struct catalog *catalog, struct slice names, struct arena *arena,
+                       struct message_query *query)
 {
     struct slice name;
     if (names.length == 0)
         return;
     uint32_t *ids = arena_take(arena, BOUND_TOKEN_TOPICS * sizeof *ids);
     query->reach = ids;
-    while (text_list_next(&names, &name) == 0 &&
-           query->reach_count < BOUND_TOKEN_TOPICS) {
+    while (text_list_next(&names, &name) == 0 && query->reach_count < BOUND_TOKEN_TOPICS) {
         const struct topic *topic = catalog_topic_named(catalog, name);
         if (topic != NULL)
             ids[query->reach_count++] = topic->id;
@@ -160,16 +146,14 @@ static void fill_reach(const struct catalog *catalog, struct slice names,
 }
 
 /* Copies all texts: the request may be gone before the search runs. */
-static struct message_query search_of(const struct backend_search *search,
-                                      uint32_t topic_id, struct arena *arena)
+static struct message_query search_of(const struct backend_search *search, uint32_t topic_id,
+                                      struct arena *arena)
 {
-    struct search_term *terms =
-        arena_take(arena, (search->term_count + 1) * sizeof *terms);
+    struct search_term *terms = arena_take(arena, (search->term_count + 1) * sizeof *terms);
     for (uint32_t i = 0; i < search->term_count; i++)
-        terms[i] = (struct search_term){
-            .kind = search->terms[i].kind,
-            .name = arena_copy(arena, search->terms[i].name),
-            .value = arena_copy(arena, search->terms[i].value)};
+        terms[i] = (struct search_term){.kind = search->terms[i].kind,
+                                        .name = arena_copy(arena, search->terms[i].name),
+                                        .value = arena_copy(arena, search->terms[i].value)};
     return (struct message_query){
         .topic_id = topic_id,
         .publisher_id = search->publisher_id,
@@ -190,22 +174,19 @@ static struct message_query search_of(const struct backend_search *search,
     };
 }
 
-void service_message_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+void service_message_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct backend_search *search)
 {
     struct service *service = context;
     const struct catalog *catalog = service->parts.catalog;
     const struct topic *topic = catalog_topic_named(catalog, search->topic);
     bool unknown = search->topic.length > 0 && topic == NULL;
-    struct service_read *read = service_read_new(
-        service, ticket, unknown ? service_run_no_topic : run_list);
+    struct service_read *read =
+        service_read_new(service, ticket, unknown ? service_run_no_topic : run_list);
     read->missing = "publisher";
-    read->busy = search_load_update(&service->load, clock_ms(),
-                                    catalog_applied_index(catalog));
+    read->busy = search_load_update(&service->load, clock_ms(), catalog_applied_index(catalog));
     read->pool = service->parts.searches;
-    read->search =
-        search_of(search, topic == NULL ? 0 : topic->id, &read->kept);
+    read->search = search_of(search, topic == NULL ? 0 : topic->id, &read->kept);
     fill_reach(catalog, search->reach, &read->kept, &read->search);
     service_read_submit(read, consistency);
 }
@@ -217,39 +198,31 @@ static const char *conflict_text(enum command_type type, int code)
     if (code == ERR_BUSY)
         return "The message is being sent: wait for the result.";
     if (code == ERR_INVALID)
-        return "The message waits for the time that it is scheduled for. Until "
-               "then it can only be discarded for all publishers at once: name "
-               "none.";
+        return "The message waits for the time that it is scheduled for. Until then it can only be "
+               "discarded for all publishers at once: name none.";
     return type == COMMAND_RETRY
-               ? "Nothing of this message can be tried again: it waits for its "
-                 "turn or its time, was filtered, or is delivered (a replay "
-                 "sends it once more)."
-               : "Nothing of this message can be discarded: it is delivered or "
-                 "filtered, or its topic has no publisher.";
+               ? "Nothing of this message can be tried again: it waits for its turn or its time, "
+                 "was filtered, or is delivered (a replay sends it once more)."
+               : "Nothing of this message can be discarded: it is delivered or filtered, or its "
+                 "topic has no publisher.";
 }
 
-/* One text for a publisher of another topic and for one that does not exist, so that a
- * limited token does not learn which ids exist. */
-static const char no_such_publisher[] =
-    "The message's topic has no such publisher.";
+/* One text for a publisher of another topic and for one that does not exist, so that a limited
+ * token does not learn which ids exist. */
+static const char no_such_publisher[] = "The message's topic has no such publisher.";
 
-static void decided(struct service *service, enum command_type type,
-                    uint64_t ticket, int code, uint64_t index,
-                    const struct command_result *result)
+static void decided(struct service *service, enum command_type type, uint64_t ticket, int code,
+                    uint64_t index, const struct command_result *result)
 {
     if (code == 0 &&
-        (result->code == ERR_BUSY || result->code == ERR_CONFLICT ||
-         result->code == ERR_INVALID)) {
+        (result->code == ERR_BUSY || result->code == ERR_CONFLICT || result->code == ERR_INVALID)) {
         struct backend_result answered = {
-            .ticket = ticket,
-            .code = ERR_CONFLICT,
-            .detail = conflict_text(type, result->code)};
+            .ticket = ticket, .code = ERR_CONFLICT, .detail = conflict_text(type, result->code)};
         service_answer(service, &answered);
         return;
     }
     if (code == 0 && result->code == ERR_NOT_FOUND && result->topic_id != 0) {
-        service_refuse(service, ticket, ERR_NOT_FOUND, "publisher",
-                       no_such_publisher);
+        service_refuse(service, ticket, ERR_NOT_FOUND, "publisher", no_such_publisher);
         return;
     }
     if (service_failed(service, ticket, code, result, NULL))
@@ -263,15 +236,14 @@ static void on_retried(void *context, uint64_t ticket, int code, uint64_t index,
     decided(context, COMMAND_RETRY, ticket, code, index, result);
 }
 
-static void on_discarded(void *context, uint64_t ticket, int code,
-                         uint64_t index, const struct command_result *result)
+static void on_discarded(void *context, uint64_t ticket, int code, uint64_t index,
+                         const struct command_result *result)
 {
     decided(context, COMMAND_DISCARD, ticket, code, index, result);
 }
 
-static void decide(struct service *service, uint64_t ticket,
-                   enum command_type type, uint64_t id, uint32_t publisher_id,
-                   proposal_done done)
+static void decide(struct service *service, uint64_t ticket, enum command_type type, uint64_t id,
+                   uint32_t publisher_id, proposal_done done)
 {
     const char *field = NULL;
     int rc = service_change_check(service);
@@ -281,25 +253,21 @@ static void decide(struct service *service, uint64_t ticket,
         field = "publisher";
     }
     if (rc != 0) {
-        service_refuse(service, ticket, rc, field,
-                       field == NULL ? NULL : no_such_publisher);
+        service_refuse(service, ticket, rc, field, field == NULL ? NULL : no_such_publisher);
         return;
     }
-    struct command_decision decision = {.message_id = id,
-                                        .publisher_id = publisher_id};
-    command_decision_encode(proposer_begin(service->parts.proposer), type,
-                            clock_wall_ms(), &decision);
+    struct command_decision decision = {.message_id = id, .publisher_id = publisher_id};
+    command_decision_encode(proposer_begin(service->parts.proposer), type, clock_wall_ms(),
+                            &decision);
     service_propose(service, done, ticket);
 }
 
-void service_message_retry(void *context, uint64_t ticket, uint64_t id,
-                           uint32_t publisher_id)
+void service_message_retry(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id)
 {
     decide(context, ticket, COMMAND_RETRY, id, publisher_id, on_retried);
 }
 
-void service_message_discard(void *context, uint64_t ticket, uint64_t id,
-                             uint32_t publisher_id)
+void service_message_discard(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id)
 {
     decide(context, ticket, COMMAND_DISCARD, id, publisher_id, on_discarded);
 }

@@ -6,12 +6,10 @@
 #include "base/memory.h"
 #include "storage/restore.h"
 
-static void fill_metrics(struct service *service,
-                         struct backend_metrics *ret_metrics)
+static void fill_metrics(struct service *service, struct backend_metrics *ret_metrics)
 {
     struct cluster_status cluster = cluster_status(service->parts.cluster);
-    struct scheduler_statistics delivery =
-        leadership_statistics(service->parts.leadership);
+    struct scheduler_statistics delivery = leadership_statistics(service->parts.leadership);
     const struct writer_statistics *writer = service_statistics(service);
     const struct watermarks *watermarks = &service->parts.watermarks;
     *ret_metrics = (struct backend_metrics){
@@ -43,18 +41,15 @@ static void fill_metrics(struct service *service,
         .store_reusable_bytes = writer->space.reusable_bytes,
         .store_commits = writer->commits,
         .store_commit_us = writer->commit_us,
-        .indexed_message_id =
-            service->parts.index == NULL ? 0 : index_upto(service->parts.index),
+        .indexed_message_id = service->parts.index == NULL ? 0 : index_upto(service->parts.index),
         .disk_free_bytes = writer->disk_free_bytes,
         .disk_reserve_bytes = watermarks->free_bytes_min,
         .store_limit_bytes = watermarks->store_bytes_max,
         .definitions_unapplied = service->parts.definitions->reason[0] != '\0',
         .idempotency_keys_limit = BOUND_IDEMPOTENCY_KEYS,
-        .proposals_waiting_bytes =
-            proposer_waiting_bytes(service->parts.proposer),
+        .proposals_waiting_bytes = proposer_waiting_bytes(service->parts.proposer),
     };
-    struct recovery_figures recovery =
-        recovery_figures(service->parts.recovery);
+    struct recovery_figures recovery = recovery_figures(service->parts.recovery);
     ret_metrics->recovered = recovery.recovered;
     ret_metrics->recovery_hosts = recovery.hosts;
     ret_metrics->recovery_hosts_failing = recovery.hosts_failing;
@@ -63,8 +58,7 @@ static void fill_metrics(struct service *service,
     ret_metrics->scrub_completed_us = scrub.completed_ms * 1000;
     ret_metrics->scrub_bytes = scrub.bytes;
     ret_metrics->scrub_errors = scrub.errors;
-    ret_metrics->certificate_expires_s =
-        cluster_certificate_expires_s(service->parts.cluster);
+    ret_metrics->certificate_expires_s = cluster_certificate_expires_s(service->parts.cluster);
     struct logger_figures logged = logger_figures();
     ret_metrics->log_warnings = logged.lines[LOGGER_WARN];
     ret_metrics->log_errors = logged.lines[LOGGER_ERROR];
@@ -83,8 +77,7 @@ struct read_figures {
     uint64_t idempotency_keys;
 };
 
-static int run_metrics(struct service_read *read, struct view *view,
-                       struct error *error)
+static int run_metrics(struct service_read *read, struct view *view, struct error *error)
 {
     struct publisher_view *publishers;
     struct read_figures *figures = read->data;
@@ -92,15 +85,14 @@ static int run_metrics(struct service_read *read, struct view *view,
     int rc = query_idempotency_keys(view, &figures->idempotency_keys, error);
     if (rc != 0)
         return rc;
-    rc =
-        query_publishers(view, 0, 0, BOUND_METRICS_PUBLISHERS, &read->job.arena,
-                         &publishers, &read->result.publishers.count, error);
+    rc = query_publishers(view, 0, 0, BOUND_METRICS_PUBLISHERS, &read->job.arena, &publishers,
+                          &read->result.publishers.count, error);
     read->result.publishers.all = publishers;
     return rc;
 }
 
-/* Returns why Postoffice itself has paused the publisher, or NULL. A person who pauses it
- * again with a reason takes the pause over. */
+/* Returns why Postoffice itself has paused the publisher, or NULL. A person who pauses it again
+ * with a reason takes the pause over. */
 static const char *halt_reason(const struct publisher *publisher)
 {
     static const char gone[] = "gone";
@@ -109,36 +101,31 @@ static const char *halt_reason(const struct publisher *publisher)
         return NULL;
     if (slice_is(reason, RESTORED_REASON))
         return RESTORED_REASON;
-    return reason.length >= strlen(gone) &&
-                   memcmp(reason.data, gone, strlen(gone)) == 0
-               ? gone
-               : NULL;
+    return reason.length >= strlen(gone) && memcmp(reason.data, gone, strlen(gone)) == 0 ? gone
+                                                                                         : NULL;
 }
 
 /* Looks at all publishers, also those that have no other series. */
 static void fill_halted(const struct catalog *catalog, struct arena *arena,
                         struct backend_metrics *metrics)
 {
-    struct backend_halted *halted =
-        arena_take(arena, BOUND_METRICS_PUBLISHERS * sizeof *halted);
+    struct backend_halted *halted = arena_take(arena, BOUND_METRICS_PUBLISHERS * sizeof *halted);
     const struct catalog_publisher *each;
     metrics->halted = halted;
-    for (uint32_t id = 0;
-         metrics->halted_count < BOUND_METRICS_PUBLISHERS &&
-         (each = catalog_next_publisher(catalog, &id)) != NULL;) {
+    for (uint32_t id = 0; metrics->halted_count < BOUND_METRICS_PUBLISHERS &&
+                          (each = catalog_next_publisher(catalog, &id)) != NULL;) {
         const char *reason = halt_reason(&each->publisher);
         if (reason != NULL)
             halted[metrics->halted_count++] = (struct backend_halted){
                 .publisher_id = id,
-                .topic = catalog_topic(catalog, each->publisher.topic_id)
-                             ->options.name,
+                .topic = catalog_topic(catalog, each->publisher.topic_id)->options.name,
                 .reason = reason};
     }
 }
 
-/* Leaves out what could not be read: the other figures are needed most when
- * something is wrong. Unlike a local read of the API, metrics are about this
- * node, so they include what its delivery knows. */
+/* Leaves out what could not be read: the other figures are needed most when something is wrong.
+ * Unlike a local read of the API, metrics are about this node, so they include what its delivery
+ * knows. */
 static bool metrics_then(struct service_read *read)
 {
     struct backend_result *result = &read->result;
@@ -151,15 +138,13 @@ static bool metrics_then(struct service_read *read)
     if (result->code != 0) {
         *result = (struct backend_result){.ticket = read->ticket};
     } else {
-        struct publisher_activity *activities = arena_take(
-            &read->job.arena, result->publishers.count * sizeof *activities);
+        struct publisher_activity *activities =
+            arena_take(&read->job.arena, result->publishers.count * sizeof *activities);
         for (uint32_t i = 0; i < result->publishers.count; i++)
-            activities[i] = service_activity(
-                read->service, result->publishers.all[i].publisher.id);
+            activities[i] = service_activity(read->service, result->publishers.all[i].publisher.id);
         result->publishers.activities = activities;
         if (metrics.publishers > result->publishers.count)
-            metrics.publishers_untold =
-                metrics.publishers - result->publishers.count;
+            metrics.publishers_untold = metrics.publishers - result->publishers.count;
     }
     result->publishers.metrics = &metrics;
     service_answer(read->service, result);

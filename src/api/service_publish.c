@@ -1,8 +1,7 @@
-/* Publishing: one request, which is applied as a whole, or a batch of requests,
- * each of which succeeds or fails on its own.
+/* Publishing: one request, which is applied as a whole, or a batch of requests, each of which
+ * succeeds or fails on its own.
  *
- * Every request becomes one command. A batch is answered with the result of its
- * last command. */
+ * Every request becomes one command. A batch is answered with the result of its last command. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -24,16 +23,14 @@ struct service_batch {
 
 static const char *space_problem(struct service *service)
 {
-    const char *problem = watermarks_reason(service_statistics(service),
-                                            &service->parts.watermarks);
+    const char *problem =
+        watermarks_reason(service_statistics(service), &service->parts.watermarks);
     if (problem == NULL && cluster_no_space(service->parts.cluster))
         return "no space for the next segment of the log";
-    return problem != NULL ? problem
-                           : disk_watch_reason(service->parts.disk_watch);
+    return problem != NULL ? problem : disk_watch_reason(service->parts.disk_watch);
 }
 
-int service_publish_check(struct service *service, size_t size,
-                          const char **ret_detail)
+int service_publish_check(struct service *service, size_t size, const char **ret_detail)
 {
     *ret_detail = NULL;
     int rc = proposer_check(service->parts.proposer, size);
@@ -44,8 +41,8 @@ int service_publish_check(struct service *service, size_t size,
     if (rc == ERR_BUSY)
         *ret_detail = "too much is waiting to be written";
     if (rc == ERR_TOO_LARGE)
-        *ret_detail = "all messages together, each with its attributes, are "
-                      "larger than the log takes at once: send fewer";
+        *ret_detail = "all messages together, each with its attributes, are larger than the log "
+                      "takes at once: send fewer";
     if (rc != 0)
         return rc;
     *ret_detail = space_problem(service);
@@ -54,8 +51,7 @@ int service_publish_check(struct service *service, size_t size,
 
 /* ---- One command ---- */
 
-static struct message message_of(const struct backend_publish *publish,
-                                 uint32_t index)
+static struct message message_of(const struct backend_publish *publish, uint32_t index)
 {
     struct message message = publish->messages[index];
     message.traceparent = publish->traceparent;
@@ -75,12 +71,12 @@ static size_t encoded_size(const struct backend_publish *publish)
 }
 
 static void propose(struct service *service, uint32_t topic_id,
-                    const struct backend_publish *publish, proposal_done done,
-                    void *context, uint64_t token)
+                    const struct backend_publish *publish, proposal_done done, void *context,
+                    uint64_t token)
 {
     struct encoder *out = proposer_begin(service->parts.proposer);
-    size_t begun = command_messages_begin_once(
-        out, clock_wall_ms(), publish->idempotency, publish->count);
+    size_t begun =
+        command_messages_begin_once(out, clock_wall_ms(), publish->idempotency, publish->count);
     for (uint32_t i = 0; i < publish->count; i++) {
         struct message message = message_of(publish, i);
         message.topic_id = topic_id;
@@ -106,51 +102,45 @@ static struct backend_outcome outcome_of(struct service *service, int code,
     outcome.id = result->id;
     if (result->code == 0)
         service->published += result->count;
-    service->refused +=
-        result->code == ERR_NO_SPACE || result->code == ERR_BUSY;
+    service->refused += result->code == ERR_NO_SPACE || result->code == ERR_BUSY;
     if (result->code == ERR_NOT_FOUND)
         outcome.field = "topic";
     if (result->code == ERR_NO_SPACE)
         outcome.detail = "the topic has reached its max_backlog_bytes";
     if (result->code == ERR_BUSY)
-        outcome.detail = "no more idempotency keys can be kept: each is kept "
-                         "for 24 hours";
+        outcome.detail = "no more idempotency keys can be kept: each is kept for 24 hours";
     return outcome;
 }
 
 /* ---- Single requests ---- */
 
-static void on_published(void *context, uint64_t ticket, int code,
-                         uint64_t index, const struct command_result *result)
+static void on_published(void *context, uint64_t ticket, int code, uint64_t index,
+                         const struct command_result *result)
 {
     struct service *service = context;
     (void)index;
     struct backend_outcome outcome = outcome_of(service, code, result);
-    struct backend_result answered = {
-        .ticket = ticket,
-        .code = outcome.code,
-        .field = outcome.field,
-        .detail = outcome.detail,
-        .published = {.id = outcome.id,
-                      .count = code == 0 ? result->count : 0,
-                      .replayed = outcome.replayed}};
+    struct backend_result answered = {.ticket = ticket,
+                                      .code = outcome.code,
+                                      .field = outcome.field,
+                                      .detail = outcome.detail,
+                                      .published = {.id = outcome.id,
+                                                    .count = code == 0 ? result->count : 0,
+                                                    .replayed = outcome.replayed}};
     service_answer(service, &answered);
 }
 
-void service_publish(void *context, uint64_t ticket,
-                     const struct backend_publish *publish)
+void service_publish(void *context, uint64_t ticket, const struct backend_publish *publish)
 {
     struct service *service = context;
     const char *detail;
     int rc = service_publish_check(service, encoded_size(publish), &detail);
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, publish->topic);
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, publish->topic);
     if (rc == 0 && topic == NULL)
         rc = ERR_NOT_FOUND;
     if (rc != 0) {
         service->refused += rc != ERR_NOT_FOUND;
-        service_refuse(service, ticket, rc,
-                       rc == ERR_NOT_FOUND ? "topic" : NULL, detail);
+        service_refuse(service, ticket, rc, rc == ERR_NOT_FOUND ? "topic" : NULL, detail);
         return;
     }
     propose(service, topic->id, publish, on_published, service, ticket);
@@ -158,8 +148,7 @@ void service_publish(void *context, uint64_t ticket,
 
 /* ---- Notices ---- */
 
-static void on_notice_published(void *context, uint64_t token, int code,
-                                uint64_t index,
+static void on_notice_published(void *context, uint64_t token, int code, uint64_t index,
                                 const struct command_result *result)
 {
     (void)context;
@@ -167,8 +156,7 @@ static void on_notice_published(void *context, uint64_t token, int code,
     (void)index;
     /* After any other error of the proposal the next leader publishes the notice. */
     if (code == 0 && (result->code == ERR_NO_SPACE || result->code == ERR_BUSY))
-        LOG_WARN("events", "a notice was refused",
-                 FIELD_TEXT("error", error_text(result->code)));
+        LOG_WARN("events", "a notice was refused", FIELD_TEXT("error", error_text(result->code)));
 }
 
 void service_publish_notices(struct service *service)
@@ -181,12 +169,10 @@ void service_publish_notices(struct service *service)
     const struct topic *topic =
         catalog_topic_named(service->parts.catalog, slice_text(NOTICES_TOPIC));
     while ((notice = notices_next(service->parts.notices)) != NULL) {
-        const struct idempotency key = {.route = IDEMPOTENT_NOTICE,
-                                        .key = notice->name};
+        const struct idempotency key = {.route = IDEMPOTENT_NOTICE, .key = notice->name};
         const struct backend_publish publish = {
             .messages = &notice->message, .count = 1, .idempotency = &key};
-        if (service_publish_check(service, encoded_size(&publish), &detail) !=
-            0)
+        if (service_publish_check(service, encoded_size(&publish), &detail) != 0)
             return;
         if (topic != NULL)
             propose(service, topic->id, &publish, on_notice_published, NULL, 0);
@@ -196,8 +182,7 @@ void service_publish_notices(struct service *service)
 
 /* ---- Batches ---- */
 
-static struct service_batch *batch_new(struct service *service, uint64_t ticket,
-                                       uint32_t count)
+static struct service_batch *batch_new(struct service *service, uint64_t ticket, uint32_t count)
 {
     struct service_batch *batch =
         memory_new_zeroed(1, sizeof *batch + count * sizeof batch->outcomes[0]);
@@ -208,8 +193,8 @@ static struct service_batch *batch_new(struct service *service, uint64_t ticket,
     return batch;
 }
 
-/* Returns ERR_UNAVAILABLE if certainly no command was applied: then the whole
- * batch can be retried. */
+/* Returns ERR_UNAVAILABLE if certainly no command was applied: then the whole batch can be
+ * retried. */
 static int common_code(const struct service_batch *batch)
 {
     for (uint32_t i = 0; i < batch->count; i++)
@@ -225,8 +210,7 @@ static struct backend_result batch_result(const struct service_batch *batch)
                                    .batch = {batch->outcomes, batch->count}};
 }
 
-static void on_each_published(void *context, uint64_t at, int code,
-                              uint64_t index,
+static void on_each_published(void *context, uint64_t at, int code, uint64_t index,
                               const struct command_result *result)
 {
     struct service_batch *batch = context;
@@ -240,8 +224,8 @@ static void on_each_published(void *context, uint64_t at, int code,
     free(batch);
 }
 
-/* Nothing was proposed. Answers through the read queue: done() must not run
- * before service_publish_each() returns. */
+/* Nothing was proposed. Answers through the read queue: done() must not run before
+ * service_publish_each() returns. */
 static void answer_later(struct service_batch *batch)
 {
     struct service *service = batch->service;
@@ -252,8 +236,7 @@ static void answer_later(struct service_batch *batch)
     reads_return(service->parts.reads, &read->job);
 }
 
-void service_publish_each(void *context, uint64_t ticket,
-                          const struct backend_publish *publishes,
+void service_publish_each(void *context, uint64_t ticket, const struct backend_publish *publishes,
                           uint32_t count)
 {
     struct service *service = context;
@@ -269,8 +252,7 @@ void service_publish_each(void *context, uint64_t ticket,
     }
     struct service_batch *batch = batch_new(service, ticket, count);
     for (uint32_t i = 0; i < count; i++) {
-        const struct topic *topic =
-            catalog_topic_named(service->parts.catalog, publishes[i].topic);
+        const struct topic *topic = catalog_topic_named(service->parts.catalog, publishes[i].topic);
         if (topic == NULL) {
             batch->outcomes[i].code = ERR_NOT_FOUND;
             batch->outcomes[i].field = "topic";

@@ -8,33 +8,27 @@
 #include "src/targets/pubsub_message.h"
 #include "storage/model/feature_level.h"
 
-static int run_publisher(struct service_read *read, struct view *view,
-                         struct error *error)
+static int run_publisher(struct service_read *read, struct view *view, struct error *error)
 {
-    struct publisher_view *publisher =
-        arena_take(&read->job.arena, sizeof *publisher);
-    int rc = query_publisher(view, (uint32_t)read->id, &read->job.arena,
-                             publisher, error);
+    struct publisher_view *publisher = arena_take(&read->job.arena, sizeof *publisher);
+    int rc = query_publisher(view, (uint32_t)read->id, &read->job.arena, publisher, error);
     read->result.publishers.count = 1;
     read->result.publishers.all = publisher;
     read->complete = service_add_activities;
     return rc;
 }
 
-void service_publisher_answer(struct service *service, uint64_t ticket,
-                              uint32_t id, uint64_t index)
+void service_publisher_answer(struct service *service, uint64_t ticket, uint32_t id, uint64_t index)
 {
-    struct service_read *read =
-        service_read_new(service, ticket, run_publisher);
+    struct service_read *read = service_read_new(service, ticket, run_publisher);
     read->id = id;
     service_read_behind(read, index);
 }
 
-void service_publisher_get(void *context, uint64_t ticket,
-                           enum backend_consistency consistency, uint32_t id)
+void service_publisher_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                           uint32_t id)
 {
-    struct service_read *read =
-        service_read_new(context, ticket, run_publisher);
+    struct service_read *read = service_read_new(context, ticket, run_publisher);
     read->id = id;
     service_read_submit(read, consistency);
 }
@@ -46,53 +40,47 @@ struct fault_list {
     uint32_t count;
 };
 
-static void add_fault(void *context, const char *field, struct slice element,
-                      const char *text)
+static void add_fault(void *context, const char *field, struct slice element, const char *text)
 {
     struct fault_list *list = context;
     if (text != NULL && list->count < BACKEND_FAULTS_MAX)
-        list->faults[list->count++] = (struct backend_fault){
-            .field = field, .element = element, .text = text};
+        list->faults[list->count++] =
+            (struct backend_fault){.field = field, .element = element, .text = text};
 }
 
-static void add_forbidden(struct fault_list *list, const char *field,
-                          const struct service *service, struct slice url)
+static void add_forbidden(struct fault_list *list, const char *field, const struct service *service,
+                          struct slice url)
 {
     static const struct slice whole = {0};
     uint32_t count = list->count;
-    add_fault(list, field, whole,
-              address_policy_refuses_url(service->parts.policy, url));
+    add_fault(list, field, whole, address_policy_refuses_url(service->parts.policy, url));
     if (list->count > count)
         list->faults[count].forbidden = true;
 }
 
-static const char *project_fault(const struct service *service,
-                                 struct slice target)
+static const char *project_fault(const struct service *service, struct slice target)
 {
     struct slice project;
     struct slice topic;
-    if (pubsub_target_read(target, &project, &topic) != NULL ||
-        project.length > 0 || service->parts.pubsub.project != NULL)
+    if (pubsub_target_read(target, &project, &topic) != NULL || project.length > 0 ||
+        service->parts.pubsub.project != NULL)
         return NULL;
-    return "names no project, and this node has none: write "
-           "projects/PROJECT/topics/TOPIC, or set --pubsub-project";
+    return "names no project, and this node has none: write projects/PROJECT/topics/TOPIC, or set "
+           "--pubsub-project";
 }
 
-uint32_t
-service_publisher_faults(void *context, const struct publisher_options *options,
-                         struct backend_fault ret_faults[BACKEND_FAULTS_MAX])
+uint32_t service_publisher_faults(void *context, const struct publisher_options *options,
+                                  struct backend_fault ret_faults[BACKEND_FAULTS_MAX])
 {
     static const struct slice whole = {0};
     struct service *service = context;
     struct fault_list list = {.faults = ret_faults};
     if (options->target.length > 0 && options->type == PUBLISHER_PUBSUB)
-        add_fault(&list, "target", whole,
-                  project_fault(service, options->target));
+        add_fault(&list, "target", whole, project_fault(service, options->target));
     else if (options->target.length > 0)
         add_forbidden(&list, "target", service, options->target);
     if (options->oauth_token_url.length > 0)
-        add_forbidden(&list, "oauth_token_url", service,
-                      options->oauth_token_url);
+        add_forbidden(&list, "oauth_token_url", service, options->oauth_token_url);
     publisher_rule_check(options, add_fault, &list);
     return list.count;
 }
@@ -101,9 +89,8 @@ service_publisher_faults(void *context, const struct publisher_options *options,
 
 int service_level_code(const struct service *service)
 {
-    return level_raise_is_near(service->parts.catalog, service->parts.cluster)
-               ? ERR_UNAVAILABLE
-               : ERR_CONFLICT;
+    return level_raise_is_near(service->parts.catalog, service->parts.cluster) ? ERR_UNAVAILABLE
+                                                                               : ERR_CONFLICT;
 }
 
 const char *service_publisher_too_new(const struct service *service,
@@ -115,8 +102,7 @@ const char *service_publisher_too_new(const struct service *service,
         *ret_text = FEATURE_LEVEL_NEEDED("Pub/Sub", 3, "0.2.0");
         return "type";
     }
-    const struct option_info *option =
-        publisher_options_too_new(options, level);
+    const struct option_info *option = publisher_options_too_new(options, level);
     if (option == NULL)
         return NULL;
     *ret_text = option->too_new;
@@ -124,8 +110,7 @@ const char *service_publisher_too_new(const struct service *service,
 }
 
 /* Stores whole names, so that a target means the same on every node. */
-static void name_project(const struct service *service, struct encoder *name,
-                         struct slice *target)
+static void name_project(const struct service *service, struct encoder *name, struct slice *target)
 {
     struct slice project;
     struct slice topic;
@@ -140,17 +125,15 @@ static void name_project(const struct service *service, struct encoder *name,
 static void create(struct service *service, uint64_t ticket,
                    const struct backend_publisher_create *request)
 {
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, request->topic);
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, request->topic);
     const char *detail;
     int rc = service_publish_check(service, 0, &detail);
     const char *field = NULL;
     if (rc == 0 && topic == NULL) {
         rc = ERR_NOT_FOUND;
         field = "topic";
-    } else if (rc == 0 &&
-               catalog_publisher_same(service->parts.catalog, topic->id,
-                                      &request->options, 0) != NULL) {
+    } else if (rc == 0 && catalog_publisher_same(service->parts.catalog, topic->id,
+                                                 &request->options, 0) != NULL) {
         rc = ERR_EXISTS;
         field = "target";
     }
@@ -172,11 +155,9 @@ void service_publisher_create(void *context, uint64_t ticket,
     struct backend_publisher_create named = *request;
     struct encoder name = {0};
     const char *detail;
-    const char *field =
-        service_publisher_too_new(service, &request->options, &detail);
+    const char *field = service_publisher_too_new(service, &request->options, &detail);
     if (field != NULL) {
-        service_refuse(service, ticket, service_level_code(service), field,
-                       detail);
+        service_refuse(service, ticket, service_level_code(service), field, detail);
         return;
     }
     if (request->options.type == PUBLISHER_PUBSUB)
@@ -210,8 +191,7 @@ static struct attempt *attempt_keep(const struct attempt *attempt)
 static void on_tested(void *context, uint64_t ticket, uint32_t publisher_id,
                       const struct attempt *attempt)
 {
-    struct service_read *read =
-        service_read_new(context, ticket, run_publisher);
+    struct service_read *read = service_read_new(context, ticket, run_publisher);
     read->id = publisher_id;
     read->data = attempt_keep(attempt);
     read->result.publishers.test = read->data;
@@ -222,10 +202,8 @@ void service_publisher_test(void *context, uint64_t ticket, uint32_t id,
                             const struct message *message)
 {
     struct service *service = context;
-    int rc = dispatcher_test(service->parts.dispatcher, id, message, on_tested,
-                             service, ticket);
+    int rc = dispatcher_test(service->parts.dispatcher, id, message, on_tested, service, ticket);
     if (rc != 0)
         service_refuse(service, ticket, rc, NULL,
-                       rc == ERR_BUSY ? "too many tests are in progress"
-                                      : NULL);
+                       rc == ERR_BUSY ? "too many tests are in progress" : NULL);
 }

@@ -3,12 +3,10 @@
 
 #include "base/clock.h"
 
-static int run_list(struct service_read *read, struct view *view,
-                    struct error *error)
+static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct publisher_page *page = arena_take(&read->job.arena, sizeof *page);
-    int rc = query_publisher_page(view, &read->publishers, &read->job.arena,
-                                  page, error);
+    int rc = query_publisher_page(view, &read->publishers, &read->job.arena, page, error);
     if (rc != 0)
         return rc;
     read->result.publishers.all = page->publishers;
@@ -18,8 +16,8 @@ static int run_list(struct service_read *read, struct view *view,
     return 0;
 }
 
-/* Lists the publishers that wait for their own rate limit. The store does not
- * know them, and only a query that tells active from throttled has to. */
+/* Lists the publishers that wait for their own rate limit. The store does not know them, and only a
+ * query that tells active from throttled has to. */
 static void fill_limited(struct service *service, struct arena *arena,
                          struct publisher_query *query)
 {
@@ -29,30 +27,25 @@ static void fill_limited(struct service *service, struct arena *arena,
     bool throttled = (query->conditions & 1u << PUBLISHER_THROTTLED) != 0;
     if (active == throttled)
         return;
-    uint32_t *ids =
-        arena_take(arena, catalog_publishers(catalog) * sizeof *ids);
-    for (uint32_t id = 0;
-         (publisher = catalog_next_publisher(catalog, &id)) != NULL;) {
+    uint32_t *ids = arena_take(arena, catalog_publishers(catalog) * sizeof *ids);
+    for (uint32_t id = 0; (publisher = catalog_next_publisher(catalog, &id)) != NULL;) {
         struct pipeline_statistics statistics;
         if (publisher->publisher.options.rate_limit_per_second != 0 &&
-            leadership_activity(service->parts.leadership, id, query->now_ms,
-                                &statistics) &&
+            leadership_activity(service->parts.leadership, id, query->now_ms, &statistics) &&
             statistics.limited_until_ms > query->now_ms)
             ids[query->limited_count++] = id;
     }
     query->limited = ids;
 }
 
-void service_publisher_list(void *context, uint64_t ticket,
-                            enum backend_consistency consistency,
+void service_publisher_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct publisher_query *query)
 {
     struct service *service = context;
-    bool unknown =
-        query->topic.length > 0 &&
-        catalog_topic_named(service->parts.catalog, query->topic) == NULL;
-    struct service_read *read = service_read_new(
-        service, ticket, unknown ? service_run_no_topic : run_list);
+    bool unknown = query->topic.length > 0 &&
+                   catalog_topic_named(service->parts.catalog, query->topic) == NULL;
+    struct service_read *read =
+        service_read_new(service, ticket, unknown ? service_run_no_topic : run_list);
     read->publishers = *query;
     read->publishers.reach = arena_copy(&read->kept, query->reach);
     read->publishers.topic = arena_copy(&read->kept, query->topic);

@@ -1,5 +1,5 @@
-/* Reads that answer requests. They run on a thread of the pool, from a view that
- * shows everything that was acknowledged before. */
+/* Reads that answer requests. They run on a thread of the pool, from a view that shows everything
+ * that was acknowledged before. */
 #include "service_internal.h"
 
 #include "base/clock.h"
@@ -33,21 +33,19 @@ static void fill_metrics(struct publisher_activity *activity,
     activity->end_to_end = histogram_of(&metrics->end_to_end);
 }
 
-struct publisher_activity service_activity(struct service *service,
-                                           uint32_t publisher_id)
+struct publisher_activity service_activity(struct service *service, uint32_t publisher_id)
 {
     struct pipeline_statistics statistics;
     struct publisher_activity activity = {.known = false};
-    if (!leadership_activity(service->parts.leadership, publisher_id,
-                             clock_wall_ms(), &statistics))
+    if (!leadership_activity(service->parts.leadership, publisher_id, clock_wall_ms(), &statistics))
         return activity;
     activity.known = true;
     activity.in_flight = statistics.in_flight;
     activity.rate_per_second = statistics.rate_per_second;
     activity.next_attempt_ms = statistics.next_attempt_ms;
     activity.limited_until_ms = statistics.limited_until_ms;
-    struct flow_rates rates = event_source_rates(
-        service->parts.events, (struct flow_id){.publisher_id = publisher_id});
+    struct flow_rates rates =
+        event_source_rates(service->parts.events, (struct flow_id){.publisher_id = publisher_id});
     activity.published_per_second = rates.published_per_second;
     activity.latency_ms = rates.latency_ms;
     if (statistics.metrics != NULL)
@@ -66,16 +64,15 @@ static int run(struct read_job *job, struct view *view, struct error *error)
 static struct publisher_activity activity_of(const struct service_read *read,
                                              const struct publisher_view *view)
 {
-    return read->consistency == BACKEND_LOCAL
-               ? (struct publisher_activity){.known = false}
-               : service_activity(read->service, view->publisher.id);
+    return read->consistency == BACKEND_LOCAL ? (struct publisher_activity){.known = false}
+                                              : service_activity(read->service, view->publisher.id);
 }
 
 void service_add_activities(struct service_read *read)
 {
     struct backend_publishers *publishers = &read->result.publishers;
-    struct publisher_activity *activities = arena_take(
-        &read->job.arena, (publishers->count + 1) * sizeof *activities);
+    struct publisher_activity *activities =
+        arena_take(&read->job.arena, (publishers->count + 1) * sizeof *activities);
     for (uint32_t i = 0; i < publishers->count; i++)
         activities[i] = activity_of(read, &publishers->all[i]);
     publishers->activities = activities;
@@ -85,31 +82,27 @@ void service_add_explained_activities(struct service_read *read)
 {
     struct backend_messages *messages = &read->result.messages;
     struct publisher_activity *activities =
-        arena_take(&read->job.arena,
-                   (messages->explanation_count + 1) * sizeof *activities);
+        arena_take(&read->job.arena, (messages->explanation_count + 1) * sizeof *activities);
     for (uint32_t i = 0; i < messages->explanation_count; i++)
-        activities[i] =
-            activity_of(read, &messages->explanations[i].facts.publisher);
+        activities[i] = activity_of(read, &messages->explanations[i].facts.publisher);
     messages->activities = activities;
 }
 
 static const struct backend_recovery *fill_recoveries(struct service_read *read)
 {
     const struct backend_result *result = &read->result;
-    struct backend_recovery *recoveries = arena_take(
-        &read->job.arena, (result->topics.count + 1) * sizeof *recoveries);
+    struct backend_recovery *recoveries =
+        arena_take(&read->job.arena, (result->topics.count + 1) * sizeof *recoveries);
     for (uint32_t i = 0; i < result->topics.count; i++) {
         struct recovery_status status;
         recoveries[i] = (struct backend_recovery){.known = false};
-        if (recovery_status(read->service->parts.recovery,
-                            result->topics.all[i].id, &status))
-            recoveries[i] = (struct backend_recovery){
-                .known = true,
-                .backing_off = status.backing_off,
-                .last_error = slice_text(status.last_error),
-                .next_poll_ms = status.next_poll_ms,
-                .waiting = status.waiting,
-                .recovered = status.recovered};
+        if (recovery_status(read->service->parts.recovery, result->topics.all[i].id, &status))
+            recoveries[i] = (struct backend_recovery){.known = true,
+                                                      .backing_off = status.backing_off,
+                                                      .last_error = slice_text(status.last_error),
+                                                      .next_poll_ms = status.next_poll_ms,
+                                                      .waiting = status.waiting,
+                                                      .recovered = status.recovered};
     }
     return recoveries;
 }
@@ -119,13 +112,11 @@ void service_add_topic_rates(struct service_read *read)
     struct backend_result *result = &read->result;
     if (read->consistency == BACKEND_LOCAL)
         return;
-    double *rates = arena_take(&read->job.arena,
-                               (result->topics.count + 1) * sizeof *rates);
+    double *rates = arena_take(&read->job.arena, (result->topics.count + 1) * sizeof *rates);
     result->topics.recoveries = fill_recoveries(read);
     for (uint32_t i = 0; i < result->topics.count; i++)
-        rates[i] = event_source_rates(
-                       read->service->parts.events,
-                       (struct flow_id){.topic_id = result->topics.all[i].id})
+        rates[i] = event_source_rates(read->service->parts.events,
+                                      (struct flow_id){.topic_id = result->topics.all[i].id})
                        .published_per_second;
     result->topics.published_per_second = rates;
 }
@@ -135,8 +126,7 @@ static void fill_error(struct service_read *read)
     struct backend_result *result = &read->result;
     struct read_job *job = &read->job;
     if (job->code == ERR_CORRUPT || job->code == ERR_IO)
-        LOG_ERROR("store", "a read failed",
-                  FIELD_TEXT("error", job->error.text));
+        LOG_ERROR("store", "a read failed", FIELD_TEXT("error", job->error.text));
     if (result->code != 0 || job->code == 0)
         return;
     result->code = job->code;
@@ -163,8 +153,7 @@ static void done(struct read_job *job)
 }
 
 struct service_read *service_read_new(struct service *service, uint64_t ticket,
-                                      int (*query)(struct service_read *read,
-                                                   struct view *view,
+                                      int (*query)(struct service_read *read, struct view *view,
                                                    struct error *error))
 {
     struct service_read *read = memory_new_zeroed(1, sizeof *read);
@@ -179,8 +168,7 @@ struct service_read *service_read_new(struct service *service, uint64_t ticket,
     return read;
 }
 
-void service_read_submit(struct service_read *read,
-                         enum backend_consistency consistency)
+void service_read_submit(struct service_read *read, enum backend_consistency consistency)
 {
     struct service *service = read->service;
     read->consistency = consistency;
@@ -197,8 +185,8 @@ void service_read_submit(struct service_read *read,
     reads_return(service->parts.reads, &read->job);
 }
 
-/* Does not check who leads: the change is applied, and "unavailable" would make
- * the client repeat it. */
+/* Does not check who leads: the change is applied, and "unavailable" would make the client repeat
+ * it. */
 void service_read_behind(struct service_read *read, uint64_t index)
 {
     read->job.waiter.index = index;
@@ -206,8 +194,7 @@ void service_read_behind(struct service_read *read, uint64_t index)
     reads_submit(read->pool, &read->job);
 }
 
-int service_run_no_topic(struct service_read *read, struct view *view,
-                         struct error *error)
+int service_run_no_topic(struct service_read *read, struct view *view, struct error *error)
 {
     (void)view;
     (void)error;
@@ -215,8 +202,8 @@ int service_run_no_topic(struct service_read *read, struct view *view,
     return ERR_NOT_FOUND;
 }
 
-void service_refuse(struct service *service, uint64_t ticket, int code,
-                    const char *field, const char *detail)
+void service_refuse(struct service *service, uint64_t ticket, int code, const char *field,
+                    const char *detail)
 {
     struct service_read *read = service_read_new(service, ticket, NULL);
     read->result.code = code;

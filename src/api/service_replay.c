@@ -1,9 +1,8 @@
 /* Replays: start, dry run, list, get and cancel.
  *
- * The ids and times of a request are first translated into positions. Then the
- * replay is recorded in the log, and the leader runs it step by step
- * (leader/maintenance). A dry run reads the same messages without recording
- * anything, slice by slice, so that no view stays open for long. */
+ * The ids and times of a request are first translated into positions. Then the replay is recorded
+ * in the log, and the leader runs it step by step (leader/maintenance). A dry run reads the same
+ * messages without recording anything, slice by slice, so that no view stays open for long. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -45,25 +44,23 @@ static void work_free_texts(struct replay_work *work)
 
 /* ---- From ids and times to positions ---- */
 
-/* Finds the first message at or after `position`, and its time. Returns position
- * 0 if there is none. */
+/* Finds the first message at or after `position`, and its time. Returns position 0 if there is
+ * none. */
 static int find_next(struct view *view, uint32_t topic_id, uint64_t position,
-                     uint64_t *ret_position, uint64_t *ret_ms,
-                     struct error *error)
+                     uint64_t *ret_position, uint64_t *ret_ms, struct error *error)
 {
     struct arena scratch = {0};
     struct feed_item *items;
     uint32_t count;
-    int rc = query_feed(view, topic_id, position, 1, 1, &scratch, &items,
-                        &count, error);
+    int rc = query_feed(view, topic_id, position, 1, 1, &scratch, &items, &count, error);
     *ret_position = rc == 0 && count > 0 ? items[0].position : 0;
     *ret_ms = *ret_position == 0 ? 0 : message_since_ms(&items[0].message);
     arena_close(&scratch);
     return rc;
 }
 
-/* Finds the first position whose message was received at this time or later, or
- * the one after the last message. */
+/* Finds the first position whose message was received at this time or later, or the one after the
+ * last message. */
 static int find_time(struct view *view, const struct topic *topic, uint64_t ms,
                      uint64_t *ret_position, struct error *error)
 {
@@ -83,27 +80,24 @@ static int find_time(struct view *view, const struct topic *topic, uint64_t ms,
     return rc;
 }
 
-static int find_id(struct view *view, uint32_t topic_id, uint64_t id,
-                   uint64_t *ret_position, struct error *error)
+static int find_id(struct view *view, uint32_t topic_id, uint64_t id, uint64_t *ret_position,
+                   struct error *error)
 {
     struct arena scratch = {0};
     struct message_view message = {0};
     int rc = query_message(view, id, &scratch, &message, error);
     /* The text does not tell whether another topic has a message with this id. */
-    if (rc == ERR_NOT_FOUND ||
-        (rc == 0 && message.message.topic_id != topic_id))
-        rc = error_set(error, ERR_NOT_FOUND,
-                       "The publisher's topic has no such message.");
+    if (rc == ERR_NOT_FOUND || (rc == 0 && message.message.topic_id != topic_id))
+        rc = error_set(error, ERR_NOT_FOUND, "The publisher's topic has no such message.");
     if (rc == 0 && message.position == 0)
-        rc = error_set(error, ERR_NOT_FOUND,
-                       "is a message that waits for its time");
+        rc = error_set(error, ERR_NOT_FOUND, "is a message that waits for its time");
     *ret_position = message.position;
     arena_close(&scratch);
     return rc;
 }
 
-static int locate_edges(struct service_read *read, struct view *view,
-                        const struct topic *topic, struct error *error)
+static int locate_edges(struct service_read *read, struct view *view, const struct topic *topic,
+                        struct error *error)
 {
     struct replay_work *work = read->data;
     const struct replay_edge *from = &work->ask.request.from;
@@ -128,24 +122,20 @@ static int locate_edges(struct service_read *read, struct view *view,
     return rc;
 }
 
-/* Ends the range before the publisher's cursor: later messages are delivered
- * anyway, unless they are to be discarded. */
-static int locate(struct service_read *read, struct view *view,
-                  struct error *error)
+/* Ends the range before the publisher's cursor: later messages are delivered anyway, unless they
+ * are to be discarded. */
+static int locate(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
     struct pipeline_view pipeline;
     struct topic topic;
     read->missing = NULL;
-    int rc = query_pipeline(view, work->ask.publisher_id, &read->job.arena,
-                            &pipeline, error);
+    int rc = query_pipeline(view, work->ask.publisher_id, &read->job.arena, &pipeline, error);
     if (rc == 0)
-        rc = query_topic(view, pipeline.publisher.topic_id, &read->job.arena,
-                         &topic, error);
+        rc = query_topic(view, pipeline.publisher.topic_id, &read->job.arena, &topic, error);
     if (rc == 0)
         rc = locate_edges(read, view, &topic, error);
-    if (rc == 0 && work->job.request.action == REPLAY_SEND &&
-        work->job.upto >= pipeline.next)
+    if (rc == 0 && work->job.request.action == REPLAY_SEND && work->job.upto >= pipeline.next)
         work->job.upto = pipeline.next - 1;
     work->located = rc == 0;
     work->from = work->job.from;
@@ -154,8 +144,7 @@ static int locate(struct service_read *read, struct view *view,
 
 /* ---- Dry runs ---- */
 
-static void count(struct replay_work *work, const struct feed_item *items,
-                  uint32_t found)
+static void count(struct replay_work *work, const struct feed_item *items, uint32_t found)
 {
     for (uint32_t i = 0; i < found; i++) {
         const struct message *message = &items[i].message;
@@ -168,8 +157,7 @@ static void count(struct replay_work *work, const struct feed_item *items,
 }
 
 /* Reads one slice. Each has a view of its own. */
-static int run_slice(struct service_read *read, struct view *view,
-                     struct error *error)
+static int run_slice(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
     struct arena scratch = {0};
@@ -178,9 +166,8 @@ static int run_slice(struct service_read *read, struct view *view,
     uint64_t upto = 0;
     if (work->from > work->job.upto)
         return 0;
-    int rc =
-        query_replay_feed(view, &work->job, work->from, SLICE, BOUND_FEED_BYTES,
-                          &scratch, &items, &found, &upto, error);
+    int rc = query_replay_feed(view, &work->job, work->from, SLICE, BOUND_FEED_BYTES, &scratch,
+                               &items, &found, &upto, error);
     if (rc == 0)
         count(work, items, found);
     arena_close(&scratch);
@@ -193,17 +180,14 @@ static bool is_finished(const struct replay_work *work)
     return work->from > work->job.upto || clock_ms() > work->deadline_ms;
 }
 
-static int fill_sample(struct service_read *read, struct view *view,
-                       struct error *error)
+static int fill_sample(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
-    struct message_view *messages =
-        arena_take(&read->job.arena, SAMPLE * sizeof *messages);
+    struct message_view *messages = arena_take(&read->job.arena, SAMPLE * sizeof *messages);
     uint32_t filled = 0;
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < work->sample_count; i++) {
-        rc = query_message(view, work->sample[i], &read->job.arena,
-                           &messages[filled], error);
+        rc = query_message(view, work->sample[i], &read->job.arena, &messages[filled], error);
         filled += rc == 0;
         if (rc == ERR_NOT_FOUND)
             rc = 0; /* Retention has removed it meanwhile. */
@@ -215,8 +199,7 @@ static int fill_sample(struct service_read *read, struct view *view,
     return rc;
 }
 
-static int run_dry_run(struct service_read *read, struct view *view,
-                       struct error *error)
+static int run_dry_run(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_work *work = read->data;
     int rc = 0;
@@ -237,9 +220,8 @@ static bool dry_run_then(struct service_read *read)
 {
     struct replay_work *work = read->data;
     if (read->result.code == 0 && !is_finished(work)) {
-        service_read_submit(
-            work_read(read->service, read->ticket, work, dry_run_then),
-            BACKEND_LINEARIZABLE);
+        service_read_submit(work_read(read->service, read->ticket, work, dry_run_then),
+                            BACKEND_LINEARIZABLE);
         read->data = NULL;
         return true;
     }
@@ -247,20 +229,17 @@ static bool dry_run_then(struct service_read *read)
     return false;
 }
 
-static int run_locate(struct service_read *read, struct view *view,
-                      struct error *error)
+static int run_locate(struct service_read *read, struct view *view, struct error *error)
 {
     return locate(read, view, error);
 }
 
 /* ---- Recorded replays ---- */
 
-static int run_list(struct service_read *read, struct view *view,
-                    struct error *error)
+static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay_page *page = arena_take(&read->job.arena, sizeof *page);
-    int rc =
-        query_replay_page(view, &read->replays, &read->job.arena, page, error);
+    int rc = query_replay_page(view, &read->replays, &read->job.arena, page, error);
     if (rc != 0)
         return rc;
     read->result.publishers.replays = page;
@@ -271,8 +250,7 @@ static int run_list(struct service_read *read, struct view *view,
 }
 
 /* Reads one as a list of one. */
-static int run_replay(struct service_read *read, struct view *view,
-                      struct error *error)
+static int run_replay(struct service_read *read, struct view *view, struct error *error)
 {
     struct replay replay;
     uint32_t id = (uint32_t)read->id;
@@ -313,11 +291,10 @@ static bool start_then(struct service_read *read)
         read->result.code = service_change_check(service);
     bool proposes = read->result.code == 0;
     if (proposes) {
-        command_replay_start_encode(proposer_begin(service->parts.proposer),
-                                    clock_wall_ms(), &start);
+        command_replay_start_encode(proposer_begin(service->parts.proposer), clock_wall_ms(),
+                                    &start);
         proposer_sign(service->parts.proposer, &work->author);
-        proposer_end(service->parts.proposer, on_changed, service,
-                     read->ticket);
+        proposer_end(service->parts.proposer, on_changed, service, read->ticket);
     }
     work_free_texts(work);
     return proposes;
@@ -329,20 +306,19 @@ static struct service_read *work_read(struct service *service, uint64_t ticket,
                                       struct replay_work *work,
                                       bool (*then)(struct service_read *read))
 {
-    struct service_read *read = service_read_new(
-        service, ticket, work->ask.dry_run ? run_dry_run : run_locate);
+    struct service_read *read =
+        service_read_new(service, ticket, work->ask.dry_run ? run_dry_run : run_locate);
     read->data = work;
     read->then = then;
     return read;
 }
 
 static const char too_new[] =
-    "This needs feature level 3, which the cluster reaches when all members "
-    "run version 0.2.0 or later and nobody holds the level. Until then a "
-    "replay can only send messages again, by range, one state and filter.";
+    "This needs feature level 3, which the cluster reaches when all members run version 0.2.0 or "
+    "later and nobody holds the level. Until then a replay can only send messages again, by range, "
+    "one state and filter.";
 
-/* Puts it as members of feature level 2 know it. Returns false if that cannot be
- * said. */
+/* Puts it as members of feature level 2 know it. Returns false if that cannot be said. */
 static bool simplify(struct replay *job)
 {
     const struct replay_request *request = &job->request;
@@ -352,14 +328,12 @@ static bool simplify(struct replay *job)
     for (int i = 0; states != 0 && i <= DELIVERY_FILTERED; i++)
         if (states == 1u << i)
             job->wanted = (enum delivery_state)i;
-    return request->action == REPLAY_SEND &&
-           (job->any_state || states == 1u << job->wanted) &&
-           !failure_filter_is_set(request->failure) &&
-           request->key.length == 0 && request->text.length == 0;
+    return request->action == REPLAY_SEND && (job->any_state || states == 1u << job->wanted) &&
+           !failure_filter_is_set(request->failure) && request->key.length == 0 &&
+           request->text.length == 0;
 }
 
-static struct replay_work *work_new(const struct service *service,
-                                    const struct backend_replay *ask)
+static struct replay_work *work_new(const struct service *service, const struct backend_replay *ask)
 {
     struct filter_error fault;
     struct replay_work *work = memory_new_zeroed(1, sizeof *work);
@@ -385,27 +359,23 @@ static struct replay_work *work_new(const struct service *service,
     return work;
 }
 
-void service_replay_start(void *context, uint64_t ticket,
-                          const struct backend_replay *replay)
+void service_replay_start(void *context, uint64_t ticket, const struct backend_replay *replay)
 {
     struct service *service = context;
     struct replay_work *work = work_new(service, replay);
-    if (catalog_identity(service->parts.catalog)->level <
-            FEATURE_LEVEL_REPLAYS &&
+    if (catalog_identity(service->parts.catalog)->level < FEATURE_LEVEL_REPLAYS &&
         !simplify(&work->job)) {
         work_free_texts(work);
         free(work);
-        service_refuse(service, ticket, service_level_code(service), NULL,
-                       too_new);
+        service_refuse(service, ticket, service_level_code(service), NULL, too_new);
         return;
     }
-    service_read_submit(work_read(service, ticket, work,
-                                  replay->dry_run ? dry_run_then : start_then),
-                        BACKEND_LINEARIZABLE);
+    service_read_submit(
+        work_read(service, ticket, work, replay->dry_run ? dry_run_then : start_then),
+        BACKEND_LINEARIZABLE);
 }
 
-void service_replay_list(void *context, uint64_t ticket,
-                         enum backend_consistency consistency,
+void service_replay_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                          const struct replay_query *query)
 {
     struct service_read *read = service_read_new(context, ticket, run_list);
@@ -414,8 +384,8 @@ void service_replay_list(void *context, uint64_t ticket,
     service_read_submit(read, consistency);
 }
 
-void service_replay_get(void *context, uint64_t ticket,
-                        enum backend_consistency consistency, uint32_t id)
+void service_replay_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                        uint32_t id)
 {
     struct service_read *read = service_read_new(context, ticket, run_replay);
     read->id = id;
@@ -430,7 +400,7 @@ void service_replay_cancel(void *context, uint64_t ticket, uint32_t id)
         service_refuse(service, ticket, rc, NULL, NULL);
         return;
     }
-    command_id_encode(proposer_begin(service->parts.proposer),
-                      COMMAND_REPLAY_CANCEL, clock_wall_ms(), id);
+    command_id_encode(proposer_begin(service->parts.proposer), COMMAND_REPLAY_CANCEL,
+                      clock_wall_ms(), id);
     service_propose(service, on_changed, ticket);
 }

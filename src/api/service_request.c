@@ -1,5 +1,5 @@
-/* The request that a target would get for a message now: built by the code that
- * sends it, on a thread of the read pool, and never sent. */
+/* The request that a target would get for a message now: built by the code that sends it, on a
+ * thread of the read pool, and never sent. */
 #include "service_internal.h"
 
 #include "base/json_write.h"
@@ -8,8 +8,7 @@
 #include "src/targets/outgoing.h"
 #include "src/targets/pubsub_message.h"
 
-static void write_request(struct json_writer *json,
-                          const struct outgoing *outgoing,
+static void write_request(struct json_writer *json, const struct outgoing *outgoing,
                           const struct publisher_options *options)
 {
     struct encoder headers = {0};
@@ -26,8 +25,7 @@ static void write_request(struct json_writer *json,
 
 /* Beside other waiting messages it would share its request with them. */
 static void write_pubsub(struct json_writer *json, const char *endpoint,
-                         const struct delivery_send *send, struct slice data,
-                         const char *public_id)
+                         const struct delivery_send *send, struct slice data, const char *public_id)
 {
     struct encoder url = {0};
     struct encoder body = {0};
@@ -50,12 +48,10 @@ static void write_pubsub(struct json_writer *json, const char *endpoint,
     encoder_close(&body);
 }
 
-static int make_request(struct service_read *read, const struct explain *facts,
-                        struct error *error)
+static int make_request(struct service_read *read, const struct explain *facts, struct error *error)
 {
     const struct publisher *publisher = &facts->publisher.publisher;
-    struct shared_message *shared =
-        shared_message_new(facts->position, &facts->message);
+    struct shared_message *shared = shared_message_new(facts->position, &facts->message);
     if (shared == NULL)
         return error_set(error, ERR_NO_MEMORY, "message of %zu bytes",
                          facts->message.payload.length);
@@ -65,9 +61,7 @@ static int make_request(struct service_read *read, const struct explain *facts,
         .topic = facts->topic,
         .shared = shared,
         .attempt = facts->delivery.attempts + 1,
-        .replay_id = facts->delivery.state == DELIVERY_RETRYING
-                         ? facts->delivery.replay_id
-                         : 0,
+        .replay_id = facts->delivery.state == DELIVERY_RETRYING ? facts->delivery.replay_id : 0,
         .doubt = facts->delivery.maybe_duplicate,
     };
     char public_id[PUBLIC_ID_SIZE];
@@ -79,8 +73,7 @@ static int make_request(struct service_read *read, const struct explain *facts,
     outgoing_make(&outgoing, &send, &context);
     struct json_writer json = json_writer_of(&out);
     if (publisher->options.type == PUBLISHER_PUBSUB)
-        write_pubsub(&json, read->service->parts.pubsub.endpoint, &send,
-                     outgoing.body, public_id);
+        write_pubsub(&json, read->service->parts.pubsub.endpoint, &send, outgoing.body, public_id);
     else
         write_request(&json, &outgoing, &publisher->options);
     read->result.outgoing = arena_copy(&read->job.arena, encoder_slice(&out));
@@ -91,24 +84,21 @@ static int make_request(struct service_read *read, const struct explain *facts,
     return 0;
 }
 
-static int run_request(struct service_read *read, struct view *view,
-                       struct error *error)
+static int run_request(struct service_read *read, struct view *view, struct error *error)
 {
     struct explain facts;
-    int rc = query_explain(view, read->id, read->publisher_id, read->now_ms,
-                           &read->job.arena, &facts, error);
+    int rc = query_explain(view, read->id, read->publisher_id, read->now_ms, &read->job.arena,
+                           &facts, error);
     return rc == 0 ? make_request(read, &facts, error) : rc;
 }
 
-void service_message_request(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint64_t id,
-                             uint32_t publisher_id)
+void service_message_request(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint64_t id, uint32_t publisher_id)
 {
     struct service *service = context;
     struct service_read *read = service_read_new(service, ticket, run_request);
     read->id = id;
     read->publisher_id = publisher_id;
-    read->id_space =
-        id_space_of(&catalog_identity(service->parts.catalog)->id_spaces, id);
+    read->id_space = id_space_of(&catalog_identity(service->parts.catalog)->id_spaces, id);
     service_read_submit(read, consistency);
 }

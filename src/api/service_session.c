@@ -5,28 +5,23 @@
 
 #include <assert.h>
 
-static const struct token *find_holder(const struct service *service,
-                                       struct slice text)
+static const struct token *find_holder(const struct service *service, struct slice text)
 {
     const struct token_book *book = service->parts.tokens;
-    const uint8_t *cluster_id =
-        catalog_identity(service->parts.catalog)->cluster_id;
+    const uint8_t *cluster_id = catalog_identity(service->parts.catalog)->cluster_id;
     struct session session;
-    if (!session_read(text, &session) ||
-        session.expires_s * 1000 <= clock_wall_ms())
+    if (!session_read(text, &session) || session.expires_s * 1000 <= clock_wall_ms())
         return NULL;
     const struct token *holders[] = {token_book_named(book, session.name),
                                      token_book_of_file(book, session.name)};
     for (int i = 0; i < 2; i++)
         if (holders[i] != NULL &&
-            session_belongs(&session, service->parts.session_keys, cluster_id,
-                            holders[i]))
+            session_belongs(&session, service->parts.session_keys, cluster_id, holders[i]))
             return holders[i];
     return NULL;
 }
 
-bool service_session_caller(void *context, struct slice session,
-                            struct backend_caller *ret_caller)
+bool service_session_caller(void *context, struct slice session, struct backend_caller *ret_caller)
 {
     const struct token *holder = find_holder(context, session);
     if (holder != NULL)
@@ -34,17 +29,14 @@ bool service_session_caller(void *context, struct slice session,
     return holder != NULL;
 }
 
-bool service_session_make(void *context, struct slice token,
-                          char ret_text[BACKEND_SESSION_SIZE])
+bool service_session_make(void *context, struct slice token, char ret_text[BACKEND_SESSION_SIZE])
 {
-    static_assert((int)SESSION_TEXT_SIZE == (int)BACKEND_SESSION_SIZE,
-                  "the API has room for it");
+    static_assert((int)SESSION_TEXT_SIZE == (int)BACKEND_SESSION_SIZE, "the API has room for it");
     struct service *service = context;
     const struct token *holder = token_book_find(service->parts.tokens, token);
     if (holder == NULL)
         return false;
-    session_write(service->parts.session_keys,
-                  catalog_identity(service->parts.catalog)->cluster_id, holder,
-                  clock_wall_ms() / 1000 + BOUND_SESSION_SECONDS, ret_text);
+    session_write(service->parts.session_keys, catalog_identity(service->parts.catalog)->cluster_id,
+                  holder, clock_wall_ms() / 1000 + BOUND_SESSION_SECONDS, ret_text);
     return true;
 }

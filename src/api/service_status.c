@@ -22,8 +22,7 @@ enum {
 const struct writer_statistics *service_statistics(struct service *service)
 {
     uint64_t now_ms = clock_ms();
-    if (service->writer_ms == 0 ||
-        now_ms - service->writer_ms >= STATISTICS_MS) {
+    if (service->writer_ms == 0 || now_ms - service->writer_ms >= STATISTICS_MS) {
         service->writer = writer_statistics(service->parts.writer);
         service->writer_ms = now_ms;
     }
@@ -40,61 +39,50 @@ static bool is_writable(struct service *service, const char **ret_reason)
     return writable;
 }
 
-/* Returns whether the leader would, as its last report says: a follower forwards
- * messages to it. */
-static bool leader_is_writable(struct service *service, uint32_t leader_id,
-                               const char **ret_reason)
+/* Returns whether the leader would, as its last report says: a follower forwards messages to it. */
+static bool leader_is_writable(struct service *service, uint32_t leader_id, const char **ret_reason)
 {
-    const struct peer_report *report =
-        peers_find(gateway_peers(service->parts.gateway), leader_id);
+    const struct peer_report *report = peers_find(gateway_peers(service->parts.gateway), leader_id);
     *ret_reason = "the leader accepts no messages, or cannot be reached";
     return peer_report_is_fresh(report, clock_ms()) && report->writable;
 }
 
-/* Returns whether this node is up to date. A leader is, once it accepts
- * commands; a follower, once it has applied what the leader had at its last
- * report. */
-static bool has_caught_up(const struct service *service,
-                          const struct cluster_status *cluster)
+/* Returns whether this node is up to date. A leader is, once it accepts commands; a follower, once
+ * it has applied what the leader had at its last report. */
+static bool has_caught_up(const struct service *service, const struct cluster_status *cluster)
 {
     const struct peer_report *leader =
         peers_find(gateway_peers(service->parts.gateway), cluster->leader_id);
     if (cluster->leading)
         return proposer_check(service->parts.proposer, 0) != ERR_NOT_LEADER;
     return peer_report_is_fresh(leader, clock_ms()) &&
-           catalog_applied_index(service->parts.catalog) >=
-               leader->applied_index;
+           catalog_applied_index(service->parts.catalog) >= leader->applied_index;
 }
 
 static bool sees_leader(const struct service *service, uint64_t now_ms)
 {
-    return service->leader_seen_ms != 0 &&
-           now_ms - service->leader_seen_ms < READY_AFTER_LEADER_MS;
+    return service->leader_seen_ms != 0 && now_ms - service->leader_seen_ms < READY_AFTER_LEADER_MS;
 }
 
-/* Notes that a leader is known. After a long time without one this node has to
- * catch up again before it is ready. */
-static void note_leader(struct service *service,
-                        const struct cluster_status *cluster)
+/* Notes that a leader is known. After a long time without one this node has to catch up again
+ * before it is ready. */
+static void note_leader(struct service *service, const struct cluster_status *cluster)
 {
     uint64_t now_ms = clock_ms();
-    if (!cluster->leading && (cluster->leader_id == 0 ||
-                              cluster->leader_id == service->parts.node_id))
+    if (!cluster->leading &&
+        (cluster->leader_id == 0 || cluster->leader_id == service->parts.node_id))
         return;
     service->caught_up &= sees_leader(service, now_ms);
     service->leader_seen_ms = now_ms;
     service->caught_up |= has_caught_up(service, cluster);
 }
 
-static const char removed_reason[] =
-    "it was removed from the cluster: `postoffice cluster add` takes it in "
-    "again, "
-    "as an empty member";
+static const char removed_reason[] = "it was removed from the cluster: `postoffice cluster add` "
+                                     "takes it in again, as an empty member";
 
-/* Finds out whether a node that takes no messages needs a person. If so, both probes give
- * the reason, which names the next command. */
-static void find_halt(const struct cluster_status *cluster,
-                      const struct rebuild_status *rebuild,
+/* Finds out whether a node that takes no messages needs a person. If so, both probes give the
+ * reason, which names the next command. */
+static void find_halt(const struct cluster_status *cluster, const struct rebuild_status *rebuild,
                       struct backend_status *status)
 {
     const char *reason = rebuild->reason;
@@ -105,8 +93,7 @@ static void find_halt(const struct cluster_status *cluster,
         status->halted = "majority_lost";
         reason = cluster->majority_lost;
     } else if (reason != NULL &&
-               strncmp(reason, JOIN_TEXT_MAJORITY_LOST,
-                       strlen(JOIN_TEXT_MAJORITY_LOST)) == 0) {
+               strncmp(reason, JOIN_TEXT_MAJORITY_LOST, strlen(JOIN_TEXT_MAJORITY_LOST)) == 0) {
         status->halted = "majority_lost";
     } else if (rebuild->refused) {
         status->halted = "refused";
@@ -118,8 +105,7 @@ static void find_halt(const struct cluster_status *cluster,
     status->writable_reason = reason;
 }
 
-void service_probe(struct service *service,
-                   const struct cluster_status *cluster,
+void service_probe(struct service *service, const struct cluster_status *cluster,
                    struct backend_status *status)
 {
     struct error failure;
@@ -130,26 +116,22 @@ void service_probe(struct service *service,
     status->removed = cluster->state == MEMBER_REMOVED;
     note_leader(service, cluster);
     bool seen = sees_leader(service, clock_ms());
-    status->ready =
-        status->live && seen && service->caught_up && !service->shutting_down;
+    status->ready = status->live && seen && service->caught_up && !service->shutting_down;
     if (service->shutting_down)
         status->ready_reason = "this node is shutting down";
     else if (!status->ready && cluster->waits_for != NULL)
         status->ready_reason = cluster->waits_for;
-    else if (!status->ready &&
-             (cluster->state == MEMBER_JOINING || rebuild.active))
-        status->ready_reason = rebuild.reason != NULL
-                                   ? rebuild.reason
-                                   : "it gets its state from another member";
+    else if (!status->ready && (cluster->state == MEMBER_JOINING || rebuild.active))
+        status->ready_reason =
+            rebuild.reason != NULL ? rebuild.reason : "it gets its state from another member";
     else if (!status->ready)
-        status->ready_reason = seen ? "it has yet to catch up with the leader"
-                                    : "no leader was seen lately";
+        status->ready_reason =
+            seen ? "it has yet to catch up with the leader" : "no leader was seen lately";
     status->writable_reason = status->live_reason;
-    status->writable =
-        status->live && (gateway_leader_is_elsewhere(service->parts.gateway)
-                             ? leader_is_writable(service, cluster->leader_id,
-                                                  &status->writable_reason)
-                             : is_writable(service, &status->writable_reason));
+    status->writable = status->live && (gateway_leader_is_elsewhere(service->parts.gateway)
+                                            ? leader_is_writable(service, cluster->leader_id,
+                                                                 &status->writable_reason)
+                                            : is_writable(service, &status->writable_reason));
     if (status->live && !status->writable && !service->shutting_down)
         find_halt(cluster, &rebuild, status);
 }
@@ -165,38 +147,32 @@ static uint64_t behind(uint64_t commit_index, uint64_t applied_index)
 }
 
 static const char stranded_reason[] =
-    "it lacks entries that are no longer in the log: it is to be rebuilt from "
-    "another member";
+    "it lacks entries that are no longer in the log: it is to be rebuilt from another member";
 
-static const char refused_reason[] = "the other members refuse this process: "
-                                     "another one is this node, too; stop "
-                                     "one of them";
-static const char double_reason[] =
-    "a second process says that it is this node, and is refused: the log says "
-    "from where; stop one of them";
+static const char refused_reason[] =
+    "the other members refuse this process: another one is this node, too; stop one of them";
+static const char double_reason[] = "a second process says that it is this node, and is refused: "
+                                    "the log says from where; stop one of them";
 
-/* Returns whether the member needs entries that the log no longer has. Only the
- * leader knows, and says so in its report. */
-static bool is_stranded(struct service *service,
-                        const struct cluster_member *member,
+/* Returns whether the member needs entries that the log no longer has. Only the leader knows, and
+ * says so in its report. */
+static bool is_stranded(struct service *service, const struct cluster_member *member,
                         const struct cluster_status *cluster)
 {
     return member->state == CLUSTER_MEMBER_BEHIND ||
-           peer_report_strands(peers_find(gateway_peers(service->parts.gateway),
-                                          cluster->leader_id),
-                               member->node_id);
+           peer_report_strands(
+               peers_find(gateway_peers(service->parts.gateway), cluster->leader_id),
+               member->node_id);
 }
 
-/* Finds the copy of the state that this member gets: sent by this node, or by the
- * leader, as its report says. */
-static bool find_copy(const struct service *service, uint32_t node_id,
-                      uint32_t leader_id, struct state_progress *ret)
+/* Finds the copy of the state that this member gets: sent by this node, or by the leader, as its
+ * report says. */
+static bool find_copy(const struct service *service, uint32_t node_id, uint32_t leader_id,
+                      struct state_progress *ret)
 {
     struct state_progress own[PEERS_COPIES];
-    unsigned count = snapshot_sender_progress(service->parts.snapshot_sender,
-                                              own, PEERS_COPIES);
-    const struct peer_report *leader =
-        peers_find(gateway_peers(service->parts.gateway), leader_id);
+    unsigned count = snapshot_sender_progress(service->parts.snapshot_sender, own, PEERS_COPIES);
+    const struct peer_report *leader = peers_find(gateway_peers(service->parts.gateway), leader_id);
     for (unsigned i = 0; i < count; i++)
         if (own[i].node_id == node_id) {
             *ret = own[i];
@@ -212,8 +188,7 @@ static bool find_copy(const struct service *service, uint32_t node_id,
     return false;
 }
 
-static void fill_copy(struct backend_member *member,
-                      const struct state_progress *copy)
+static void fill_copy(struct backend_member *member, const struct state_progress *copy)
 {
     member->state = "fetching";
     member->state_reason = NULL;
@@ -222,8 +197,7 @@ static void fill_copy(struct backend_member *member,
     member->copy_bytes_per_second = copy->bytes_per_second;
 }
 
-static void fill_state(struct service *service,
-                       const struct cluster_member *known,
+static void fill_state(struct service *service, const struct cluster_member *known,
                        const struct cluster_status *cluster, bool reachable,
                        struct backend_member *member)
 {
@@ -253,22 +227,20 @@ static struct peer_figures own_figures(struct service *service)
     uint64_t room = cluster_no_space(service->parts.cluster)
                         ? 0
                         : watermarks_room(writer, &service->parts.watermarks);
-    return (struct peer_figures){
-        .disk_room_bytes = room,
-        .disk_full = room == 0,
-        .started_ms = service->started_ms,
-        .disk_free_bytes = writer->disk_free_bytes,
-        .disk_total_bytes = writer->disk_total_bytes,
-        .disk_reserve_bytes = service->parts.watermarks.free_bytes_min,
-        .store_bytes = writer->space.file_bytes,
-        .sync_us = sync_time_us(&service->sync_time),
-        .api_certificate_expires_s = service->certificate_expires_s,
-        .cluster_certificate_expires_s =
-            cluster_certificate_expires_s(service->parts.cluster)};
+    return (struct peer_figures){.disk_room_bytes = room,
+                                 .disk_full = room == 0,
+                                 .started_ms = service->started_ms,
+                                 .disk_free_bytes = writer->disk_free_bytes,
+                                 .disk_total_bytes = writer->disk_total_bytes,
+                                 .disk_reserve_bytes = service->parts.watermarks.free_bytes_min,
+                                 .store_bytes = writer->space.file_bytes,
+                                 .sync_us = sync_time_us(&service->sync_time),
+                                 .api_certificate_expires_s = service->certificate_expires_s,
+                                 .cluster_certificate_expires_s =
+                                     cluster_certificate_expires_s(service->parts.cluster)};
 }
 
-static void fill_figures(struct backend_member *member,
-                         const struct peer_figures *figures)
+static void fill_figures(struct backend_member *member, const struct peer_figures *figures)
 {
     member->started_ms = figures->started_ms;
     member->disk_free_bytes = figures->disk_free_bytes;
@@ -277,15 +249,12 @@ static void fill_figures(struct backend_member *member,
     member->store_bytes = figures->store_bytes;
     member->sync_us = figures->sync_us;
     member->api_certificate_expires_s = figures->api_certificate_expires_s;
-    member->cluster_certificate_expires_s =
-        figures->cluster_certificate_expires_s;
+    member->cluster_certificate_expires_s = figures->cluster_certificate_expires_s;
 }
 
 /* Fills a member: this node from its own state, others from their reports. */
-static void fill_member(struct service *service,
-                        const struct cluster_member *known,
-                        const struct cluster_status *cluster,
-                        struct backend_status *status)
+static void fill_member(struct service *service, const struct cluster_member *known,
+                        const struct cluster_status *cluster, struct backend_status *status)
 {
     struct backend_member *member = &status->members[status->member_count++];
     const struct peer_report *report =
@@ -297,8 +266,7 @@ static void fill_member(struct service *service,
                                       .raft_address = known->address,
                                       .level = known->level};
     /* A new member has not reported yet. */
-    bool reached =
-        fresh || (report == NULL && known->state != CLUSTER_MEMBER_UNREACHABLE);
+    bool reached = fresh || (report == NULL && known->state != CLUSTER_MEMBER_UNREACHABLE);
     fill_state(service, known, cluster, reached, member);
     if (own) {
         member->url = service->parts.url;
@@ -310,8 +278,7 @@ static void fill_member(struct service *service,
     } else if (report != NULL) {
         fill_figures(member, &report->figures);
         if (!fresh)
-            member->unreachable_since_ms =
-                clock_wall_ms() - (clock_ms() - report->received_ms);
+            member->unreachable_since_ms = clock_wall_ms() - (clock_ms() - report->received_ms);
         member->url = report->url;
         member->version = report->version;
         member->applied_index = report->applied_index;
@@ -321,8 +288,7 @@ static void fill_member(struct service *service,
 }
 
 /* A node that is in no cluster knows of itself alone. */
-static void fill_outsider(struct service *service,
-                          const struct cluster_status *cluster,
+static void fill_outsider(struct service *service, const struct cluster_status *cluster,
                           struct backend_status *status)
 {
     struct backend_member *member = &status->members[status->member_count++];
@@ -331,8 +297,7 @@ static void fill_outsider(struct service *service,
     *member = (struct backend_member){
         .id = status->node_id,
         .state = "quarantined",
-        .state_reason =
-            cluster->state == MEMBER_REMOVED ? removed_reason : rebuild.reason,
+        .state_reason = cluster->state == MEMBER_REMOVED ? removed_reason : rebuild.reason,
         .raft_address = cluster->own_address,
         .url = service->parts.url,
         .version = POSTOFFICE_VERSION,
@@ -347,13 +312,11 @@ static void fill_outsider(struct service *service,
         member->state_reason = rebuild.reason;
 }
 
-static void fill_members(struct service *service,
-                         const struct cluster_status *cluster,
+static void fill_members(struct service *service, const struct cluster_status *cluster,
                          struct backend_status *status)
 {
     struct cluster_member members[BACKEND_MEMBERS_MAX];
-    unsigned count =
-        cluster_members(service->parts.cluster, members, BACKEND_MEMBERS_MAX);
+    unsigned count = cluster_members(service->parts.cluster, members, BACKEND_MEMBERS_MAX);
     for (unsigned i = 0; i < count; i++)
         fill_member(service, &members[i], cluster, status);
     if (cluster->state == MEMBER_JOINING || cluster->state == MEMBER_REMOVED)
@@ -372,25 +335,21 @@ void service_report(void *context, struct peer_report *ret_report)
     const char *reason;
     ret_report->writable = is_writable(service, &reason);
     snprintf(ret_report->url, sizeof ret_report->url, "%s", service->parts.url);
-    snprintf(ret_report->version, sizeof ret_report->version, "%s",
-             POSTOFFICE_VERSION);
-    ret_report->copies_count = snapshot_sender_progress(
-        service->parts.snapshot_sender, ret_report->copies, PEERS_COPIES);
+    snprintf(ret_report->version, sizeof ret_report->version, "%s", POSTOFFICE_VERSION);
+    ret_report->copies_count =
+        snapshot_sender_progress(service->parts.snapshot_sender, ret_report->copies, PEERS_COPIES);
     struct cluster_member members[PEERS_MAX];
-    unsigned count =
-        cluster_members(service->parts.cluster, members, PEERS_MAX);
+    unsigned count = cluster_members(service->parts.cluster, members, PEERS_MAX);
     for (unsigned i = 0; i < count; i++)
         if (members[i].state == CLUSTER_MEMBER_BEHIND)
-            ret_report->stranded[ret_report->stranded_count++] =
-                members[i].node_id;
+            ret_report->stranded[ret_report->stranded_count++] = members[i].node_id;
 }
 
 void service_cluster_id(void *context, char text[BACKEND_CLUSTER_ID_SIZE])
 {
     static const char digits[] = "0123456789abcdef";
     const struct service *service = context;
-    const struct cluster_identity *identity =
-        catalog_identity(service->parts.catalog);
+    const struct cluster_identity *identity = catalog_identity(service->parts.catalog);
     if (identity->id_spaces.count != 0) {
         for (unsigned i = 0; i < sizeof identity->cluster_id; i++) {
             if (i == 4 || i == 6 || i == 8 || i == 10)
@@ -406,13 +365,11 @@ void service_status(void *context, struct backend_status *ret_status)
 {
     struct service *service = context;
     struct cluster_status cluster = cluster_status(service->parts.cluster);
-    const struct cluster_identity *identity =
-        catalog_identity(service->parts.catalog);
+    const struct cluster_identity *identity = catalog_identity(service->parts.catalog);
     *ret_status = (struct backend_status){
         .node_id = service->parts.node_id,
         .leader_id = cluster.leader_id,
-        .leader_since_ms =
-            event_source_led_since(service->parts.events, cluster.leader_id),
+        .leader_since_ms = event_source_led_since(service->parts.events, cluster.leader_id),
         .term = cluster.term,
         .commit_index = cluster.commit_index,
         .applied_index = catalog_applied_index(service->parts.catalog),

@@ -1,9 +1,8 @@
 /* API tokens: create, revoke and list.
  *
- * The answer to a change waits until the other members have applied it, so that
- * a new token works on every node at once, and a revoked one on none. Members
- * that are down are not waited for: they apply the change before they serve
- * requests again. */
+ * The answer to a change waits until the other members have applied it, so that a new token works
+ * on every node at once, and a revoked one on none. Members that are down are not waited for: they
+ * apply the change before they serve requests again. */
 #include "service_internal.h"
 
 #include "base/bounds.h"
@@ -53,8 +52,7 @@ static bool members_have(const struct service *service, uint64_t index)
     const struct peers *peers = gateway_peers(service->parts.gateway);
     for (uint32_t i = 0; i < peers->count; i++) {
         const struct peer_report *report = &peers->reports[i];
-        if (report->node_id != service->parts.node_id &&
-            peer_report_is_fresh(report, clock_ms()) &&
+        if (report->node_id != service->parts.node_id && peer_report_is_fresh(report, clock_ms()) &&
             report->applied_index < index)
             return false;
     }
@@ -78,8 +76,7 @@ void service_turn(struct service *service)
     struct token_wait *wait, *next;
     LIST_FOREACH_SAFE(wait, &service->token_waits, link, next)
     {
-        if (!members_have(service, wait->index) &&
-            clock_ms() < wait->deadline_ms)
+        if (!members_have(service, wait->index) && clock_ms() < wait->deadline_ms)
             continue;
         LIST_REMOVE(wait, link);
         answer(wait);
@@ -103,8 +100,7 @@ static void wait_for_members(struct token_wait *wait, uint64_t index)
 
 /* ---- Creating ---- */
 
-static void fail(struct token_wait *wait, int code, const char *field,
-                 const char *detail)
+static void fail(struct token_wait *wait, int code, const char *field, const char *detail)
 {
     struct backend_result result = {
         .ticket = wait->ticket, .code = code, .field = field, .detail = detail};
@@ -130,8 +126,7 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
     }
 }
 
-static int create(struct token_wait *wait, const struct token *token,
-                  struct error *error)
+static int create(struct token_wait *wait, const struct token *token, struct error *error)
 {
     int rc = token_text_make(wait->secret, error);
     if (rc != 0)
@@ -141,13 +136,11 @@ static int create(struct token_wait *wait, const struct token *token,
     wait->token.name = arena_copy(&wait->texts, token->name);
     if (token->topics.length > 0)
         wait->token.topics = arena_copy(&wait->texts, token->topics);
-    token_text_digest(slice_of(wait->secret, TOKEN_TEXT_LENGTH),
-                      wait->token.digest);
+    token_text_digest(slice_of(wait->secret, TOKEN_TEXT_LENGTH), wait->token.digest);
     return 0;
 }
 
-void service_token_create(void *context, uint64_t ticket,
-                          const struct token *token)
+void service_token_create(void *context, uint64_t ticket, const struct token *token)
 {
     struct service *service = context;
     struct error error = {0};
@@ -156,22 +149,20 @@ void service_token_create(void *context, uint64_t ticket,
                     token_book_of_file(service->parts.tokens, token->name)))
         rc = ERR_EXISTS;
     if (rc != 0) {
-        service_refuse(service, ticket, rc, rc == ERR_EXISTS ? "name" : NULL,
-                       NULL);
+        service_refuse(service, ticket, rc, rc == ERR_EXISTS ? "name" : NULL, NULL);
         return;
     }
     struct token_wait *wait = wait_new(service, ticket);
     rc = create(wait, token, &error);
     if (rc != 0) {
-        LOG_ERROR("node", "a token cannot be made",
-                  FIELD_TEXT("error", error.text));
+        LOG_ERROR("node", "a token cannot be made", FIELD_TEXT("error", error.text));
         service_refuse(service, ticket, ERR_UNAVAILABLE, NULL,
                        "this node has no randomness for a token");
         wait_free(wait);
         return;
     }
-    command_token_create_encode(proposer_begin(service->parts.proposer),
-                                clock_wall_ms(), &wait->token);
+    command_token_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(),
+                                &wait->token);
     proposer_sign(service->parts.proposer, &service->author);
     proposer_end(service->parts.proposer, on_created, wait, ticket);
 }
@@ -202,36 +193,31 @@ void service_token_revoke(void *context, uint64_t ticket, struct slice name)
         rc = ERR_NOT_FOUND;
         if (token_book_of_file(service->parts.tokens, name)) {
             rc = ERR_CONFLICT;
-            detail = "This token is in the node's --api-tokens-file: remove it "
-                     "there.";
+            detail = "This token is in the node's --api-tokens-file: remove it there.";
         }
     }
     if (rc != 0) {
         service_refuse(service, ticket, rc, NULL, detail);
         return;
     }
-    command_id_encode(proposer_begin(service->parts.proposer),
-                      COMMAND_TOKEN_REVOKE, clock_wall_ms(), token->id);
+    command_id_encode(proposer_begin(service->parts.proposer), COMMAND_TOKEN_REVOKE,
+                      clock_wall_ms(), token->id);
     proposer_sign(service->parts.proposer, &service->author);
-    proposer_end(service->parts.proposer, on_revoked, wait_new(service, ticket),
-                 ticket);
+    proposer_end(service->parts.proposer, on_revoked, wait_new(service, ticket), ticket);
 }
 
 /* ---- Listing ---- */
 
-static int run_list(struct service_read *read, struct view *view,
-                    struct error *error)
+static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct token *tokens;
-    int rc = query_tokens(view, read->page.after_id, read->page.limit,
-                          &read->job.arena, &tokens, &read->result.tokens.count,
-                          error);
+    int rc = query_tokens(view, read->page.after_id, read->page.limit, &read->job.arena, &tokens,
+                          &read->result.tokens.count, error);
     read->result.tokens.all = tokens;
     return rc;
 }
 
-void service_token_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_token_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page)
 {
     struct service_read *read = service_read_new(context, ticket, run_list);

@@ -6,22 +6,19 @@
 
 #include <stdlib.h>
 
-static int run_topic(struct service_read *read, struct view *view,
-                     struct error *error)
+static int run_topic(struct service_read *read, struct view *view, struct error *error)
 {
     struct topic *topic = arena_take(&read->job.arena, sizeof *topic);
     if (read->id == 0)
         return ERR_NOT_FOUND;
-    int rc =
-        query_topic(view, (uint32_t)read->id, &read->job.arena, topic, error);
+    int rc = query_topic(view, (uint32_t)read->id, &read->job.arena, topic, error);
     read->result.topics.count = 1;
     read->result.topics.all = topic;
     read->complete = service_add_topic_rates;
     return rc;
 }
 
-void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id,
-                          uint64_t index)
+void service_topic_answer(struct service *service, uint64_t ticket, uint32_t id, uint64_t index)
 {
     struct service_read *read = service_read_new(service, ticket, run_topic);
     read->id = id;
@@ -36,8 +33,7 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
         service_topic_answer(service, ticket, (uint32_t)result->id, index);
 }
 
-void service_topic_create(void *context, uint64_t ticket,
-                          const struct topic_options *options)
+void service_topic_create(void *context, uint64_t ticket, const struct topic_options *options)
 {
     struct service *service = context;
     const char *detail;
@@ -50,18 +46,15 @@ void service_topic_create(void *context, uint64_t ticket,
         service_refuse(service, ticket, ERR_EXISTS, "name", NULL);
         return;
     }
-    command_topic_create_encode(proposer_begin(service->parts.proposer),
-                                clock_wall_ms(), options);
+    command_topic_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(), options);
     service_propose(service, on_created, ticket);
 }
 
-static int run_list(struct service_read *read, struct view *view,
-                    struct error *error)
+static int run_list(struct service_read *read, struct view *view, struct error *error)
 {
     struct topic *topics;
-    int rc = query_topics(view, read->page.after_id, read->page.limit,
-                          &read->job.arena, &topics, &read->result.topics.count,
-                          error);
+    int rc = query_topics(view, read->page.after_id, read->page.limit, &read->job.arena, &topics,
+                          &read->result.topics.count, error);
     read->result.topics.all = topics;
     read->complete = service_add_topic_rates;
     return rc;
@@ -75,17 +68,14 @@ static int compare_topics(const void *a, const void *b)
 }
 
 /* Lists the topics that a limited token names, however many others there are. */
-static int run_reach(struct service_read *read, struct view *view,
-                     struct error *error)
+static int run_reach(struct service_read *read, struct view *view, struct error *error)
 {
-    struct topic *topics =
-        arena_take(&read->job.arena, BOUND_TOKEN_TOPICS * sizeof *topics);
+    struct topic *topics = arena_take(&read->job.arena, BOUND_TOKEN_TOPICS * sizeof *topics);
     const uint32_t *ids = read->data;
     uint32_t count = 0;
     for (; *ids != 0; ids++) {
         struct error own = {0};
-        int rc =
-            query_topic(view, *ids, &read->job.arena, &topics[count], &own);
+        int rc = query_topic(view, *ids, &read->job.arena, &topics[count], &own);
         if (rc != 0 && rc != ERR_NOT_FOUND)
             return error_set(error, rc, "%s", own.text);
         count += rc == 0;
@@ -93,14 +83,12 @@ static int run_reach(struct service_read *read, struct view *view,
     qsort(topics, count, sizeof *topics, compare_topics);
     read->result.topics.all = topics;
     read->complete = service_add_topic_rates;
-    read->result.topics.count =
-        count < read->page.limit ? count : read->page.limit;
+    read->result.topics.count = count < read->page.limit ? count : read->page.limit;
     return 0;
 }
 
 /* Returns the ids of the page's named topics behind its cursor, and 0 after the last. */
-static uint32_t *reach_ids(const struct catalog *catalog,
-                           const struct backend_page *page)
+static uint32_t *reach_ids(const struct catalog *catalog, const struct backend_page *page)
 {
     uint32_t *ids = memory_new_zeroed(BOUND_TOKEN_TOPICS + 1, sizeof *ids);
     struct slice names = page->reach;
@@ -114,27 +102,23 @@ static uint32_t *reach_ids(const struct catalog *catalog,
     return ids;
 }
 
-void service_topic_list(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+void service_topic_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page)
 {
     struct service *service = context;
     bool limited = page->reach.length > 0;
-    struct service_read *read =
-        service_read_new(service, ticket, limited ? run_reach : run_list);
-    read->page =
-        (struct backend_page){.after_id = page->after_id, .limit = page->limit};
+    struct service_read *read = service_read_new(service, ticket, limited ? run_reach : run_list);
+    read->page = (struct backend_page){.after_id = page->after_id, .limit = page->limit};
     if (limited)
         read->data = reach_ids(service->parts.catalog, page);
     service_read_submit(read, consistency);
 }
 
-void service_topic_get(void *context, uint64_t ticket,
-                       enum backend_consistency consistency, struct slice name)
+void service_topic_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                       struct slice name)
 {
     struct service *service = context;
-    const struct topic *topic =
-        catalog_topic_named(service->parts.catalog, name);
+    const struct topic *topic = catalog_topic_named(service->parts.catalog, name);
     struct service_read *read = service_read_new(service, ticket, run_topic);
     read->id = topic == NULL ? 0 : topic->id;
     service_read_submit(read, consistency);

@@ -8,8 +8,7 @@ static void advise(const char *text)
     fprintf(stderr, "  %s\n", text);
 }
 
-void advise_on_no_answer(const struct client *client,
-                         enum client_failure failure)
+void advise_on_no_answer(const struct client *client, enum client_failure failure)
 {
     switch (failure) {
     case CLIENT_REFUSED:
@@ -17,14 +16,12 @@ void advise_on_no_answer(const struct client *client,
         advise("To use another node, set --url or POSTOFFICE_URL.");
         break;
     case CLIENT_UNTRUSTED:
-        advise("The node's certificate is signed by a CA that this machine "
-               "does not trust.");
-        advise("Give the CA's certificate, or the node's own if it is "
-               "self-signed: --ca-file FILE, or POSTOFFICE_CA_FILE.");
+        advise("The node's certificate is signed by a CA that this machine does not trust.");
+        advise("Give the CA's certificate, or the node's own if it is self-signed: --ca-file FILE, "
+               "or POSTOFFICE_CA_FILE.");
         break;
     case CLIENT_WRONG_NAME:
-        advise("The node's certificate is for another name: use that name in "
-               "--url.");
+        advise("The node's certificate is for another name: use that name in --url.");
         break;
     case CLIENT_BAD_CERTIFICATE:
         advise("The node needs another certificate (--tls-cert).");
@@ -36,12 +33,9 @@ void advise_on_no_answer(const struct client *client,
         if (failure == CLIENT_UNREADABLE)
             advise("Is a node of Postoffice at --url?");
         if (!client_was_get(client))
-            advise("The request may have been carried out: check before you "
-                   "repeat it.");
-        if (failure == CLIENT_NO_BYTES &&
-            strncmp(client_url(client), "http://", 7) == 0)
-            advise("If the node serves with TLS, its URL begins with "
-                   "https://.");
+            advise("The request may have been carried out: check before you repeat it.");
+        if (failure == CLIENT_NO_BYTES && strncmp(client_url(client), "http://", 7) == 0)
+            advise("If the node serves with TLS, its URL begins with https://.");
         break;
     }
 }
@@ -54,8 +48,7 @@ static bool has_prefix(const char *text, const char *start)
 }
 
 /* Returns the command that lists the kind of thing that was not found, or NULL. */
-static const char *find_list(const struct invocation *invocation,
-                             const struct answer *answer)
+static const char *find_list(const struct invocation *invocation, const struct answer *answer)
 {
     static const struct {
         const char *subject;
@@ -64,8 +57,7 @@ static const char *find_list(const struct invocation *invocation,
                  {"publisher", "postoffice publisher list"},
                  {"replay", "postoffice replay list"},
                  {"message", "postoffice search"}};
-    const json_t *error =
-        json_array_get(json_object_get(answer->json, "errors"), 0);
+    const json_t *error = json_array_get(json_object_get(answer->json, "errors"), 0);
     const char *text = json_text_of(error, "detail");
     const char *member = json_text_of(error, "pointer");
     const char *argument = invocation->command->argument_member;
@@ -78,8 +70,7 @@ static const char *find_list(const struct invocation *invocation,
         if ((missing && has_prefix(member, lists[i].subject)) ||
             (answer->status == 404 && has_prefix(detail, lists[i].subject)))
             return lists[i].command;
-    return answer->status == 404 ||
-                   strcmp(member, argument != NULL ? argument : "id") == 0
+    return answer->status == 404 || strcmp(member, argument != NULL ? argument : "id") == 0
                ? invocation->command->list_command
                : NULL;
 }
@@ -88,34 +79,27 @@ static const char *find_list(const struct invocation *invocation,
 static void advise_on_exists(const struct invocation *invocation)
 {
     const char *last = strrchr(invocation->path, ' ');
-    fprintf(stderr, "  `%.*s list' shows it.\n", (int)(last - invocation->path),
-            invocation->path);
+    fprintf(stderr, "  `%.*s list' shows it.\n", (int)(last - invocation->path), invocation->path);
 }
 
-static void advise_on_refusal(const struct invocation *invocation,
-                              const struct answer *answer)
+static void advise_on_refusal(const struct invocation *invocation, const struct answer *answer)
 {
     const char *list = find_list(invocation, answer);
-    const json_t *error =
-        json_array_get(json_object_get(answer->json, "errors"), 0);
+    const json_t *error = json_array_get(json_object_get(answer->json, "errors"), 0);
     if (list != NULL)
         fprintf(stderr, "  `%s' shows which ones exist.\n", list);
-    else if (answer->status == 400 &&
-             strcmp(json_text_of(error, "detail"), "is invalid") == 0)
-        fprintf(stderr, "  `%s --help' describes each flag.\n",
-                invocation->path);
+    else if (answer->status == 400 && strcmp(json_text_of(error, "detail"), "is invalid") == 0)
+        fprintf(stderr, "  `%s --help' describes each flag.\n", invocation->path);
     else if (answer->status == 404 && invocation->argument_count == 0)
-        advise("The node's version may be older than this program's; "
-               "`postoffice status' shows it.");
+        advise(
+            "The node's version may be older than this program's; `postoffice status' shows it.");
 }
 
-void advise_on_answer(const struct invocation *invocation,
-                      const struct answer *answer)
+void advise_on_answer(const struct invocation *invocation, const struct answer *answer)
 {
     const char *code = json_text_of(answer->json, "code");
     if (!json_is_object(answer->json) &&
-        (answer->status == 401 || answer->status == 403 ||
-         answer->status == 407)) {
+        (answer->status == 401 || answer->status == 403 || answer->status == 407)) {
         advise("This answer is not from Postoffice. Is a proxy in between? "
                "no_proxy=HOST bypasses http_proxy.");
         return;
@@ -126,42 +110,37 @@ void advise_on_answer(const struct invocation *invocation,
         advise_on_refusal(invocation, answer);
         break;
     case 401:
-        advise("Give a token: --token TOKEN, or POSTOFFICE_TOKEN in the "
-               "environment.");
+        advise("Give a token: --token TOKEN, or POSTOFFICE_TOKEN in the environment.");
         advise("`postoffice token create' makes one.");
         break;
     case 403:
-        advise("This token may not do that: use one with another role or "
-               "other topics.");
+        advise("This token may not do that: use one with another role or other topics.");
         break;
     case 409:
         if (strcmp(code, "exists") == 0)
             advise_on_exists(invocation);
         break;
     case 413:
-        advise("The node's --max-body-bytes and --max-message-bytes are the "
-               "limits.");
+        advise("The node's --max-body-bytes and --max-message-bytes are the limits.");
         break;
     case 422:
         advise("Give another --idempotency-key, or none.");
         break;
     case 429:
     case 503:
-        advise("Nothing was done: try again in a moment; `postoffice status' "
-               "shows the state of the cluster.");
+        advise("Nothing was done: try again in a moment; `postoffice status' shows the state of "
+               "the cluster.");
         break;
     case 500:
         fprintf(stderr, "  The node's log has more about request %s.\n",
                 json_text_of(answer->json, "request_id"));
         break;
     case 504:
-        advise("The request may have been carried out anyway: check before you "
-               "repeat it.");
+        advise("The request may have been carried out anyway: check before you repeat it.");
         break;
     case 507:
-        advise("Nothing was stored: free disk space, raise the node's "
-               "--max-store-bytes, or the topic's limit by "
-               "`postoffice topic change NAME --max-backlog-bytes'.");
+        advise("Nothing was stored: free disk space, raise the node's --max-store-bytes, or the "
+               "topic's limit by `postoffice topic change NAME --max-backlog-bytes'.");
         break;
     default:
         break;

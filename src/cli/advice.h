@@ -5,9 +5,7 @@
 #include "client.h"
 
 /* Both functions print to standard error. */
-void advise_on_no_answer(const struct client *client,
-                         enum client_failure failure);
-void advise_on_answer(const struct invocation *invocation,
-                      const struct answer *answer);
+void advise_on_no_answer(const struct client *client, enum client_failure failure);
+void advise_on_answer(const struct invocation *invocation, const struct answer *answer);
 
 #endif

@@ -13,18 +13,15 @@ static int failed(const struct error *error)
     return STATUS_FAILED;
 }
 
-static void begin(struct client_pool *pool,
-                  const struct definitions_request *next)
+static void begin(struct client_pool *pool, const struct definitions_request *next)
 {
-    struct client_request request = {.method = next->method,
-                                     .path = next->path};
+    struct client_request request = {.method = next->method, .path = next->path};
     if (next->body != NULL)
         request.body = slice_text(next->body);
     client_pool_send(pool, &request, next->change);
 }
 
-static void report(const struct pool_answer *taken,
-                   const struct invocation *invocation)
+static void report(const struct pool_answer *taken, const struct invocation *invocation)
 {
     const struct change *change = taken->context;
     if (change != NULL)
@@ -32,9 +29,9 @@ static void report(const struct pool_answer *taken,
     client_report(taken->client, invocation, &taken->answer);
 }
 
-/* The run handles refused changes itself. After any other failure this sends nothing more and
- * waits for the requests in flight. Only the first failure is reported in full, because the
- * others usually have the same cause. */
+/* The run handles refused changes itself. After any other failure this sends nothing more and waits
+ * for the requests in flight. Only the first failure is reported in full, because the others
+ * usually have the same cause. */
 int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
                     const struct invocation *invocation)
 {
@@ -48,19 +45,16 @@ int apply_run_phase(struct definitions_run *run, struct client_pool *pool,
         if (!client_pool_take(pool, &taken))
             break;
         bool good = taken.answer.status >= 200 && taken.answer.status <= 299;
-        if (!good && definitions_run_refused(run, taken.context,
-                                             (int)taken.answer.status,
+        if (!good && definitions_run_refused(run, taken.context, (int)taken.answer.status,
                                              taken.answer.json))
             continue;
         if (!good && failures++ == 0)
             report(&taken, invocation);
-        if (good && failures == 0 &&
-            definitions_run_take(run, taken.answer.json, &error) != 0)
+        if (good && failures == 0 && definitions_run_take(run, taken.answer.json, &error) != 0)
             return failed(&error);
     }
     if (failures > 1)
-        fprintf(stderr, "  %u other requests in flight also failed.\n",
-                failures - 1);
+        fprintf(stderr, "  %u other requests in flight also failed.\n", failures - 1);
     return failures == 0 ? STATUS_DONE : STATUS_FAILED;
 }
 
@@ -112,20 +106,17 @@ static void print_plan(const struct plan *plan)
         if (change->resends_only)
             continue;
         counts[change->kind]++;
-        encoder_print(&out, "%s%s ",
-                      terminal_colour_on(kinds[change->kind].colour),
+        encoder_print(&out, "%s%s ", terminal_colour_on(kinds[change->kind].colour),
                       kinds[change->kind].sign);
         print_text(&out, change->subject);
-        encoder_print(&out, "%s\n",
-                      terminal_colour_off(kinds[change->kind].colour));
+        encoder_print(&out, "%s\n", terminal_colour_off(kinds[change->kind].colour));
         print_options(&out, change);
     }
     if (plan->count == plan->resends_only)
         encoder_print(&out, "nothing to change\n");
     else
-        encoder_print(&out, "%zu to create, %zu to change, %zu to delete\n",
-                      counts[CHANGE_CREATE], counts[CHANGE_OPTIONS],
-                      counts[CHANGE_DELETE]);
+        encoder_print(&out, "%zu to create, %zu to change, %zu to delete\n", counts[CHANGE_CREATE],
+                      counts[CHANGE_OPTIONS], counts[CHANGE_DELETE]);
     fwrite(out.data, 1, out.length, stdout);
     (void)output_flush();
     encoder_close(&out);
@@ -139,11 +130,10 @@ static void warn_of_unlisted(const struct plan *plan)
     json_object_foreach(plan->unlisted, subject, replaced)
     {
         if (json_is_true(replaced) && reported++ < DEFINITIONS_REPORTED_MAX)
-            fprintf(
-                stderr,
-                "The file does not mention %s, which keeps delivering. If its "
-                "target has moved, name the old one in \"moved_from\".\n",
-                subject);
+            fprintf(stderr,
+                    "The file does not mention %s, which keeps delivering. If its target has "
+                    "moved, name the old one in \"moved_from\".\n",
+                    subject);
     }
 }
 
@@ -154,8 +144,8 @@ static void print_json(const struct plan *plan)
         const struct change *change = &plan->changes[i];
         if (change->resends_only)
             continue;
-        json_t *entry = json_pack("{s:s, s:s}", "do", kinds[change->kind].word,
-                                  "subject", change->subject);
+        json_t *entry =
+            json_pack("{s:s, s:s}", "do", kinds[change->kind].word, "subject", change->subject);
         if (change->from != NULL) {
             json_object_set(entry, "from", change->from);
             json_object_set(entry, "to", change->to);
@@ -171,8 +161,7 @@ static void print_json(const struct plan *plan)
 }
 
 /* Reads the lists again, and carries out the new plan. */
-static int replan_and_apply(struct definitions_run *run,
-                            struct client_pool *pool,
+static int replan_and_apply(struct definitions_run *run, struct client_pool *pool,
                             const struct invocation *invocation)
 {
     int status = apply_run_phase(run, pool, invocation);
@@ -180,8 +169,7 @@ static int replan_and_apply(struct definitions_run *run,
         return status;
     if (definitions_run_has_new_changes(run)) {
         bool asks = !flag_given(invocation, "yes") && outcome_is_interactive();
-        fputs("The cluster has changed meanwhile: there is a new plan.\n",
-              stderr);
+        fputs("The cluster has changed meanwhile: there is a new plan.\n", stderr);
         if (asks || !flag_given(invocation, "json"))
             print_plan(definitions_run_plan(run));
         if (asks && !outcome_confirm("Continue?"))
@@ -191,17 +179,15 @@ static int replan_and_apply(struct definitions_run *run,
     return apply_run_phase(run, pool, invocation);
 }
 
-static int report_refusals(const struct definitions_run *run,
-                           const struct invocation *invocation)
+static int report_refusals(const struct definitions_run *run, const struct invocation *invocation)
 {
     const json_t *refusals = definitions_run_refusals(run);
     size_t count = json_array_size(refusals);
     struct client *client = client_new(invocation);
     for (size_t i = 0; i < count && i < DEFINITIONS_REPORTED_MAX; i++) {
         const json_t *refusal = json_array_get(refusals, i);
-        const struct answer answer = {
-            .status = (long)json_count_of(refusal, "status"),
-            .json = json_object_get(refusal, "problem")};
+        const struct answer answer = {.status = (long)json_count_of(refusal, "status"),
+                                      .json = json_object_get(refusal, "problem")};
         fprintf(stderr, "postoffice: %s:\n", json_text_of(refusal, "subject"));
         client_report(client, invocation, &answer);
     }
@@ -232,13 +218,12 @@ static int change(struct definitions_run *run, struct client_pool *pool,
         print_plan(plan);
     warn_of_unlisted(plan);
     if (plan->resends_only > 0)
-        fprintf(stderr, "The values of headers cannot be read and compared: "
-                        "applying the file sets them again.\n");
+        fprintf(stderr, "The values of headers cannot be read and compared: applying the file sets "
+                        "them again.\n");
     if (plan->count == 0 || flag_given(invocation, "dry-run"))
         return STATUS_DONE;
     bool visible = plan->count > plan->resends_only;
-    if (visible && !flag_given(invocation, "yes") &&
-        !outcome_confirm("Continue?")) {
+    if (visible && !flag_given(invocation, "yes") && !outcome_confirm("Continue?")) {
         fprintf(stderr, "nothing was changed\n");
         return STATUS_FAILED;
     }
@@ -263,9 +248,7 @@ static int apply(struct invocation *invocation)
         definitions_check(&wanted, &error) != 0) {
         definitions_close(&wanted);
         failed(&error);
-        fputs(
-            "  Nothing was changed. `postoffice export' writes such a file.\n",
-            stderr);
+        fputs("  Nothing was changed. `postoffice export' writes such a file.\n", stderr);
         return STATUS_FAILED;
     }
     struct definitions_run *run = definitions_run_new(&wanted, choice);
@@ -279,21 +262,15 @@ static int apply(struct invocation *invocation)
 }
 
 static const struct flag flags[] = {
-    {.name = "dry-run",
-     .kind = FLAG_SWITCH,
-     .help = "only show what would change"},
+    {.name = "dry-run", .kind = FLAG_SWITCH, .help = "only show what would change"},
     {.name = "yes",
      .letter = 'y',
      .kind = FLAG_SWITCH,
      .help = "do not ask before changing anything"},
     {.name = "prune",
      .kind = FLAG_SWITCH,
-     .help =
-         "delete topics and publishers that FILE lacks, unless messages wait "
-         "for delivery"},
-    {.name = "discard-backlog",
-     .kind = FLAG_SWITCH,
-     .help = "with --prune: delete them even then"},
+     .help = "delete topics and publishers that FILE lacks, unless messages wait for delivery"},
+    {.name = "discard-backlog", .kind = FLAG_SWITCH, .help = "with --prune: delete them even then"},
     {.name = "renew-credentials",
      .kind = FLAG_SWITCH,
      .help = "set the credentials of existing publishers again"},
@@ -303,13 +280,9 @@ static const struct flag flags[] = {
 const struct subcommand command_apply = {
     .name = "apply",
     .summary = "create and change topics and publishers as a file defines them",
-    .detail =
-        "FILE is what `postoffice export' writes; - is standard input. What "
-        "will "
-        "change is shown first. An option that FILE lacks gets its default. "
-        "Publishers that exist are neither paused nor resumed, and keep "
-        "credentials "
-        "that FILE does not mention.",
+    .detail = "FILE is what `postoffice export' writes; - is standard input. What will change is "
+              "shown first. An option that FILE lacks gets its default. Publishers that exist are "
+              "neither paused nor resumed, and keep credentials that FILE does not mention.",
     .arguments = "FILE",
     .flags = flags,
     .example = "postoffice apply definitions.json --dry-run",

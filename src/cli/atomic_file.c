@@ -31,24 +31,20 @@ static void delete_on_signal(const char *temporary)
         signal(process_signals[i], temporary == NULL ? SIG_DFL : on_signal);
 }
 
-int atomic_file_open(const char *path, struct atomic_file *ret,
-                     struct error *error)
+int atomic_file_open(const char *path, struct atomic_file *ret, struct error *error)
 {
     struct stat status;
     *ret = (struct atomic_file){.path = path, .file = STDOUT_FILENO};
     if (strcmp(path, "-") == 0)
         return 0;
     if (stat(path, &status) == 0 && !S_ISREG(status.st_mode))
-        return error_set(error, ERR_INVALID,
-                         "%s exists and is not a regular file", path);
+        return error_set(error, ERR_INVALID, "%s exists and is not a regular file", path);
     size_t size = strlen(path) + sizeof ".XXXXXX";
     ret->temporary = memory_new(size);
     snprintf(ret->temporary, size, "%s.XXXXXX", path);
     thread_leave_signals(); /* Blocks signals until the handler is installed. */
     ret->file = mkostemp(ret->temporary, O_CLOEXEC);
-    int rc = ret->file >= 0
-                 ? 0
-                 : error_system(error, errno, "make %s", ret->temporary);
+    int rc = ret->file >= 0 ? 0 : error_system(error, errno, "make %s", ret->temporary);
     if (rc == 0)
         delete_on_signal(ret->temporary);
     thread_take_signals();
@@ -59,16 +55,14 @@ int atomic_file_open(const char *path, struct atomic_file *ret,
     return rc;
 }
 
-int atomic_file_write(struct atomic_file *file, struct slice bytes,
-                      struct error *error)
+int atomic_file_write(struct atomic_file *file, struct slice bytes, struct error *error)
 {
     while (bytes.length > 0) {
         ssize_t written = write(file->file, bytes.data, bytes.length);
         if (written < 0 && errno != EINTR)
             return error_system(error, errno, "write %s", file->path);
         if (written > 0)
-            bytes =
-                slice_of(bytes.data + written, bytes.length - (size_t)written);
+            bytes = slice_of(bytes.data + written, bytes.length - (size_t)written);
     }
     return 0;
 }

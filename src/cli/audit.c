@@ -34,8 +34,7 @@ static const struct flag flags[] = {
      .kind = FLAG_TEXT,
      .value = "SUBJECT",
      .place = PLACE_QUERY,
-     .help =
-         "only changes to this subject, such as publisher/7 or topic/orders"},
+     .help = "only changes to this subject, such as publisher/7 or topic/orders"},
     {.include = list_flags},
     {.name = NULL},
 };
@@ -44,8 +43,8 @@ static const struct flag flags[] = {
 const struct subcommand command_audit = {
     .name = "audit",
     .summary = "list who changed what, newest first",
-    .detail = "--json shows each change as it was before and after. The "
-              "actions:" AUDIT_ACTIONS(AUDIT_WORD) ".",
+    .detail = "--json shows each change as it was before and after. The actions:" AUDIT_ACTIONS(
+        AUDIT_WORD) ".",
     .flags = flags,
     .example = "postoffice audit --subject publisher/3",
     .uses_api = true,

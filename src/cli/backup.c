@@ -1,5 +1,5 @@
-/* `postoffice backup` downloads the state of a running node to a file, and verifies it while
- * it arrives. */
+/* `postoffice backup` downloads the state of a running node to a file, and verifies it while it
+ * arrives. */
 #include "atomic_file.h"
 #include "backup_output.h"
 #include "client.h"
@@ -24,8 +24,7 @@ static bool take(void *context, struct slice bytes)
         error_wrap(&download->error, rc, "the answer is not a backup");
     else
         rc = atomic_file_write(&download->file, bytes, &download->error);
-    progress_meter_show(&download->meter,
-                        copy_loader_progress(download->loader));
+    progress_meter_show(&download->meter, copy_loader_progress(download->loader));
     return rc == 0;
 }
 
@@ -37,8 +36,7 @@ static int failed(const char *path, const char *reason)
     return STATUS_FAILED;
 }
 
-static int complete(const struct invocation *invocation,
-                    struct download *download)
+static int complete(const struct invocation *invocation, struct download *download)
 {
     struct error *error = &download->error;
     const char *path = argument_at(invocation, 0);
@@ -75,8 +73,7 @@ static int run(struct invocation *invocation)
     else if (answer.status == 200)
         status = complete(invocation, &download);
     else if (answer.status == 0 && copy_loader_head(download.loader) != NULL)
-        status =
-            failed(path, "the node aborted the download; its log says why");
+        status = failed(path, "the node aborted the download; its log says why");
     else
         client_report(client, invocation, &answer);
     atomic_file_close(&download.file);
@@ -88,9 +85,9 @@ static int run(struct invocation *invocation)
 const struct subcommand command_backup = {
     .name = "backup",
     .summary = "copy the state of a running node to a file",
-    .detail = "FILE appears under its name once it is complete; - is standard "
-              "output. It holds secrets and credentials, and only its owner "
-              "may read it. `postoffice restore' makes a cluster from it.",
+    .detail = "FILE appears under its name once it is complete; - is standard output. It holds "
+              "secrets and credentials, and only its owner may read it. `postoffice restore' makes "
+              "a cluster from it.",
     .arguments = "FILE",
     .example = "postoffice backup postoffice.backup\n"
                "postoffice backup - | zstd > postoffice.backup.zst",

@@ -13,8 +13,7 @@ enum { SHOW_MS = 200, MB = 1000 * 1000 };
 json_t *state_hash_json(struct state_hash hash)
 {
     char text[40];
-    snprintf(text, sizeof text, "%016" PRIx64 "%016" PRIx64, hash.high,
-             hash.low);
+    snprintf(text, sizeof text, "%016" PRIx64 "%016" PRIx64, hash.high, hash.low);
     return json_string(text);
 }
 
@@ -23,13 +22,11 @@ json_t *backup_json(const struct copy_loader *loader)
     const struct copy_head *head = copy_loader_head(loader);
     struct copy_progress progress = copy_loader_progress(loader);
     char time[TIME_TEXT_SIZE];
-    return json_pack(
-        "{s:I, s:I, s:s, s:s#, s:I, s:I, s:o}", "bytes",
-        (json_int_t)progress.bytes, "records", (json_int_t)progress.records,
-        "created_at", time_text(head->created_ms, time), "version",
-        head->version.data, (int)head->version.length, "level",
-        (json_int_t)head->level, "applied_index", (json_int_t)head->applied,
-        "state_hash", state_hash_json(head->hash));
+    return json_pack("{s:I, s:I, s:s, s:s#, s:I, s:I, s:o}", "bytes", (json_int_t)progress.bytes,
+                     "records", (json_int_t)progress.records, "created_at",
+                     time_text(head->created_ms, time), "version", head->version.data,
+                     (int)head->version.length, "level", (json_int_t)head->level, "applied_index",
+                     (json_int_t)head->applied, "state_hash", state_hash_json(head->hash));
 }
 
 void object_print(const json_t *object, bool json)

@@ -13,8 +13,8 @@ json_t *state_hash_json(struct state_hash hash);
 /* Prints an object as JSON, or one member per line. */
 void object_print(const json_t *object, bool json);
 
-/* A progress line such as "180 of about 420 MB, 95 MB/s". It is shown only if standard error
- * is a terminal. Initialize it with {0}. */
+/* A progress line such as "180 of about 420 MB, 95 MB/s". It is shown only if standard error is a
+ * terminal. Initialize it with {0}. */
 struct progress_meter {
     uint64_t began_ms;
     uint64_t shown_ms;

@@ -16,8 +16,7 @@ enum { FORMAT = 2, FORMAT_GROUPED = 3, DIGEST_DIGITS = 16 };
 
 /* ---- Reading ---- */
 
-static bool take_number(const json_t *file, const char *name,
-                        uint64_t *ret_number)
+static bool take_number(const json_t *file, const char *name, uint64_t *ret_number)
 {
     const json_t *value = json_object_get(file, name);
     if (!json_is_integer(value) || json_integer_value(value) < 0)
@@ -32,8 +31,7 @@ static bool take_all(const json_t *file, struct checkpoint *checkpoint)
     const char *key = json_string_value(json_object_get(file, "key"));
     const char *digest = json_string_value(json_object_get(file, "digest"));
     if (key == NULL || digest == NULL || strlen(digest) != DIGEST_DIGITS ||
-        strlen(key) >= sizeof checkpoint->key ||
-        !take_number(file, "format", &format) ||
+        strlen(key) >= sizeof checkpoint->key || !take_number(file, "format", &format) ||
         (format != FORMAT && format != FORMAT_GROUPED))
         return false;
     checkpoint->grouped = format == FORMAT_GROUPED;
@@ -45,8 +43,8 @@ static bool take_all(const json_t *file, struct checkpoint *checkpoint)
            take_number(file, "refused", &checkpoint->refused);
 }
 
-int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint,
-                    bool *ret_found, struct error *error)
+int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint, bool *ret_found,
+                    struct error *error)
 {
     struct checkpoint checkpoint;
     FILE *from = fopen(path, "re");
@@ -59,8 +57,7 @@ int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint,
     json_decref(file);
     if (!good)
         return error_set(error, ERR_INVALID,
-                         "%s was not written by `postoffice send --resume': "
-                         "name another file",
+                         "%s was not written by `postoffice send --resume': name another file",
                          path);
     *ret_checkpoint = checkpoint;
     return 0;
@@ -72,20 +69,17 @@ static char *text_of(const struct checkpoint *checkpoint)
 {
     char digest[DIGEST_DIGITS + 1];
     snprintf(digest, sizeof digest, "%016" PRIx64, checkpoint->digest);
-    json_t *file =
-        json_pack("{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format",
-                  checkpoint->grouped ? FORMAT_GROUPED : FORMAT, "key",
-                  checkpoint->key, "line", (json_int_t)checkpoint->line,
-                  "until", (json_int_t)checkpoint->until, "digest", digest,
-                  "stored", (json_int_t)checkpoint->stored, "refused",
-                  (json_int_t)checkpoint->refused);
+    json_t *file = json_pack(
+        "{s:i, s:s, s:I, s:I, s:s, s:I, s:I}", "format",
+        checkpoint->grouped ? FORMAT_GROUPED : FORMAT, "key", checkpoint->key, "line",
+        (json_int_t)checkpoint->line, "until", (json_int_t)checkpoint->until, "digest", digest,
+        "stored", (json_int_t)checkpoint->stored, "refused", (json_int_t)checkpoint->refused);
     char *text = json_dumps(file, JSON_COMPACT);
     json_decref(file);
     return text;
 }
 
-static int write_synced(const char *temporary, const char *text,
-                        struct error *error)
+static int write_synced(const char *temporary, const char *text, struct error *error)
 {
     int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
@@ -101,8 +95,7 @@ static int write_synced(const char *temporary, const char *text,
     return rc;
 }
 
-int checkpoint_save(const char *path, const struct checkpoint *checkpoint,
-                    struct error *error)
+int checkpoint_save(const char *path, const struct checkpoint *checkpoint, struct error *error)
 {
     struct encoder temporary = {0};
     char *text = text_of(checkpoint);

@@ -1,9 +1,9 @@
 /* checkpoint.h - the file in which `send --resume` records its progress.
  *
- * The file is synced and replaced atomically before each request and after each answer. After
- * a crash it therefore never counts more messages than were stored. A request whose answer was
- * not recorded is repeated with the same lines and the same idempotency keys, so its messages
- * are stored once.
+ * The file is synced and replaced atomically before each request and after each answer. After a
+ * crash it therefore never counts more messages than were stored. A request whose answer was not
+ * recorded is repeated with the same lines and the same idempotency keys, so its messages are
+ * stored once.
  *
  * A digest of the finished lines shows whether a later run has the same input. Thread: main. */
 #ifndef POSTOFFICE_CLI_CHECKPOINT_H
@@ -21,7 +21,7 @@ struct checkpoint {
     char key[CHECKPOINT_KEY_SIZE]; /* The prefix of all idempotency keys. */
     uint64_t line;                 /* The number of finished lines. */
     uint64_t until;                /* Lines up to here may be stored already. */
-    bool grouped; /* The lines up to `until` were sent with ?group=topic. */
+    bool grouped;                  /* The lines up to `until` were sent with ?group=topic. */
     /* The digest of the message prefix and the finished lines. */
     uint64_t digest;
     uint64_t stored;
@@ -30,9 +30,8 @@ struct checkpoint {
 
 /* Sets *ret_found to false if the file does not exist. Returns ERR_INVALID if it is not a
  * checkpoint. */
-int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint,
-                    bool *ret_found, struct error *error);
-int checkpoint_save(const char *path, const struct checkpoint *checkpoint,
+int checkpoint_load(const char *path, struct checkpoint *ret_checkpoint, bool *ret_found,
                     struct error *error);
+int checkpoint_save(const char *path, const struct checkpoint *checkpoint, struct error *error);
 
 #endif

@@ -61,8 +61,7 @@ static char *without_password(const char *url)
     const char *host = scheme_end == NULL ? url : scheme_end + 3;
     const char *end = host + strcspn(host, "/?#");
     const char *at = memrchr(host, '@', (size_t)(end - host));
-    encoder_print(&shown, "%.*s%s", (int)(host - url), url,
-                  at == NULL ? host : at + 1);
+    encoder_print(&shown, "%.*s%s", (int)(host - url), url, at == NULL ? host : at + 1);
     char *text = memory_text(encoder_text(&shown));
     encoder_close(&shown);
     return text;
@@ -75,8 +74,7 @@ static void take_url(struct client *client, const struct invocation *invocation)
         url = "http://127.0.0.1:4000";
     if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         usage_error(invocation,
-                    "--url, or POSTOFFICE_URL, is '%s', expected one such as "
-                    "http://127.0.0.1:4000",
+                    "--url, or POSTOFFICE_URL, is '%s', expected one such as http://127.0.0.1:4000",
                     setting_text_shown(url));
     client->url = memory_text(url);
     size_t length = strlen(client->url);
@@ -86,18 +84,15 @@ static void take_url(struct client *client, const struct invocation *invocation)
 }
 
 /* Refuses control characters, because a line break would start another header. */
-static void take_token(struct client *client,
-                       const struct invocation *invocation)
+static void take_token(struct client *client, const struct invocation *invocation)
 {
     const char *token = flag_or_variable(invocation, "token");
     if (token == NULL)
         return;
     for (const char *at = token; *at != '\0'; at++)
         if (*at <= ' ' || *at > '~')
-            usage_error(invocation,
-                        "--token, or POSTOFFICE_TOKEN, has a space, a "
-                        "line break or another character that no "
-                        "token has: copy it again");
+            usage_error(invocation, "--token, or POSTOFFICE_TOKEN, has a space, a line break or "
+                                    "another character that no token has: copy it again");
     struct encoder header = {0};
     encoder_print(&header, "authorization: Bearer %s", token);
     client->authorization = memory_text(encoder_text(&header));
@@ -126,8 +121,7 @@ struct client *client_new(const struct invocation *invocation)
     CURL *easy = client->easy;
     /* A proxy from http_proxy would see the token, and cannot reach our loopback address. */
     struct endpoint node;
-    if (endpoint_of_url(slice_text(client->url), &node) &&
-        endpoint_is_loopback(&node))
+    if (endpoint_of_url(slice_text(client->url), &node) && endpoint_is_loopback(&node))
         curl_easy_setopt(easy, CURLOPT_PROXY, "");
     if (ca_file != NULL)
         curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file);
@@ -229,18 +223,16 @@ CURL *client_begin(struct client *client, const struct client_request *request)
     } else {
         curl_easy_setopt(easy, CURLOPT_POST, 1L);
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method);
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                         (curl_off_t)request->body.length);
-        curl_easy_setopt(
-            easy, CURLOPT_POSTFIELDS,
-            request->body.length == 0 ? "" : (const char *)request->body.data);
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body.length);
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS,
+                         request->body.length == 0 ? "" : (const char *)request->body.data);
     }
     encoder_close(&url);
     return easy;
 }
 
-/* Returns why the node's certificate was refused. If OpenSSL reports no error, the host name
- * is wrong, because curl checks that itself. */
+/* Returns why the node's certificate was refused. If OpenSSL reports no error, the host name is
+ * wrong, because curl checks that itself. */
 static enum client_failure certificate_failure(CURL *easy)
 {
     long result = 0;
@@ -294,17 +286,14 @@ bool answer_is_transient(const struct answer *answer)
 
 bool answer_refuses(const struct answer *answer, const char *parameter)
 {
-    const json_t *error =
-        json_array_get(json_object_get(answer->json, "errors"), 0);
-    return answer->status == 400 &&
-           strcmp(json_text_of(error, "parameter"), parameter) == 0;
+    const json_t *error = json_array_get(json_object_get(answer->json, "errors"), 0);
+    return answer->status == 400 && strcmp(json_text_of(error, "parameter"), parameter) == 0;
 }
 
 void answer_unreadable(struct answer *answer)
 {
     *answer = (struct answer){.failure = CLIENT_UNREADABLE,
-                              .error_text =
-                                  "the response is not the JSON of the API"};
+                              .error_text = "the response is not the JSON of the API"};
 }
 
 struct answer client_end(struct client *client, CURLcode code)
@@ -316,8 +305,7 @@ struct answer client_end(struct client *client, CURLcode code)
     answer.failure = failure_of(client->easy, code);
     if (code != CURLE_OK) {
         if (client->error_text[0] == '\0')
-            snprintf(client->error_text, sizeof client->error_text, "%s",
-                     curl_easy_strerror(code));
+            snprintf(client->error_text, sizeof client->error_text, "%s", curl_easy_strerror(code));
         return answer;
     }
     curl_off_t wait_seconds = 0;
@@ -334,19 +322,17 @@ struct answer client_end(struct client *client, CURLcode code)
     return answer;
 }
 
-struct answer client_call(struct client *client,
-                          const struct client_request *request)
+struct answer client_call(struct client *client, const struct client_request *request)
 {
     CURL *easy = client_begin(client, request);
     return client_end(client, curl_easy_perform(easy));
 }
 
-struct answer client_stream(struct client *client, const char *path,
-                            client_part *part, void *context)
+struct answer client_stream(struct client *client, const char *path, client_part *part,
+                            void *context)
 {
     CURL *easy = client->easy;
-    struct client_request request = {
-        .method = "GET", .path = path, .any_body = true};
+    struct client_request request = {.method = "GET", .path = path, .any_body = true};
     client->part = part;
     client->part_context = context;
     curl_easy_setopt(easy, CURLOPT_TIMEOUT, 0L);

@@ -54,27 +54,25 @@ struct client_request {
     struct slice body;           /* May be empty. */
     const char *type;            /* NULL: application/json. */
     const char *idempotency_key; /* NULL: none. */
-    /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object
-     * with `data` is a failure, so that it is not mistaken for an empty result. */
+    /* If set, the caller checks the body of a 2xx. Otherwise a body that is not a JSON object with
+     * `data` is a failure, so that it is not mistaken for an empty result. */
     bool any_body;
 };
 
-struct answer client_call(struct client *client,
-                          const struct client_request *request);
+struct answer client_call(struct client *client, const struct client_request *request);
 
-/* Calls `visit` for each row of a list, page by page, until it returns false. `visit` may
- * use the client. Returns false after an error, which is reported unless `invocation` is
- * NULL. */
+/* Calls `visit` for each row of a list, page by page, until it returns false. `visit` may use the
+ * client. Returns false after an error, which is reported unless `invocation` is NULL. */
 typedef bool client_row(void *context, const json_t *row);
-bool client_each_row(struct client *client, const struct invocation *invocation,
-                     const char *path, client_row *visit, void *context);
+bool client_each_row(struct client *client, const struct invocation *invocation, const char *path,
+                     client_row *visit, void *context);
 
 /* Receives a part of a streamed answer. Returning false aborts the request. */
 typedef bool client_part(void *context, struct slice bytes);
-/* Sends a GET and passes the body of a 200 to `part` as it arrives. It times out only if no
- * byte arrives for a minute. */
-struct answer client_stream(struct client *client, const char *path,
-                            client_part *part, void *context);
+/* Sends a GET and passes the body of a 200 to `part` as it arrives. It times out only if no byte
+ * arrives for a minute. */
+struct answer client_stream(struct client *client, const char *path, client_part *part,
+                            void *context);
 
 /* Returns whether the same request may succeed later. */
 bool answer_is_transient(const struct answer *answer);
@@ -84,24 +82,21 @@ bool answer_refuses(const struct answer *answer, const char *parameter);
 void answer_unreadable(struct answer *answer);
 
 /* Prints the error and advice to standard error. */
-void client_report(const struct client *client,
-                   const struct invocation *invocation,
+void client_report(const struct client *client, const struct invocation *invocation,
                    const struct answer *answer);
 
 /* Prints the answer's warnings to standard error, such as fields that an older node ignored. */
-void client_warn(const struct invocation *invocation,
-                 const struct answer *answer);
+void client_warn(const struct invocation *invocation, const struct answer *answer);
 
 /* ---- Helpers that run a whole command ---- */
 
 /* Prints an answer's `data` for people. */
-typedef void answer_show(const struct invocation *invocation,
-                         const json_t *data);
+typedef void answer_show(const struct invocation *invocation, const json_t *data);
 
-/* Sends the request and prints the answer with `show`, or unchanged with --json. Reports
- * errors. Frees the path and the body, which may be NULL. Returns the exit status. */
-int client_ask(const struct invocation *invocation, const char *method,
-               struct encoder *path, json_t *body, answer_show *show);
+/* Sends the request and prints the answer with `show`, or unchanged with --json. Reports errors.
+ * Frees the path and the body, which may be NULL. Returns the exit status. */
+int client_ask(const struct invocation *invocation, const char *method, struct encoder *path,
+               json_t *body, answer_show *show);
 
 /* Fetches a list page by page and prints it as a table, or prints `none` if it is empty. The
  * command's flags must include list_flags. Frees the path. */

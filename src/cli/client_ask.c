@@ -19,15 +19,14 @@ void answer_print(const struct answer *answer)
     encoder_close(&escaped);
 }
 
-int client_ask(const struct invocation *invocation, const char *method,
-               struct encoder *path, json_t *body, answer_show *show)
+int client_ask(const struct invocation *invocation, const char *method, struct encoder *path,
+               json_t *body, answer_show *show)
 {
     char *text = body == NULL ? NULL : json_tree_text(body);
     struct client *client = client_new(invocation);
-    struct answer answer =
-        client_call(client, &(struct client_request){.method = method,
-                                                     .path = encoder_text(path),
-                                                     .body = slice_text(text)});
+    struct answer answer = client_call(client, &(struct client_request){.method = method,
+                                                                        .path = encoder_text(path),
+                                                                        .body = slice_text(text)});
     bool good = answer.status >= 200 && answer.status <= 299;
     if (!good)
         client_report(client, invocation, &answer);

@@ -56,8 +56,8 @@ void client_pool_free(struct client_pool *pool)
     free(pool);
 }
 
-void client_pool_send(struct client_pool *pool,
-                      const struct client_request *request, const void *context)
+void client_pool_send(struct client_pool *pool, const struct client_request *request,
+                      const void *context)
 {
     struct member *member = SLIST_FIRST(&pool->idle);
     if (member != NULL)
@@ -77,8 +77,7 @@ void client_pool_send(struct client_pool *pool,
     pool->in_flight++;
 }
 
-static void finish(struct client_pool *pool, const struct CURLMsg *message,
-                   struct pool_answer *ret)
+static void finish(struct client_pool *pool, const struct CURLMsg *message, struct pool_answer *ret)
 {
     struct member *member;
     CURLcode code = message->data.result;
@@ -95,8 +94,7 @@ bool client_pool_take(struct client_pool *pool, struct pool_answer *ret)
 {
     int count;
     while (pool->in_flight > 0) {
-        const struct CURLMsg *message =
-            curl_multi_info_read(pool->multi, &count);
+        const struct CURLMsg *message = curl_multi_info_read(pool->multi, &count);
         if (message != NULL && message->msg == CURLMSG_DONE) {
             finish(pool, message, ret);
             return true;

@@ -12,8 +12,7 @@ struct client_pool *client_pool_new(const struct invocation *invocation);
 void client_pool_free(struct client_pool *pool);
 
 /* Copies the request and starts it. `context` comes back with its answer. */
-void client_pool_send(struct client_pool *pool,
-                      const struct client_request *request,
+void client_pool_send(struct client_pool *pool, const struct client_request *request,
                       const void *context);
 
 struct pool_answer {
@@ -23,8 +22,8 @@ struct pool_answer {
     const void *context;
 };
 
-/* Waits for the next answer, which is valid until the next call on the pool. Returns false if
- * no request is in flight. */
+/* Waits for the next answer, which is valid until the next call on the pool. Returns false if no
+ * request is in flight. */
 bool client_pool_take(struct client_pool *pool, struct pool_answer *ret);
 
 #endif

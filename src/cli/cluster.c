@@ -28,8 +28,7 @@ static const struct grid_column columns[] = {
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
-static void show_members(const struct invocation *invocation,
-                         const json_t *data)
+static void show_members(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
     grid_print(columns, json_object_get(data, "members"));
@@ -58,8 +57,8 @@ static int add(struct invocation *invocation)
     struct encoder path = path_of("/api/cluster/members", NULL);
     if (strstr(address, "://") != NULL)
         usage_error(invocation,
-                    "ADDRESS is '%s', expected HOST:PORT of the node's Raft "
-                    "transport (--raft-advertise), not of its API",
+                    "ADDRESS is '%s', expected HOST:PORT of the node's Raft transport "
+                    "(--raft-advertise), not of its API",
                     address);
     json_t *body = json_pack("{s:s?}", "raft", address);
     if (body == NULL)
@@ -70,11 +69,10 @@ static int add(struct invocation *invocation)
 static const struct subcommand command_add = {
     .name = "add",
     .summary = "add a node as a member",
-    .detail = "ADDRESS is HOST:PORT of its Raft transport. The node must wait "
-              "for a cluster: it was started with --join, or with an "
-              "--initial-cluster that does not name it, or it was removed. "
-              "Nodes that reach a member join without this command. The node "
-              "is a learner until it has all data, then a voter.",
+    .detail = "ADDRESS is HOST:PORT of its Raft transport. The node must wait for a cluster: it "
+              "was started with --join, or with an --initial-cluster that does not name it, or it "
+              "was removed. Nodes that reach a member join without this command. The node is a "
+              "learner until it has all data, then a voter.",
     .arguments = "ADDRESS",
     .argument_member = "raft",
     .example = "postoffice cluster add node4.example.com:4001",
@@ -84,16 +82,15 @@ static const struct subcommand command_add = {
 
 static int take_out(struct invocation *invocation)
 {
-    struct encoder path =
-        path_of("/api/cluster/members/", argument_at(invocation, 0));
+    struct encoder path = path_of("/api/cluster/members/", argument_at(invocation, 0));
     return client_ask(invocation, "DELETE", &path, NULL, show_members);
 }
 
 static const struct subcommand command_remove = {
     .name = "remove",
     .summary = "remove a member",
-    .detail = "The cluster continues without it. The removed node says so in "
-              "its log and stops taking part.",
+    .detail = "The cluster continues without it. The removed node says so in its log and stops "
+              "taking part.",
     .arguments = "ID",
     .example = "postoffice cluster remove 3",
     .uses_api = true,
@@ -103,8 +100,7 @@ static const struct subcommand command_remove = {
 
 /* ---- transfer ---- */
 
-static void show_transferred(const struct invocation *invocation,
-                             const json_t *data)
+static void show_transferred(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
     outcome_print(data, "node %lld leads", json_count_of(data, "leader"));
@@ -116,15 +112,13 @@ static int transfer(struct invocation *invocation)
     const char *member = argument_at(invocation, 0);
     if (!is_number(member))
         usage_error(invocation, "ID is '%s', expected a whole number", member);
-    json_t *body =
-        json_pack("{s:I}", "to", (json_int_t)strtoll(member, NULL, 10));
+    json_t *body = json_pack("{s:I}", "to", (json_int_t)strtoll(member, NULL, 10));
     return client_ask(invocation, "POST", &path, body, show_transferred);
 }
 
 static const struct subcommand command_transfer = {
     .name = "transfer",
-    .summary =
-        "transfer leadership to another member; no message is delivered twice",
+    .summary = "transfer leadership to another member; no message is delivered twice",
     .arguments = "ID",
     .argument_member = "to",
     .example = "postoffice cluster transfer 2",
@@ -139,39 +133,34 @@ static void show_held(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
     (void)data;
-    puts("the feature level stays where it is: members can return to the "
-         "previous version");
+    puts("the feature level stays where it is: members can return to the previous version");
 }
 
-static void show_released(const struct invocation *invocation,
-                          const json_t *data)
+static void show_released(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
     (void)data;
     puts("the feature level rises once every member knows the next one");
 }
 
-/* The feature level is held while this topic exists (storage/model/feature_level.h). A node of
- * any version can create and delete a topic. */
+/* The feature level is held while this topic exists (storage/model/feature_level.h). A node of any
+ * version can create and delete a topic. */
 #define HOLD_TOPIC "postoffice.hold-level"
 
 static int hold_level(struct invocation *invocation)
 {
     struct encoder path = path_of("/api/topics", NULL);
-    json_t *body =
-        json_pack("{s:s,s:s}", "name", HOLD_TOPIC, "origin_host", "postoffice");
+    json_t *body = json_pack("{s:s,s:s}", "name", HOLD_TOPIC, "origin_host", "postoffice");
     return client_ask(invocation, "POST", &path, body, show_held);
 }
 
 static const struct subcommand command_hold_level = {
     .name = "hold-level",
-    .summary = "keep the feature level, so that members can return to the "
-               "previous version",
-    .detail =
-        "Once all members run a new version, the cluster raises its feature "
-        "level, and older versions can no longer take part. Give this command "
-        "before the first member is upgraded to decide for yourself when: "
-        "release-level lets it rise. It works with a cluster of any version.",
+    .summary = "keep the feature level, so that members can return to the previous version",
+    .detail = "Once all members run a new version, the cluster raises its feature level, and older "
+              "versions can no longer take part. Give this command before the first member is "
+              "upgraded to decide for yourself when: release-level lets it rise. It works with a "
+              "cluster of any version.",
     .example = "postoffice cluster hold-level",
     .uses_api = true,
     .run = hold_level,

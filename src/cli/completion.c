@@ -1,5 +1,5 @@
-/* `postoffice completion` prints the completion scripts of the shells. They contain no
- * commands or flags, but call `postoffice completion candidates`. */
+/* `postoffice completion` prints the completion scripts of the shells. They contain no commands or
+ * flags, but call `postoffice completion candidates`. */
 #include "completion.h"
 
 #include "invocation.h"
@@ -96,19 +96,18 @@ static const struct subcommand command_fish = {
     .run = print_script,
 };
 
-static const struct subcommand *const children[] = {
-    &command_bash,
-    &command_zsh,
-    &command_fish,
-    &command_completion_candidates,
-    &command_completion_topics,
-    &command_completion_publishers,
-    NULL};
+static const struct subcommand *const children[] = {&command_bash,
+                                                    &command_zsh,
+                                                    &command_fish,
+                                                    &command_completion_candidates,
+                                                    &command_completion_topics,
+                                                    &command_completion_publishers,
+                                                    NULL};
 
 const struct subcommand command_completion = {
     .name = "completion",
     .summary = "print completions for a shell",
-    .detail = "They offer commands and flags, and the topics and publishers of "
-              "the node at --url or POSTOFFICE_URL.",
+    .detail = "They offer commands and flags, and the topics and publishers of the node at --url "
+              "or POSTOFFICE_URL.",
     .children = children,
 };

@@ -10,8 +10,7 @@
 enum { INPUT_BYTES_MAX = 1024 * 1024 };
 
 /* Returns the flag that "--name" or "-n" means, if that flag takes a value. */
-static const struct flag *flag_with_value(const struct subcommand *command,
-                                          struct slice word)
+static const struct flag *flag_with_value(const struct subcommand *command, struct slice word)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(command, flags);
@@ -26,14 +25,12 @@ static const struct flag *flag_with_value(const struct subcommand *command,
 }
 
 /* Makes the flags of the typed line count for the request that lists names. */
-static void adopt(struct invocation *invocation, const struct flag *flag,
-                  struct slice value, struct arena *arena)
+static void adopt(struct invocation *invocation, const struct flag *flag, struct slice value,
+                  struct arena *arena)
 {
     if (flag->group != 0 && invocation->value_count < INVOCATION_VALUES_MAX)
-        invocation->values[invocation->value_count++] =
-            (struct invocation_value){
-                .flag = flag,
-                .text = (const char *)arena_copy(arena, value).data};
+        invocation->values[invocation->value_count++] = (struct invocation_value){
+            .flag = flag, .text = (const char *)arena_copy(arena, value).data};
 }
 
 static bool is(const char *text, const char *other)
@@ -43,20 +40,17 @@ static bool is(const char *text, const char *other)
 
 static int print_values(struct invocation *invocation, const struct flag *flag)
 {
-    struct slice choices =
-        slice_text(flag->choices != NULL ? flag->choices : flag->value);
+    struct slice choices = slice_text(flag->choices != NULL ? flag->choices : flag->value);
     if (is(flag->name, "topic"))
         return command_completion_topics.run(invocation);
     if (is(flag->name, "publisher"))
         return command_completion_publishers.run(invocation);
     /* The settings of `serve` show their kind only by the placeholder. */
-    if (flag->kind == FLAG_FILE || flag->kind == FLAG_CREDENTIAL ||
-        is(flag->value, "FILE"))
+    if (flag->kind == FLAG_FILE || flag->kind == FLAG_CREDENTIAL || is(flag->value, "FILE"))
         puts(":files");
     else if (flag->kind == FLAG_FOLDER || is(flag->value, "DIR"))
         puts(":folders");
-    else if (flag->kind != FLAG_ID_OR_TIME &&
-             memchr(choices.data, '|', choices.length) != NULL)
+    else if (flag->kind != FLAG_ID_OR_TIME && memchr(choices.data, '|', choices.length) != NULL)
         while (choices.length > 0) {
             struct slice choice = slice_take_until(&choices, '|');
             printf("%.*s\n", (int)choice.length, (const char *)choice.data);
@@ -64,11 +58,10 @@ static int print_values(struct invocation *invocation, const struct flag *flag)
     return STATUS_DONE;
 }
 
-static int print_arguments(struct invocation *invocation,
-                           const struct subcommand *command)
+static int print_arguments(struct invocation *invocation, const struct subcommand *command)
 {
-    for (const struct subcommand *const *child = command->children;
-         child != NULL && *child != NULL; child++)
+    for (const struct subcommand *const *child = command->children; child != NULL && *child != NULL;
+         child++)
         printf("%s\t%s\n", (*child)->name, (*child)->summary);
     if (is(command->arguments, "FILE") || is(command->arguments, "[FILE]"))
         puts(":files");
@@ -89,8 +82,7 @@ static int print_flags(const struct subcommand *command)
     return STATUS_DONE;
 }
 
-static int complete(struct invocation *invocation, struct slice lines,
-                    struct arena *arena)
+static int complete(struct invocation *invocation, struct slice lines, struct arena *arena)
 {
     const struct subcommand *command = invocation->root;
     const struct flag *pending = NULL; /* The flag whose value comes next. */
@@ -105,8 +97,7 @@ static int complete(struct invocation *invocation, struct slice lines,
         const struct subcommand *child =
             command->children == NULL
                 ? NULL
-                : subcommand_child(command,
-                                   (const char *)arena_copy(arena, word).data);
+                : subcommand_child(command, (const char *)arena_copy(arena, word).data);
         if (pending != NULL)
             adopt(invocation, pending, word, arena);
         pending = pending == NULL ? flag_with_value(command, word) : NULL;
@@ -138,12 +129,10 @@ static int run(struct invocation *invocation)
 
 const struct subcommand command_completion_candidates = {
     .name = "candidates",
-    .summary =
-        "print the completions of a command line, for the shells' scripts",
-    .detail =
-        "Standard input has the words after `postoffice', one a line; the last "
-        "is the one to complete. Each line of output is a candidate, perhaps "
-        "with a tab and a description, or :files or :folders.",
+    .summary = "print the completions of a command line, for the shells' scripts",
+    .detail = "Standard input has the words after `postoffice', one a line; the last is the one to "
+              "complete. Each line of output is a candidate, perhaps with a tab and a description, "
+              "or :files or :folders.",
     .example = "postoffice completion candidates <<< pub",
     .uses_api = true,
     .run = run,

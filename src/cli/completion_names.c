@@ -1,7 +1,7 @@
 /* `postoffice completion topics` and `publishers` print the names that a running node has.
  *
- * The user has pressed the tab key and is waiting, so the timeout is short. The shells'
- * scripts discard standard error. */
+ * The user has pressed the tab key and is waiting, so the timeout is short. The shells' scripts
+ * discard standard error. */
 #include "completion.h"
 
 #include "client.h"
@@ -18,8 +18,8 @@ static int print_names(const struct invocation *invocation, const char *path,
 {
     struct client *client = client_new(invocation);
     client_set_timeout(client, TIMEOUT_MS);
-    struct answer answer = client_call(
-        client, &(struct client_request){.method = "GET", .path = path});
+    struct answer answer =
+        client_call(client, &(struct client_request){.method = "GET", .path = path});
     size_t i;
     json_t *entry;
     if (answer.status != 200)

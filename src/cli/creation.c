@@ -5,16 +5,15 @@
 
 enum { CONFLICT = 409 };
 
-/* Returns whether the existing object has the requested options. `from_now` is ignored,
- * because the API does not show it. */
+/* Returns whether the existing object has the requested options. `from_now` is ignored, because the
+ * API does not show it. */
 static bool matches_request(const json_t *found, json_t *body)
 {
     const char *name;
     json_t *value;
     json_object_foreach(body, name, value)
     {
-        if (strcmp(name, "from_now") != 0 &&
-            !json_equal(value, json_object_get(found, name)))
+        if (strcmp(name, "from_now") != 0 && !json_equal(value, json_object_get(found, name)))
             return false;
     }
     return true;
@@ -23,8 +22,7 @@ static bool matches_request(const json_t *found, json_t *body)
 /* Returns the existing object if it matches the request, or NULL. The caller releases it. */
 static json_t *find(struct client *client, const struct creation *creation)
 {
-    const struct client_request request = {.method = "GET",
-                                           .path = creation->existing};
+    const struct client_request request = {.method = "GET", .path = creation->existing};
     struct answer answer = client_call(client, &request);
     json_t *data = json_object_get(answer.json, "data");
     if (json_is_object(data))
@@ -45,10 +43,8 @@ static void print_json(json_t *found)
 }
 
 /* Handles an error response and returns the exit status. */
-static int handle_refusal(struct client *client,
-                          const struct invocation *invocation,
-                          const struct creation *creation,
-                          const struct answer *refusal)
+static int handle_refusal(struct client *client, const struct invocation *invocation,
+                          const struct creation *creation, const struct answer *refusal)
 {
     struct answer kept = *refusal;
     json_t *json = json_incref((json_t *)(uintptr_t)refusal->json);
@@ -66,8 +62,7 @@ static int handle_refusal(struct client *client,
     return status;
 }
 
-int creation_run(const struct invocation *invocation,
-                 const struct creation *creation)
+int creation_run(const struct invocation *invocation, const struct creation *creation)
 {
     char *text = json_tree_text(creation->body);
     struct client *client = client_new(invocation);

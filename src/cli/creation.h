@@ -15,7 +15,6 @@ struct creation {
 };
 
 /* Returns the exit status. */
-int creation_run(const struct invocation *invocation,
-                 const struct creation *creation);
+int creation_run(const struct invocation *invocation, const struct creation *creation);
 
 #endif

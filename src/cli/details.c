@@ -21,10 +21,10 @@ static bool is_skipped(const char *name, const char *const *skip)
     return false;
 }
 
-/* Visits each leaf of nested objects and lists of objects, with paths such as
- * "last_error.status" and "deliveries.1.state". */
-static void walk(const char *prefix, const json_t *value,
-                 const char *const *skip, visitor *visit, void *context)
+/* Visits each leaf of nested objects and lists of objects, with paths such as "last_error.status"
+ * and "deliveries.1.state". */
+static void walk(const char *prefix, const json_t *value, const char *const *skip, visitor *visit,
+                 void *context)
 {
     const char *name;
     json_t *member;
@@ -35,8 +35,7 @@ static void walk(const char *prefix, const json_t *value,
         json_object_foreach((json_t *)value, name, member)
         {
             const char *json = json_tree_verbatim(name);
-            snprintf(path, sizeof path, "%s%s%s", prefix, dot,
-                     json != NULL ? json : name);
+            snprintf(path, sizeof path, "%s%s%s", prefix, dot, json != NULL ? json : name);
             if (!is_skipped(path, skip))
                 walk(path, member, skip, visit, context);
         }
@@ -77,8 +76,7 @@ static bool ends_with(const char *name, const char *end)
 
 static enum value_kind kind_of(const char *name)
 {
-    if (ends_with(name, "_at") || ends_with(name, ".at") ||
-        ends_with(name, "since"))
+    if (ends_with(name, "_at") || ends_with(name, ".at") || ends_with(name, "since"))
         return VALUE_TIME;
     return ends_with(name, "state") ? VALUE_STATE : VALUE_TEXT;
 }
@@ -87,8 +85,7 @@ static enum value_kind kind_of(const char *name)
 static void print_wrapped(struct slice text, size_t indent, size_t room)
 {
     do {
-        struct slice line =
-            text.length > 0 ? terminal_take_line(&text, room) : slice_text("");
+        struct slice line = text.length > 0 ? terminal_take_line(&text, room) : slice_text("");
         printf("%.*s\n", (int)line.length, (const char *)line.data);
         if (text.length > 0)
             printf("%*s", (int)indent, "");
@@ -105,8 +102,8 @@ static void print_member(void *context, const char *name, const json_t *value)
     escape_name(&shown, name);
     size_t width = terminal_text_width(encoder_slice(&shown));
     bool narrow = columns < indent + VALUE_COLUMNS_MIN;
-    printf("%s%.*s%s", terminal_colour_on(COLOUR_FAINT), (int)shown.length,
-           encoder_text(&shown), terminal_colour_off(COLOUR_FAINT));
+    printf("%s%.*s%s", terminal_colour_on(COLOUR_FAINT), (int)shown.length, encoder_text(&shown),
+           terminal_colour_off(COLOUR_FAINT));
     if (narrow || width + GAP > indent) {
         indent = narrow ? GAP : indent;
         printf("\n%*s", (int)indent, "");

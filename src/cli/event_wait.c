@@ -31,8 +31,7 @@ struct event_wait {
 static void take_line(struct event_wait *wait)
 {
     const char *line = encoder_text(&wait->line);
-    if (strncmp(line, "id: ", 4) == 0 &&
-        strlen(line + 4) < sizeof wait->last_id)
+    if (strncmp(line, "id: ", 4) == 0 && strlen(line + 4) < sizeof wait->last_id)
         memcpy(wait->last_id, line + 4, strlen(line + 4) + 1);
     wait->happened = wait->happened || strncmp(line, "data:", 5) == 0;
     wait->line.length = 0;
@@ -111,8 +110,7 @@ void event_wait(struct event_wait *wait, uint64_t most_ms)
         if (wait->easy == NULL && wait->reconnect_ms < until_ms)
             until_ms = wait->reconnect_ms;
         if (until_ms > now_ms)
-            curl_multi_poll(wait->multi, NULL, 0, (int)(until_ms - now_ms),
-                            NULL);
+            curl_multi_poll(wait->multi, NULL, 0, (int)(until_ms - now_ms), NULL);
     }
     wait->happened = false;
 }

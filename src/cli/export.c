@@ -24,8 +24,7 @@ static json_t *variable_of(long long id, const char *kind, const char *field)
     struct encoder name = {0};
     encoder_print(&name, "PUBLISHER_%lld_%s%s", id, kind, field);
     for (size_t i = 0; i < name.length; i++)
-        name.data[i] =
-            (uint8_t)(isalnum(name.data[i]) ? toupper(name.data[i]) : '_');
+        name.data[i] = (uint8_t)(isalnum(name.data[i]) ? toupper(name.data[i]) : '_');
     json_t *variable = json_pack("{s:s}", "env", encoder_text(&name));
     encoder_close(&name);
     return variable;
@@ -60,9 +59,8 @@ static json_t *topic_entry(const json_t *shown)
 static json_t *publisher_entry(const json_t *shown)
 {
     struct definition plain = {0};
-    json_t *entry =
-        json_pack("{s:O, s:O}", "topic", json_object_get(shown, "topic"),
-                  "target", json_object_get(shown, "target"));
+    json_t *entry = json_pack("{s:O, s:O}", "topic", json_object_get(shown, "topic"), "target",
+                              json_object_get(shown, "target"));
     const char *type = json_string_value(json_object_get(shown, "type"));
     if (type != NULL && strcmp(type, "http") != 0)
         json_object_set_new(entry, "type", json_string(type));
@@ -85,10 +83,8 @@ static void print(const json_t *topics, const json_t *publishers)
         if (!definition_is_internal(shown))
             json_array_append_new(made[0], topic_entry(shown));
     }
-    json_array_foreach(publishers, i, shown)
-        json_array_append_new(made[1], publisher_entry(shown));
-    json_t *all =
-        json_pack("{s:o, s:o}", "topics", made[0], "publishers", made[1]);
+    json_array_foreach(publishers, i, shown) json_array_append_new(made[1], publisher_entry(shown));
+    json_t *all = json_pack("{s:o, s:o}", "topics", made[0], "publishers", made[1]);
     char *text = json_tree_indented(all);
     puts(text);
     free(text);
@@ -99,8 +95,7 @@ static void print(const json_t *topics, const json_t *publishers)
 static int run(struct invocation *invocation)
 {
     struct definitions none = {0};
-    struct definitions_run *lists =
-        definitions_run_new(&none, (struct plan_options){0});
+    struct definitions_run *lists = definitions_run_new(&none, (struct plan_options){0});
     struct client_pool *pool = client_pool_new(invocation);
     int status = apply_run_phase(lists, pool, invocation);
     if (status == STATUS_DONE)
@@ -113,9 +108,8 @@ static int run(struct invocation *invocation)
 const struct subcommand command_export = {
     .name = "export",
     .summary = "print topics and publishers as a file for `postoffice apply'",
-    .detail =
-        "Only what differs from the defaults is in it. Credentials are not: it "
-        "names environment variables from which `postoffice apply' takes them.",
+    .detail = "Only what differs from the defaults is in it. Credentials are not: it names "
+              "environment variables from which `postoffice apply' takes them.",
     .example = "postoffice export > definitions.json",
     .uses_api = true,
     .run = run,

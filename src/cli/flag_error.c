@@ -2,10 +2,10 @@
 
 #include "base/similar.h"
 
-/* Returns the flag that has this name, or the only one that begins with it; otherwise NULL.
- * Appends the flags that begin with it to `candidates`. */
-static const struct flag *find(const struct invocation *invocation,
-                               struct slice name, struct encoder *candidates)
+/* Returns the flag that has this name, or the only one that begins with it; otherwise NULL. Appends
+ * the flags that begin with it to `candidates`. */
+static const struct flag *find(const struct invocation *invocation, struct slice name,
+                               struct encoder *candidates)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
@@ -16,16 +16,14 @@ static const struct flag *find(const struct invocation *invocation,
             continue;
         if (flags[i]->name[name.length] == '\0')
             return flags[i];
-        encoder_print(candidates, "%s--%s", matches > 0 ? ", " : "",
-                      flags[i]->name);
+        encoder_print(candidates, "%s--%s", matches > 0 ? ", " : "", flags[i]->name);
         matches++;
         found = flags[i];
     }
     return matches == 1 ? found : NULL;
 }
 
-static const struct flag *find_letter(const struct invocation *invocation,
-                                      char letter)
+static const struct flag *find_letter(const struct invocation *invocation, char letter)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
@@ -35,8 +33,7 @@ static const struct flag *find_letter(const struct invocation *invocation,
     return NULL;
 }
 
-static const char *most_similar(const struct invocation *invocation,
-                                const char *name)
+static const char *most_similar(const struct invocation *invocation, const char *name)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
@@ -47,8 +44,7 @@ static const char *most_similar(const struct invocation *invocation,
 }
 
 /* Returns whether a word such as -jx has a letter that is not a flag. */
-static bool has_unknown_letter(const struct invocation *invocation,
-                               const char *word)
+static bool has_unknown_letter(const struct invocation *invocation, const char *word)
 {
     if (word == NULL || word[0] != '-' || word[1] == '-')
         return false;
@@ -60,13 +56,10 @@ static bool has_unknown_letter(const struct invocation *invocation,
     return false;
 }
 
-void flag_error(const struct invocation *invocation, char *const *words,
-                int next)
+void flag_error(const struct invocation *invocation, char *const *words, int next)
 {
     /* The parser has moved past the word, unless more letters follow in it. */
-    const char *word = has_unknown_letter(invocation, words[next])
-                           ? words[next]
-                           : words[next - 1];
+    const char *word = has_unknown_letter(invocation, words[next]) ? words[next] : words[next - 1];
     struct encoder candidates = {0};
     struct encoder name = {0};
     bool is_long = strncmp(word, "--", 2) == 0;
@@ -80,17 +73,14 @@ void flag_error(const struct invocation *invocation, char *const *words,
     else if (!has_unknown_letter(invocation, word))
         flag = find_letter(invocation, word[strlen(word) - 1]);
     if (flag != NULL && flag->value != NULL)
-        usage_error(invocation, "--%s needs a value: --%s=%s", flag->name,
-                    flag->name, flag->value);
+        usage_error(invocation, "--%s needs a value: --%s=%s", flag->name, flag->name, flag->value);
     if (flag != NULL)
         usage_error(invocation, "--%s takes no value", flag->name);
     if (candidates.length > 0)
-        usage_error(invocation, "%.*s is ambiguous: %s", shown, word,
-                    encoder_text(&candidates));
+        usage_error(invocation, "%.*s is ambiguous: %s", shown, word, encoder_text(&candidates));
     encoder_bytes(&name, text);
     const char *similar = most_similar(invocation, encoder_text(&name));
     if (similar != NULL)
-        usage_error(invocation, "unknown flag '%.*s': did you mean --%s?",
-                    shown, word, similar);
+        usage_error(invocation, "unknown flag '%.*s': did you mean --%s?", shown, word, similar);
     usage_error(invocation, "unknown flag '%.*s'", shown, word);
 }

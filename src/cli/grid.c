@@ -82,8 +82,7 @@ static unsigned widest_text(const struct grid *grid, unsigned count,
 {
     unsigned found = count;
     for (unsigned i = 0; i < count; i++)
-        if (!grid->hidden[i] && may_be_cut(grid, i) &&
-            grid->widths[i] > min_of(grid, i) &&
+        if (!grid->hidden[i] && may_be_cut(grid, i) && grid->widths[i] > min_of(grid, i) &&
             (found == count || grid->widths[i] > grid->widths[found]))
             found = i;
     return found;
@@ -104,14 +103,13 @@ static void fit(struct grid *grid, unsigned count)
 
 /* Chooses what is kept of texts that are too wide: the beginning, or for names the part that
  * differs. */
-static void choose_cuts(struct grid *grid, unsigned count,
-                        const struct encoder *cells, size_t row_count)
+static void choose_cuts(struct grid *grid, unsigned count, const struct encoder *cells,
+                        size_t row_count)
 {
     for (unsigned i = 0; i < count; i++)
-        grid->names[i] =
-            grid->columns[i].kind == VALUE_NAME
-                ? shorten_choose(cells + i, row_count, count, grid->widths[i])
-                : (struct shortening){.head = grid->widths[i] - 1};
+        grid->names[i] = grid->columns[i].kind == VALUE_NAME
+                             ? shorten_choose(cells + i, row_count, count, grid->widths[i])
+                             : (struct shortening){.head = grid->widths[i] - 1};
 }
 
 /* ---- Printing ---- */
@@ -128,12 +126,10 @@ static void print_cell(const struct grid *grid, unsigned i, struct slice text,
     struct encoder shown = {0};
     shorten_add(&shown, text, &grid->names[i], width);
     size_t columns = terminal_text_width(encoder_slice(&shown));
-    bool right = grid->columns[i].kind == VALUE_NUMBER ||
-                 grid->columns[i].kind == VALUE_SIZE;
+    bool right = grid->columns[i].kind == VALUE_NUMBER || grid->columns[i].kind == VALUE_SIZE;
     if (right)
         print_padding(width - columns);
-    printf("%s%s%s", terminal_colour_on(colour), encoder_text(&shown),
-           terminal_colour_off(colour));
+    printf("%s%s%s", terminal_colour_on(colour), encoder_text(&shown), terminal_colour_off(colour));
     encoder_close(&shown);
     if (!last && !right)
         print_padding(width - columns);
@@ -158,8 +154,7 @@ static void print_titles(const struct grid *grid, unsigned count)
     putchar('\n');
 }
 
-static void print_row(const struct grid *grid, unsigned count,
-                      struct encoder *cells)
+static void print_row(const struct grid *grid, unsigned count, struct encoder *cells)
 {
     for (unsigned i = 0; i < count; i++) {
         if (grid->hidden[i])
@@ -167,8 +162,7 @@ static void print_row(const struct grid *grid, unsigned count,
         enum terminal_colour colour = COLOUR_NONE;
         if (grid->columns[i].kind == VALUE_STATE)
             colour = terminal_state_colour(encoder_text(&cells[i]));
-        print_cell(grid, i, encoder_slice(&cells[i]), colour,
-                   is_last(grid, count, i));
+        print_cell(grid, i, encoder_slice(&cells[i]), colour, is_last(grid, count, i));
     }
     putchar('\n');
 }
@@ -177,16 +171,13 @@ void grid_rows(struct grid *grid, const json_t *rows)
 {
     unsigned count = column_count(grid);
     size_t row_count = json_array_size(rows);
-    struct encoder *cells =
-        memory_new_zeroed(row_count * count + 1, sizeof *cells);
+    struct encoder *cells = memory_new_zeroed(row_count * count + 1, sizeof *cells);
     for (unsigned i = 0; i < count && !grid->has_titles; i++)
-        grid->widths[i] =
-            terminal_text_width(slice_text(grid->columns[i].title));
+        grid->widths[i] = terminal_text_width(slice_text(grid->columns[i].title));
     for (size_t k = 0; k < row_count * count; k++) {
         unsigned i = (unsigned)(k % count);
         value_format(&cells[k], grid->columns[i].kind,
-                     json_below(json_array_get(rows, k / count),
-                                grid->columns[i].member));
+                     json_below(json_array_get(rows, k / count), grid->columns[i].member));
         size_t width = terminal_text_width(encoder_slice(&cells[k]));
         if (width > grid->widths[i])
             grid->widths[i] = width;
@@ -209,8 +200,7 @@ void grid_end(const struct grid *grid)
     for (unsigned i = 0; i < column_count(grid); i++) {
         if (!grid->hidden[i])
             continue;
-        fprintf(stderr, "%s%s", first ? "(too narrow for " : ", ",
-                grid->columns[i].title);
+        fprintf(stderr, "%s%s", first ? "(too narrow for " : ", ", grid->columns[i].title);
         first = false;
     }
     if (!first)

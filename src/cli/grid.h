@@ -1,8 +1,8 @@
 /* grid.h - prints tables that fit the terminal.
  *
- * Each column shows one member of the rows, and is as wide as its content. If the table is too
- * wide for the terminal, text is truncated first. Then the columns with the highest rank are
- * hidden, and a last line names them. Thread: main. */
+ * Each column shows one member of the rows, and is as wide as its content. If the table is too wide
+ * for the terminal, text is truncated first. Then the columns with the highest rank are hidden, and
+ * a last line names them. Thread: main. */
 #ifndef POSTOFFICE_CLI_GRID_H
 #define POSTOFFICE_CLI_GRID_H
 
@@ -28,8 +28,8 @@ struct grid {
     struct shortening names[GRID_COLUMNS_MAX];
 };
 
-/* Prints an array of objects. The first call also prints the titles; later calls continue the
- * same table. */
+/* Prints an array of objects. The first call also prints the titles; later calls continue the same
+ * table. */
 void grid_rows(struct grid *grid, const json_t *rows);
 /* Prints which columns were hidden. */
 void grid_end(const struct grid *grid);
@@ -37,8 +37,8 @@ void grid_end(const struct grid *grid);
 /* Prints a whole table. */
 void grid_print(const struct grid_column *columns, const json_t *rows);
 
-/* Prints "name value" for each member of an object, with dots in the names of nested ones.
- * Wraps long values. Leaves out the members in `skip`, which ends with NULL or is NULL. */
+/* Prints "name value" for each member of an object, with dots in the names of nested ones. Wraps
+ * long values. Leaves out the members in `skip`, which ends with NULL or is NULL. */
 void details_print(const json_t *object, const char *const *skip);
 
 #endif

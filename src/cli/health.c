@@ -25,10 +25,8 @@ static int run(struct invocation *invocation)
 {
     bool live = flag_given(invocation, "live");
     const char *word = live ? "live" : "ready";
-    const struct client_request request = {.method = "GET",
-                                           .path = live ? "/livez?verbose"
-                                                        : "/readyz?verbose",
-                                           .any_body = true};
+    const struct client_request request = {
+        .method = "GET", .path = live ? "/livez?verbose" : "/readyz?verbose", .any_body = true};
     struct client *client = client_new(invocation);
     client_set_timeout(client, TIMEOUT_MS);
     struct answer answer = client_call(client, &request);

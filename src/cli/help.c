@@ -43,8 +43,7 @@ static void print_flag(FILE *to, const struct flag *flag)
         encoder_print(&form, "      --%s", flag->name);
     if (flag->value != NULL)
         encoder_print(&form, "=%s", flag->value);
-    encoder_print(&help, "%s%s", flag->help,
-                  flag->required ? " (required)" : "");
+    encoder_print(&help, "%s%s", flag->help, flag->required ? " (required)" : "");
     fputs(encoder_text(&form), to);
     if (form.length + GAP > HELP_COLUMNS)
         fprintf(to, "\n%*s", HELP_COLUMNS, "");
@@ -57,8 +56,7 @@ static void print_flag(FILE *to, const struct flag *flag)
 
 static void print_flags(FILE *to, const struct subcommand *command)
 {
-    static const struct flag help = {
-        .name = "help", .letter = 'h', .help = "show this help"};
+    static const struct flag help = {.name = "help", .letter = 'h', .help = "show this help"};
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(command, flags);
     for (unsigned i = 0; i < count; i++) {
@@ -95,8 +93,7 @@ void help_usage(const struct subcommand *command, const char *path, FILE *to)
 void help_print(const struct subcommand *command, const char *path, FILE *to)
 {
     help_usage(command, path, to);
-    fprintf(to, "%c%s.\n\n", toupper((unsigned char)command->summary[0]),
-            command->summary + 1);
+    fprintf(to, "%c%s.\n\n", toupper((unsigned char)command->summary[0]), command->summary + 1);
     print_flags(to, command);
     if (command->detail != NULL) {
         fputc('\n', to);

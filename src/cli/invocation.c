@@ -17,12 +17,10 @@ enum {
 bool is_number(const char *text)
 {
     size_t length = strlen(text);
-    return length > 0 && length <= NUMBER_DIGITS_MAX &&
-           strspn(text, "0123456789") == length;
+    return length > 0 && length <= NUMBER_DIGITS_MAX && strspn(text, "0123456789") == length;
 }
 
-static const struct flag *find_flag(const struct invocation *invocation,
-                                    const char *name)
+static const struct flag *find_flag(const struct invocation *invocation, const char *name)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(invocation->command, flags);
@@ -34,8 +32,8 @@ static const struct flag *find_flag(const struct invocation *invocation,
     return found;
 }
 
-static const struct invocation_value *
-last_value(const struct invocation *invocation, const char *name)
+static const struct invocation_value *last_value(const struct invocation *invocation,
+                                                 const char *name)
 {
     (void)find_flag(invocation, name);
     for (unsigned i = invocation->value_count; i-- > 0;)
@@ -55,8 +53,7 @@ const char *flag_text(const struct invocation *invocation, const char *name)
     return value == NULL ? NULL : value->text;
 }
 
-const char *flag_or_variable(const struct invocation *invocation,
-                             const char *name)
+const char *flag_or_variable(const struct invocation *invocation, const char *name)
 {
     char variable[64];
     enum flag_kind kind = find_flag(invocation, name)->kind;
@@ -71,8 +68,7 @@ const char *flag_or_variable(const struct invocation *invocation,
     return text[0] == '\0' ? NULL : text;
 }
 
-uint64_t flag_number(const struct invocation *invocation, const char *name,
-                     uint64_t otherwise)
+uint64_t flag_number(const struct invocation *invocation, const char *name, uint64_t otherwise)
 {
     const struct invocation_value *value = last_value(invocation, name);
     return value == NULL ? otherwise : value->number;
@@ -80,8 +76,7 @@ uint64_t flag_number(const struct invocation *invocation, const char *name,
 
 const char *argument_at(const struct invocation *invocation, unsigned index)
 {
-    return index < invocation->argument_count ? invocation->arguments[index]
-                                              : NULL;
+    return index < invocation->argument_count ? invocation->arguments[index] : NULL;
 }
 
 void usage_error(const struct invocation *invocation, const char *format, ...)
@@ -93,11 +88,9 @@ void usage_error(const struct invocation *invocation, const char *format, ...)
     va_end(arguments);
     fputc('\n', stderr);
     if (invocation->command->example != NULL)
-        fprintf(stderr, "  For example: %.*s\n",
-                (int)strcspn(invocation->command->example, "\n"),
+        fprintf(stderr, "  For example: %.*s\n", (int)strcspn(invocation->command->example, "\n"),
                 invocation->command->example);
-    fprintf(stderr, "Try `%s --help' for more information.\n",
-            invocation->path);
+    fprintf(stderr, "Try `%s --help' for more information.\n", invocation->path);
     exit(STATUS_USAGE);
 }
 
@@ -105,9 +98,7 @@ uint32_t flag_node_id(const struct invocation *invocation)
 {
     const char *text = flag_or_variable(invocation, "node-id");
     unsigned long number = text == NULL ? 1 : strtoul(text, NULL, 10);
-    if ((text != NULL && !is_number(text)) || number == 0 ||
-        number > NODE_ID_MAX)
-        usage_error(invocation, "the node id is '%s', expected 1 to %d", text,
-                    NODE_ID_MAX);
+    if ((text != NULL && !is_number(text)) || number == 0 || number > NODE_ID_MAX)
+        usage_error(invocation, "the node id is '%s', expected 1 to %d", text, NODE_ID_MAX);
     return (uint32_t)number;
 }

@@ -22,9 +22,7 @@ static const uint64_t NUMBER_MAX = 999999999999999999;
 
 /* All of these flags ask for help. */
 static const struct argp_option help_entries[] = {
-    {.name = "help", .key = '?'},
-    {.key = 'h'},
-    {.name = "usage", .key = KEY_USAGE}};
+    {.name = "help", .key = '?'}, {.key = 'h'}, {.name = "usage", .key = KEY_USAGE}};
 enum { HELP_ENTRIES = sizeof help_entries / sizeof *help_entries };
 
 /* The parser's input: the command's flags, followed by the common ones. */
@@ -46,8 +44,8 @@ static void make_entries(struct parse *parse)
     parse->count = subcommand_flags(parse->invocation->command, parse->flags);
     for (unsigned i = 0; i < parse->count; i++) {
         const struct flag *flag = parse->flags[i];
-        parse->entries[i] = (struct argp_option){
-            .name = flag->name, .key = key_of(parse, i), .arg = flag->value};
+        parse->entries[i] =
+            (struct argp_option){.name = flag->name, .key = key_of(parse, i), .arg = flag->value};
     }
     memcpy(parse->entries + parse->count, help_entries, sizeof help_entries);
 }
@@ -79,16 +77,14 @@ static const char *describe_choices(const char *choices)
         if (*choices != '|')
             result[length++] = *choices;
         else
-            length += (size_t)snprintf(result + length, sizeof result - length,
-                                       "%s", between);
+            length += (size_t)snprintf(result + length, sizeof result - length, "%s", between);
     }
     result[length] = '\0';
     return result;
 }
 
 /* Refuses numbers that do not fit a JSON integer. */
-static bool take_number(const struct flag *flag, const char *text,
-                        uint64_t *ret_number)
+static bool take_number(const struct flag *flag, const char *text, uint64_t *ret_number)
 {
     return quantity_parse(text, quantity_unit_of(flag->value), ret_number) &&
            *ret_number <= NUMBER_MAX;
@@ -101,13 +97,12 @@ static const char *number_expectation(const struct flag *flag, const char *text)
     uint64_t number;
     if (take_number(flag, text, &number))
         return NULL;
-    snprintf(result, sizeof result, "a whole number%s%s",
-             unit[0] != '\0' ? ", " : "", unit);
+    snprintf(result, sizeof result, "a whole number%s%s", unit[0] != '\0' ? ", " : "", unit);
     return result;
 }
 
-/* Returns what was expected instead of the text, or NULL if it is valid. An empty value is
- * valid in a request body, where it means the default. */
+/* Returns what was expected instead of the text, or NULL if it is valid. An empty value is valid in
+ * a request body, where it means the default. */
 static const char *expected(const struct flag *flag, const char *text)
 {
     const char *choices;
@@ -147,20 +142,15 @@ static void take_flag(struct parse *parse, unsigned index, const char *text)
     /* The value of a header is a credential. */
     if (wanted != NULL)
         usage_error(invocation, "--%s is '%s', expected %s", flag->name,
-                    strcmp(flag->name, "header") == 0
-                        ? "***"
-                        : setting_text_shown(text),
-                    wanted);
-    struct invocation_value *value =
-        &invocation->values[invocation->value_count++];
+                    strcmp(flag->name, "header") == 0 ? "***" : setting_text_shown(text), wanted);
+    struct invocation_value *value = &invocation->values[invocation->value_count++];
     *value = (struct invocation_value){.flag = flag, .text = text};
     if (flag->kind == FLAG_NUMBER)
         take_number(flag, text, &value->number);
 }
 
 /* Returns the placeholder of the argument at this index, or an empty slice. */
-static struct slice argument_word(const struct subcommand *command,
-                                  unsigned index)
+static struct slice argument_word(const struct subcommand *command, unsigned index)
 {
     const char *at = command->arguments == NULL ? "" : command->arguments;
     for (; index > 0 && *at != '\0'; index--) {
@@ -176,8 +166,7 @@ static void take_argument(struct invocation *invocation, const char *text)
     struct slice word = argument_word(invocation->command, index);
     /* This usually comes from an empty variable in a script. */
     if (text[0] == '\0' && word.length > 0)
-        usage_error(invocation, "%.*s is empty", (int)word.length,
-                    (const char *)word.data);
+        usage_error(invocation, "%.*s is empty", (int)word.length, (const char *)word.data);
     if (index == INVOCATION_ARGUMENTS_MAX || word.length == 0)
         usage_error(invocation, "unexpected argument '%s'", text);
     invocation->arguments[invocation->argument_count++] = text;
@@ -186,14 +175,11 @@ static void take_argument(struct invocation *invocation, const char *text)
 static void check_complete(const struct parse *parse)
 {
     struct invocation *invocation = parse->invocation;
-    struct slice word =
-        argument_word(invocation->command, invocation->argument_count);
+    struct slice word = argument_word(invocation->command, invocation->argument_count);
     if (word.length > 0 && word.data[0] != '[')
-        usage_error(invocation, "%.*s is missing", (int)word.length,
-                    (const char *)word.data);
+        usage_error(invocation, "%.*s is missing", (int)word.length, (const char *)word.data);
     for (unsigned i = 0; i < parse->count; i++)
-        if (parse->flags[i]->required &&
-            !flag_given(invocation, parse->flags[i]->name))
+        if (parse->flags[i]->required && !flag_given(invocation, parse->flags[i]->name))
             usage_error(invocation, "--%s is missing", parse->flags[i]->name);
 }
 

@@ -1,5 +1,5 @@
-/* json_values.h - splits a text into messages: each top-level JSON value is one, except that
- * each element of a top-level list is one.
+/* json_values.h - splits a text into messages: each top-level JSON value is one, except that each
+ * element of a top-level list is one.
  *
  *     {"a": 1}            {"a": 1}
  *     [2, 3]              2
@@ -21,8 +21,8 @@ struct json_values {
 
 struct json_values json_values_of(struct slice text, bool whole_lists);
 
-/* Returns false at the end of the text, or at invalid JSON; values->scan.failure then says
- * what is wrong. */
+/* Returns false at the end of the text, or at invalid JSON; values->scan.failure then says what is
+ * wrong. */
 bool json_values_next(struct json_values *values, struct json_value *ret_value);
 
 #endif

@@ -14,8 +14,7 @@ static void compact(struct lines *lines)
     struct encoder *buffer = &lines->buffer;
     if (lines->taken == 0)
         return;
-    memmove(buffer->data, buffer->data + lines->taken,
-            buffer->length - lines->taken);
+    memmove(buffer->data, buffer->data + lines->taken, buffer->length - lines->taken);
     buffer->length -= lines->taken;
     lines->taken = 0;
 }
@@ -42,8 +41,8 @@ static bool take(struct lines *lines, struct slice *ret_line)
 {
     if (lines->taken == lines->buffer.length)
         return false;
-    struct slice rest = slice_of(lines->buffer.data + lines->taken,
-                                 lines->buffer.length - lines->taken);
+    struct slice rest =
+        slice_of(lines->buffer.data + lines->taken, lines->buffer.length - lines->taken);
     const uint8_t *end = memchr(rest.data, '\n', rest.length);
     if (end == NULL && !lines->ended)
         return false;
@@ -63,8 +62,7 @@ static enum line_kind truncate_line(struct slice *line)
     return LINE_TOO_LONG;
 }
 
-enum line_kind lines_next(struct lines *lines, bool wait,
-                          struct slice *ret_line)
+enum line_kind lines_next(struct lines *lines, bool wait, struct slice *ret_line)
 {
     while (true) {
         bool skipped = lines->skipping;

@@ -1,7 +1,7 @@
 /* lines.h - reads lines from a file descriptor, optionally without blocking.
  *
- * A sender can so flush its batch before it waits for a pipe that may stay silent for hours. A
- * line above the limit is reported and skipped. Thread: main. */
+ * A sender can so flush its batch before it waits for a pipe that may stay silent for hours. A line
+ * above the limit is reported and skipped. Thread: main. */
 #ifndef POSTOFFICE_CLI_LINES_H
 #define POSTOFFICE_CLI_LINES_H
 
@@ -21,15 +21,14 @@ struct lines {
 enum { LINE_BYTES_MAX = 32 * 1024 * 1024 };
 
 enum line_kind {
-    LINE_TAKEN, /* A line without its line feed, valid until the next call. */
+    LINE_TAKEN,    /* A line without its line feed, valid until the next call. */
     LINE_TOO_LONG, /* Only the beginning of the line is returned. */
     LINE_NONE_YET, /* No line is ready, and `wait` is false. */
     LINE_END,
     LINE_FAILED, /* errno has the reason. */
 };
 
-enum line_kind lines_next(struct lines *lines, bool wait,
-                          struct slice *ret_line);
+enum line_kind lines_next(struct lines *lines, bool wait, struct slice *ret_line);
 void lines_close(struct lines *lines); /* Leaves fd open. */
 
 #endif

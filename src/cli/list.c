@@ -42,9 +42,8 @@ struct walk {
 static void add_page(const struct walk *walk, struct encoder *path)
 {
     char number[32];
-    snprintf(
-        number, sizeof number, "%llu",
-        (unsigned long long)(walk->left < PAGE_MAX ? walk->left : PAGE_MAX));
+    snprintf(number, sizeof number, "%llu",
+             (unsigned long long)(walk->left < PAGE_MAX ? walk->left : PAGE_MAX));
     path_query(path, "limit", number);
     if (walk->cursor[0] != '\0')
         path_query(path, "cursor", walk->cursor);
@@ -52,8 +51,7 @@ static void add_page(const struct walk *walk, struct encoder *path)
 
 static bool take_cursor(struct walk *walk, const json_t *answer)
 {
-    const char *next =
-        json_string_value(json_object_get(answer, "next_cursor"));
+    const char *next = json_string_value(json_object_get(answer, "next_cursor"));
     if (next == NULL)
         next = "";
     if (strlen(next) >= sizeof walk->cursor ||
@@ -74,11 +72,9 @@ static json_t *fetch_page(struct walk *walk, const char *base)
     encoder_bytes(&path, slice_text(base));
     add_page(walk, &path);
     struct answer answer = client_call(
-        walk->client,
-        &(struct client_request){.method = "GET", .path = encoder_text(&path)});
+        walk->client, &(struct client_request){.method = "GET", .path = encoder_text(&path)});
     encoder_close(&path);
-    if (answer.status == 200 &&
-        !json_is_array(json_object_get(answer.json, "data")))
+    if (answer.status == 200 && !json_is_array(json_object_get(answer.json, "data")))
         answer_unreadable(&answer);
     if (answer.status != 200) {
         if (walk->invocation != NULL)
@@ -90,11 +86,10 @@ static json_t *fetch_page(struct walk *walk, const char *base)
     return json_incref((json_t *)answer.json);
 }
 
-bool client_each_row(struct client *client, const struct invocation *invocation,
-                     const char *path, client_row *visit, void *context)
+bool client_each_row(struct client *client, const struct invocation *invocation, const char *path,
+                     client_row *visit, void *context)
 {
-    struct walk walk = {
-        .invocation = invocation, .client = client, .left = UINT64_MAX};
+    struct walk walk = {.invocation = invocation, .client = client, .left = UINT64_MAX};
     bool good;
     bool more = true;
     do {
@@ -127,8 +122,7 @@ static void print_footer(const struct walk *walk, const char *none)
     (void)output_flush();
     grid_end(&walk->grid);
     if (walk->cursor[0] != '\0')
-        fprintf(stderr,
-                "(there are more: --all shows them, --cursor %s continues)\n",
+        fprintf(stderr, "(there are more: --all shows them, --cursor %s continues)\n",
                 walk->cursor);
     else if (walk->shown == 0)
         fprintf(stderr, "%s\n", none);
@@ -149,8 +143,7 @@ int client_list(const struct invocation *invocation, struct encoder *path,
     if (cursor != NULL && strlen(cursor) < sizeof walk.cursor)
         memcpy(walk.cursor, cursor, strlen(cursor) + 1);
     else if (cursor != NULL)
-        usage_error(invocation,
-                    "--cursor is not one that an earlier answer gave");
+        usage_error(invocation, "--cursor is not one that an earlier answer gave");
     flag_query(invocation, path);
     bool good = take_page(&walk, encoder_text(path));
     while (good && walk.cursor[0] != '\0' && walk.left > 0)

@@ -1,5 +1,5 @@
-/* `postoffice listen`: an HTTP receiver that prints each request. Each connection has a
- * thread, so that --delay holds up no other connection. */
+/* `postoffice listen`: an HTTP receiver that prints each request. Each connection has a thread, so
+ * that --delay holds up no other connection. */
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/setting_text.h"
@@ -71,9 +71,8 @@ static int read_head(struct connection *connection)
     while (true) {
         consume(connection, head_skip(encoder_slice(&connection->input)));
         struct slice input = encoder_slice(&connection->input);
-        connection->error = input.length > HEAD_BYTES_MAX
-                                ? "The headers are too large."
-                                : head_refuses(input);
+        connection->error =
+            input.length > HEAD_BYTES_MAX ? "The headers are too large." : head_refuses(input);
         if (connection->error != NULL)
             return 400;
         length = head_length(input, &seen);
@@ -83,11 +82,9 @@ static int read_head(struct connection *connection)
             return CLOSED;
     }
     connection->head_bytes.length = 0;
-    encoder_bytes(&connection->head_bytes,
-                  slice_of(connection->input.data, length));
+    encoder_bytes(&connection->head_bytes, slice_of(connection->input.data, length));
     consume(connection, length);
-    return head_read(encoder_slice(&connection->head_bytes), &connection->head,
-                     &connection->error);
+    return head_read(encoder_slice(&connection->head_bytes), &connection->head, &connection->error);
 }
 
 static int read_body(struct connection *connection)
@@ -101,8 +98,7 @@ static int read_body(struct connection *connection)
     if (head->continues)
         send(connection->fd, go_on, sizeof go_on - 1, MSG_NOSIGNAL);
     while (head->chunked ? rest < 0 : body->length < head->body_bytes) {
-        if (head->body_bytes > BODY_BYTES_MAX ||
-            body->length > BODY_BYTES_MAX) {
+        if (head->body_bytes > BODY_BYTES_MAX || body->length > BODY_BYTES_MAX) {
             connection->error = "The body is larger than 32 MiB.";
             return 413;
         }
@@ -127,14 +123,12 @@ static int read_body(struct connection *connection)
 
 /* ---- Answering ---- */
 
-static void answer(const struct connection *connection, unsigned status,
-                   bool keep_alive)
+static void answer(const struct connection *connection, unsigned status, bool keep_alive)
 {
     char text[96];
     int length =
-        snprintf(text, sizeof text, "HTTP/1.1 %u \r\n%sconnection: %s\r\n\r\n",
-                 status, status == 204 ? "" : "content-length: 0\r\n",
-                 keep_alive ? "keep-alive" : "close");
+        snprintf(text, sizeof text, "HTTP/1.1 %u \r\n%sconnection: %s\r\n\r\n", status,
+                 status == 204 ? "" : "content-length: 0\r\n", keep_alive ? "keep-alive" : "close");
     send(connection->fd, text, (size_t)length, MSG_NOSIGNAL);
 }
 
@@ -143,13 +137,12 @@ static unsigned print_request(const struct connection *connection)
 {
     struct encoder text = {0};
     pthread_mutex_lock(&server.mutex);
-    unsigned status = listen_receiver_take(&server.receiver, &connection->head,
-                                           encoder_slice(&connection->body),
-                                           clock_wall_ms() / 1000, &text);
+    unsigned status =
+        listen_receiver_take(&server.receiver, &connection->head, encoder_slice(&connection->body),
+                             clock_wall_ms() / 1000, &text);
     fputs(encoder_text(&text), stdout);
     if (!output_flush())
-        _exit(
-            STATUS_FAILED); /* A request that nobody can see must not count as delivered. */
+        _exit(STATUS_FAILED); /* A request that nobody can see must not count as delivered. */
     pthread_mutex_unlock(&server.mutex);
     encoder_close(&text);
     return status;
@@ -162,8 +155,7 @@ static bool serve_request(struct connection *connection)
     if (refusal == 0)
         refusal = read_body(connection);
     if (refusal > 0) {
-        fprintf(stderr, "refused a request with %d: %s\n", refusal,
-                connection->error);
+        fprintf(stderr, "refused a request with %d: %s\n", refusal, connection->error);
         answer(connection, (unsigned)refusal, false);
     }
     if (refusal != 0)
@@ -215,15 +207,12 @@ static void on_accepted(void *listeners, int fd)
 
 /* ---- The command ---- */
 
-static unsigned read_percent(const struct invocation *invocation,
-                             const char *text)
+static unsigned read_percent(const struct invocation *invocation, const char *text)
 {
     size_t digits = strspn(text, "0123456789");
     unsigned long percent = strtoul(text, NULL, 10);
-    if (digits == 0 || percent > 100 ||
-        (text[digits] != '\0' && strcmp(text + digits, "%") != 0))
-        usage_error(invocation, "--fail is '%s', expected 0%% to 100%%",
-                    setting_text_shown(text));
+    if (digits == 0 || percent > 100 || (text[digits] != '\0' && strcmp(text + digits, "%") != 0))
+        usage_error(invocation, "--fail is '%s', expected 0%% to 100%%", setting_text_shown(text));
     return (unsigned)percent;
 }
 
@@ -232,22 +221,18 @@ static void read_flags(const struct invocation *invocation)
     struct listen_receiver *receiver = &server.receiver;
     const char *secret = flag_text(invocation, "secret");
     const char *fail = flag_text(invocation, "fail");
-    uint64_t status =
-        flag_number(invocation, "status", fail != NULL ? 503 : 200);
+    uint64_t status = flag_number(invocation, "status", fail != NULL ? 503 : 200);
     uint64_t delay_ms = flag_number(invocation, "delay", 0);
     unsigned lowest = fail != NULL ? 300 : 200;
     if (status < lowest || status > 599)
-        usage_error(invocation, "--status is %llu, expected %u to 599",
-                    (unsigned long long)status, lowest);
+        usage_error(invocation, "--status is %llu, expected %u to 599", (unsigned long long)status,
+                    lowest);
     if (delay_ms > 24 * 3600 * 1000)
         usage_error(invocation, "--delay is longer than a day");
-    if (secret != NULL &&
-        !signature_key_read(slice_text(secret), &receiver->keys[0]))
-        usage_error(invocation,
-                    "--secret is not whsec_ and the base64 of 24 to 64 bytes");
+    if (secret != NULL && !signature_key_read(slice_text(secret), &receiver->keys[0]))
+        usage_error(invocation, "--secret is not whsec_ and the base64 of 24 to 64 bytes");
     receiver->status = (unsigned)status;
-    receiver->status_percent =
-        fail != NULL ? read_percent(invocation, fail) : 100;
+    receiver->status_percent = fail != NULL ? read_percent(invocation, fail) : 100;
     receiver->shows_all_headers = flag_given(invocation, "headers");
     receiver->signer = secret != NULL ? signer_new() : NULL;
     server.delay_ms = (unsigned)delay_ms;
@@ -258,8 +243,7 @@ static int run(struct invocation *invocation)
     const char *given_port = argument_at(invocation, 0);
     const char *given_host = flag_text(invocation, "host");
     const char *host = given_host != NULL ? given_host : "127.0.0.1";
-    unsigned long wanted =
-        given_port != NULL ? strtoul(given_port, NULL, 10) : DEFAULT_PORT;
+    unsigned long wanted = given_port != NULL ? strtoul(given_port, NULL, 10) : DEFAULT_PORT;
     if (given_port != NULL && (!is_number(given_port) || wanted > UINT16_MAX))
         usage_error(invocation, "PORT is '%s', expected 0 to 65535",
                     setting_text_shown(given_port));
@@ -268,20 +252,17 @@ static int run(struct invocation *invocation)
     pthread_mutex_init(&server.mutex, NULL);
     sem_init(&server.free_connections, 0, CONNECTIONS_MAX);
 
-    struct listeners listeners = {.loop = uv_default_loop(),
-                                  .accepted = on_accepted,
-                                  .context = &listeners};
+    struct listeners listeners = {
+        .loop = uv_default_loop(), .accepted = on_accepted, .context = &listeners};
     struct encoder address = {0};
     struct error error = {0};
     uint16_t port;
-    encoder_print(&address,
-                  strchr(host, ':') != NULL && host[0] != '[' ? "[%s]" : "%s",
-                  host);
+    encoder_print(&address, strchr(host, ':') != NULL && host[0] != '[' ? "[%s]" : "%s", host);
     int host_length = (int)address.length;
     encoder_print(&address, ":%lu", wanted);
     if (listeners_add(&listeners, encoder_text(&address), &port, &error) == 0) {
-        fprintf(stderr, "listening on http://%.*s:%u/ (Ctrl-C stops)\n",
-                host_length, encoder_text(&address), port);
+        fprintf(stderr, "listening on http://%.*s:%u/ (Ctrl-C stops)\n", host_length,
+                encoder_text(&address), port);
         uv_run(listeners.loop, UV_RUN_DEFAULT); /* Only a signal ends this. */
     }
     fprintf(stderr, "postoffice: %s\n", error.text);
@@ -293,8 +274,7 @@ static const struct flag flags[] = {
     {.name = "secret",
      .kind = FLAG_TEXT,
      .value = "SECRET",
-     .help = "verify signatures with the publisher's secret, and answer 401 to "
-             "a wrong one"},
+     .help = "verify signatures with the publisher's secret, and answer 401 to a wrong one"},
     {.name = "status",
      .kind = FLAG_NUMBER,
      .value = "STATUS",
@@ -302,8 +282,7 @@ static const struct flag flags[] = {
     {.name = "fail",
      .kind = FLAG_TEXT,
      .value = "PERCENT",
-     .help = "answer this share of the requests with 503 or --status, and the "
-             "others with 200"},
+     .help = "answer this share of the requests with 503 or --status, and the others with 200"},
     {.name = "delay",
      .kind = FLAG_NUMBER,
      .value = "MS",
@@ -321,10 +300,9 @@ static const struct flag flags[] = {
 const struct subcommand command_listen = {
     .name = "listen",
     .summary = "receive deliveries and print them",
-    .detail =
-        "This is a target for trying out publishers. PORT is 8000 by default; "
-        "0 takes a free port. A request is marked as a duplicate if one with "
-        "the same URL, webhook-id and postoffice-replay was accepted before.",
+    .detail = "This is a target for trying out publishers. PORT is 8000 by default; 0 takes a free "
+              "port. A request is marked as a duplicate if one with the same URL, webhook-id and "
+              "postoffice-replay was accepted before.",
     .arguments = "[PORT]",
     .flags = flags,
     .example = "postoffice listen\n"

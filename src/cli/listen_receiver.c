@@ -24,8 +24,7 @@ static struct slice header(const struct head *head, const char *name)
 
 /* ---- Checks ---- */
 
-static bool copy_header(const struct head *head, const char *name,
-                        char text[ID_SIZE])
+static bool copy_header(const struct head *head, const char *name, char text[ID_SIZE])
 {
     struct slice value = header(head, name);
     if (value.length == 0 || value.length >= ID_SIZE)
@@ -36,42 +35,33 @@ static bool copy_header(const struct head *head, const char *name,
 }
 
 /* Returns why the signature is refused, or NULL if it is valid. */
-static const char *signature_error(struct listen_receiver *receiver,
-                                   const struct head *head, struct slice body,
-                                   uint64_t now_seconds)
+static const char *signature_error(struct listen_receiver *receiver, const struct head *head,
+                                   struct slice body, uint64_t now_seconds)
 {
     char id[ID_SIZE], timestamp[ID_SIZE], expected[SIGNATURE_SIZE];
     struct slice signatures = header(head, "webhook-signature");
     if (signatures.length == 0)
         return "signature is missing: give the publisher the same --secret";
     if (!copy_header(head, "webhook-id", id) ||
-        !copy_header(head, "webhook-timestamp", timestamp) ||
-        !is_number(timestamp))
-        return "signature is invalid: webhook-id or webhook-timestamp is "
-               "missing or malformed";
+        !copy_header(head, "webhook-timestamp", timestamp) || !is_number(timestamp))
+        return "signature is invalid: webhook-id or webhook-timestamp is missing or malformed";
     uint64_t sent = strtoull(timestamp, NULL, 10);
-    size_t length =
-        signer_sign(receiver->signer, receiver->keys, id, sent, body, expected);
+    size_t length = signer_sign(receiver->signer, receiver->keys, id, sent, body, expected);
     bool matches = false;
     while (signatures.length > 0 && !matches) {
         struct slice one = slice_take_until(&signatures, ' ');
-        matches = one.length == length &&
-                  CRYPTO_memcmp(one.data, expected, length) == 0;
+        matches = one.length == length && CRYPTO_memcmp(one.data, expected, length) == 0;
     }
     if (!matches)
-        return "signature is invalid: the publisher has another secret, or the "
-               "request was altered";
-    if (sent + AGE_SECONDS_MAX < now_seconds ||
-        now_seconds + AGE_SECONDS_MAX < sent)
-        return "signature has expired: webhook-timestamp is more than 5 "
-               "minutes from now";
+        return "signature is invalid: the publisher has another secret, or the request was altered";
+    if (sent + AGE_SECONDS_MAX < now_seconds || now_seconds + AGE_SECONDS_MAX < sent)
+        return "signature has expired: webhook-timestamp is more than 5 minutes from now";
     return NULL;
 }
 
 static uint64_t delivery_hash(const struct head *head)
 {
-    const struct slice parts[] = {header(head, "host"), head->target,
-                                  header(head, "webhook-id"),
+    const struct slice parts[] = {header(head, "host"), head->target, header(head, "webhook-id"),
                                   header(head, "postoffice-replay")};
     uint64_t hash = 0;
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
@@ -80,19 +70,16 @@ static uint64_t delivery_hash(const struct head *head)
 }
 
 /* Returns whether this delivery was accepted before. Remembers it if it is accepted now. */
-static bool is_duplicate(struct listen_receiver *receiver,
-                         const struct head *head, bool accepted)
+static bool is_duplicate(struct listen_receiver *receiver, const struct head *head, bool accepted)
 {
     uint64_t hash = delivery_hash(head);
     if (header(head, "webhook-id").length == 0)
         return false;
-    for (size_t i = 0; i < receiver->accepted_count && i < RECEIVER_REMEMBERED;
-         i++)
+    for (size_t i = 0; i < receiver->accepted_count && i < RECEIVER_REMEMBERED; i++)
         if (receiver->accepted[i] == hash)
             return true;
     if (accepted)
-        receiver->accepted[receiver->accepted_count++ % RECEIVER_REMEMBERED] =
-            hash;
+        receiver->accepted[receiver->accepted_count++ % RECEIVER_REMEMBERED] = hash;
     return false;
 }
 
@@ -108,8 +95,8 @@ static unsigned next_status(struct listen_receiver *receiver)
 
 /* ---- The description ---- */
 
-static void add_header_value(struct encoder *out, const char *label,
-                             const struct head *head, const char *name)
+static void add_header_value(struct encoder *out, const char *label, const struct head *head,
+                             const char *name)
 {
     struct slice value = header(head, name);
     if (value.length == 0)
@@ -119,14 +106,12 @@ static void add_header_value(struct encoder *out, const char *label,
 }
 
 /* "12:00:07 POST /hook, topic orders, message 17, attempt 1" */
-static void add_summary(struct encoder *out, const struct head *head,
-                        uint64_t now_seconds)
+static void add_summary(struct encoder *out, const struct head *head, uint64_t now_seconds)
 {
     time_t now = (time_t)now_seconds;
     struct tm parts;
     localtime_r(&now, &parts);
-    encoder_print(out, "%02d:%02d:%02d ", parts.tm_hour, parts.tm_min,
-                  parts.tm_sec);
+    encoder_print(out, "%02d:%02d:%02d ", parts.tm_hour, parts.tm_min, parts.tm_sec);
     terminal_escape(out, head->method);
     encoder_u8(out, ' ');
     terminal_escape(out, head->target);
@@ -141,8 +126,7 @@ static void add_summary(struct encoder *out, const struct head *head,
 
 static bool is_among(struct slice name, const char *const *names)
 {
-    while (*names != NULL &&
-           !slice_equal_ignoring_case(name, slice_text(*names)))
+    while (*names != NULL && !slice_equal_ignoring_case(name, slice_text(*names)))
         names++;
     return *names != NULL;
 }
@@ -167,8 +151,8 @@ static void add_headers(struct encoder *out, const struct head *head, bool all)
                                           "webhook-signature",
                                           "webhook-timestamp",
                                           NULL};
-    static const char *const unmasked[] = {"postoffice-maybe-duplicate",
-                                           "traceparent", "webhook-id", NULL};
+    static const char *const unmasked[] = {"postoffice-maybe-duplicate", "traceparent",
+                                           "webhook-id", NULL};
     for (uint32_t i = 0; i < head->field_count; i++) {
         const struct head_field *field = &head->fields[i];
         if (!all && is_among(field->name, omitted))
@@ -176,18 +160,15 @@ static void add_headers(struct encoder *out, const struct head *head, bool all)
         encoder_print(out, "  ");
         terminal_escape(out, field->name);
         encoder_print(out, ": ");
-        terminal_escape(out, all || is_among(field->name, unmasked)
-                                 ? field->value
-                                 : slice_text("***"));
+        terminal_escape(out,
+                        all || is_among(field->name, unmasked) ? field->value : slice_text("***"));
         encoder_u8(out, '\n');
     }
 }
 
-static void add_verdict(struct encoder *out, enum terminal_colour colour,
-                        const char *text)
+static void add_verdict(struct encoder *out, enum terminal_colour colour, const char *text)
 {
-    encoder_print(out, "  %s%s%s\n", terminal_colour_on(colour), text,
-                  terminal_colour_off(colour));
+    encoder_print(out, "  %s%s%s\n", terminal_colour_on(colour), text, terminal_colour_off(colour));
 }
 
 /* Indents the body further than the verdicts, so that it cannot pass for one. */
@@ -200,13 +181,11 @@ static void add_body(struct encoder *out, struct slice body)
     }
 }
 
-unsigned listen_receiver_take(struct listen_receiver *receiver,
-                              const struct head *head, struct slice body,
-                              uint64_t now_seconds, struct encoder *out)
+unsigned listen_receiver_take(struct listen_receiver *receiver, const struct head *head,
+                              struct slice body, uint64_t now_seconds, struct encoder *out)
 {
-    const char *error = receiver->signer != NULL
-                            ? signature_error(receiver, head, body, now_seconds)
-                            : NULL;
+    const char *error =
+        receiver->signer != NULL ? signature_error(receiver, head, body, now_seconds) : NULL;
     unsigned status = error != NULL ? 401 : next_status(receiver);
     enum terminal_colour colour = status < 300 ? COLOUR_GOOD : COLOUR_BAD;
     add_summary(out, head, now_seconds);
@@ -218,11 +197,9 @@ unsigned listen_receiver_take(struct listen_receiver *receiver,
     else if (receiver->signer != NULL)
         add_verdict(out, COLOUR_GOOD, "signature is valid");
     else if (header(head, "webhook-signature").length > 0)
-        add_verdict(out, COLOUR_NONE,
-                    "signature is not checked: give --secret");
+        add_verdict(out, COLOUR_NONE, "signature is not checked: give --secret");
     if (error == NULL && is_duplicate(receiver, head, status < 300))
-        add_verdict(out, COLOUR_WARN,
-                    "duplicate: this delivery was accepted before");
+        add_verdict(out, COLOUR_WARN, "duplicate: this delivery was accepted before");
     add_body(out, body);
     return status;
 }

@@ -1,8 +1,8 @@
 /* listen_receiver.h - what `postoffice listen` does with a request: it checks the signature,
  * recognizes duplicates, chooses the status, and describes all that for a person.
  *
- * A duplicate has the same URL, webhook-id and postoffice-replay as a request that was
- * answered with 2xx. The URL counts because all publishers of a topic use the same id.
+ * A duplicate has the same URL, webhook-id and postoffice-replay as a request that was answered
+ * with 2xx. The URL counts because all publishers of a topic use the same id.
  * No I/O. Thread: one at a time. */
 #ifndef POSTOFFICE_CLI_LISTEN_RECEIVER_H
 #define POSTOFFICE_CLI_LISTEN_RECEIVER_H
@@ -14,9 +14,9 @@
 enum { RECEIVER_REMEMBERED = 65536 }; /* Older requests are forgotten. */
 
 struct listen_receiver {
-    struct signer *signer; /* NULL: signatures are not checked. */
+    struct signer *signer;                     /* NULL: signatures are not checked. */
     struct signature_key keys[SIGNATURE_KEYS]; /* Only the first is used. */
-    unsigned status; /* The status for `status_percent` of the requests. */
+    unsigned status;         /* The status for `status_percent` of the requests. */
     unsigned status_percent; /* The other requests get 200. */
     bool shows_all_headers;
 
@@ -26,10 +26,9 @@ struct listen_receiver {
     uint64_t accepted[RECEIVER_REMEMBERED]; /* A ring of hashes. */
 };
 
-/* Returns the status to answer with, and appends the description to `out`. The
- * description is safe to print on a terminal. */
-unsigned listen_receiver_take(struct listen_receiver *receiver,
-                              const struct head *head, struct slice body,
-                              uint64_t now_seconds, struct encoder *out);
+/* Returns the status to answer with, and appends the description to `out`. The description is safe
+ * to print on a terminal. */
+unsigned listen_receiver_take(struct listen_receiver *receiver, const struct head *head,
+                              struct slice body, uint64_t now_seconds, struct encoder *out);
 
 #endif

@@ -49,8 +49,7 @@ static void add_flag(struct encoder *out, const struct flag *flag)
     encoder_print(out, "%s\n", flag->required ? " (required)" : "");
 }
 
-static void add_command(struct encoder *out, const char *path,
-                        const struct subcommand *command)
+static void add_command(struct encoder *out, const char *path, const struct subcommand *command)
 {
     const struct flag *flags[FLAGS_MAX];
     unsigned count = subcommand_flags(command, flags);
@@ -98,8 +97,8 @@ static void add_commands(struct encoder *out, struct encoder *path,
     encoder_print(path, "%s%s", length > 0 ? " " : "", command->name);
     if (command->children == NULL)
         add_command(out, encoder_text(path), command);
-    for (const struct subcommand *const *child = command->children;
-         child != NULL && *child != NULL; child++)
+    for (const struct subcommand *const *child = command->children; child != NULL && *child != NULL;
+         child++)
         add_commands(out, path, *child);
     path->length = length;
 }
@@ -108,18 +107,16 @@ static void add_page(struct encoder *out, const struct subcommand *root)
 {
     static const char description[] =
         ".SH DESCRIPTION\n"
-        "\\fBpostoffice serve\\fR runs a node. The other commands talk to a "
-        "running node's API.\n"
-        "On a terminal, tables are as wide as it is, and states have colours "
-        "unless NO_COLOR is set.\n"
+        "\\fBpostoffice serve\\fR runs a node. The other commands talk to a running node's API.\n"
+        "On a terminal, tables are as wide as it is, and states have colours unless NO_COLOR is "
+        "set.\n"
         "An option may be abbreviated as long as it stays unambiguous.\n"
         ".SH COMMON OPTIONS\n"
         "Every command that talks to a node has these.\n";
     static const char end[] =
         ".SH EXIT STATUS\n"
         ".TP\n0\nDone.\n"
-        ".TP\n1\nFailed, or refused by the node; the reason is on standard "
-        "error.\n"
+        ".TP\n1\nFailed, or refused by the node; the reason is on standard error.\n"
         ".TP\n2\nWrong usage.\n"
         ".TP\n3\n\\fBsend\\fR stopped before the end of its input.\n"
         ".SH ENVIRONMENT\n"

@@ -27,12 +27,10 @@ static void print_progress(const json_t *member, const json_t *progress)
 static void print_missing(const json_t *cluster, double id)
 {
     if (json_is_null(json_object_get(cluster, "leader")))
-        printf(
-            "node %.0f is missing: a leader needs a majority of the members\n",
-            id);
+        printf("node %.0f is missing: a leader needs a majority of the members\n", id);
     else
-        printf("node %.0f is missing: start it, or if it is gone for good, "
-               "`postoffice cluster remove %.0f'\n",
+        printf("node %.0f is missing: start it, or if it is gone for good, `postoffice cluster "
+               "remove %.0f'\n",
                id, id);
 }
 
@@ -44,8 +42,7 @@ void member_notes_print(const json_t *cluster)
     json_array_foreach(members, i, member)
     {
         const json_t *progress = json_object_get(member, "progress");
-        const char *reason =
-            json_string_value(json_object_get(member, "state_reason"));
+        const char *reason = json_string_value(json_object_get(member, "state_reason"));
         if (json_is_object(progress))
             print_progress(member, progress);
         if (reason != NULL)

@@ -1,5 +1,5 @@
-/* member_notes.h - prints what does not fit the table of members: the progress of a state
- * copy, and problems. */
+/* member_notes.h - prints what does not fit the table of members: the progress of a state copy, and
+ * problems. */
 #ifndef POSTOFFICE_CLI_MEMBER_NOTES_H
 #define POSTOFFICE_CLI_MEMBER_NOTES_H
 

@@ -9,8 +9,7 @@
 
 static const char list_messages_command[] = "postoffice search";
 
-static struct encoder path_of(const struct invocation *invocation,
-                              const char *after)
+static struct encoder path_of(const struct invocation *invocation, const char *after)
 {
     struct encoder path = {0};
     path_add(&path, "/api/messages/", argument_at(invocation, 0), after);
@@ -71,8 +70,7 @@ static void show_headers(const json_t *attempt)
     json_t *value;
     if (!json_is_object(headers))
         return;
-    encoder_print(&out, "\nattempt %lld was sent with",
-                  json_count_of(attempt, "number"));
+    encoder_print(&out, "\nattempt %lld was sent with", json_count_of(attempt, "number"));
     json_object_foreach(headers, name, value)
     {
         encoder_print(&out, "\n  %s: ", name);
@@ -103,8 +101,7 @@ static void show_deliveries(const json_t *deliveries, bool with_headers)
         return;
     putchar('\n');
     grid_print(delivery_columns, deliveries);
-    json_array_foreach(deliveries, i, delivery)
-        show_delivery(delivery, with_headers);
+    json_array_foreach(deliveries, i, delivery) show_delivery(delivery, with_headers);
 }
 
 static void print_message(struct slice body, bool with_headers)
@@ -132,19 +129,17 @@ static void show_with_headers(struct slice body)
     print_message(body, true);
 }
 
-/* Like client_ask(), but `show_body` gets the raw body, so that the payload is shown
- * unchanged. */
-static int ask(struct invocation *invocation, const char *method,
-               const char *after, void (*show_body)(struct slice body))
+/* Like client_ask(), but `show_body` gets the raw body, so that the payload is shown unchanged. */
+static int ask(struct invocation *invocation, const char *method, const char *after,
+               void (*show_body)(struct slice body))
 {
     struct encoder path = path_of(invocation, after);
     struct client *client = client_new(invocation);
     json_t *body = flag_body(invocation);
     char *text = json_tree_text(body);
-    struct answer answer = client_call(
-        client, &(struct client_request){.method = method,
-                                         .path = encoder_text(&path),
-                                         .body = slice_text(text)});
+    struct answer answer = client_call(client, &(struct client_request){.method = method,
+                                                                        .path = encoder_text(&path),
+                                                                        .body = slice_text(text)});
     bool good = answer.status == 200;
     if (!good)
         client_report(client, invocation, &answer);
@@ -162,8 +157,7 @@ static int ask(struct invocation *invocation, const char *method,
 static int show(struct invocation *invocation)
 {
     return ask(invocation, "GET", NULL,
-               flag_given(invocation, "headers") ? show_with_headers
-                                                 : show_message);
+               flag_given(invocation, "headers") ? show_with_headers : show_message);
 }
 
 static const struct flag show_flags[] = {
@@ -191,16 +185,14 @@ static void show_decision(struct slice body, const char *done)
 {
     struct slice id = member_of(member_of(body, "data"), "id");
     if (terminal_is_output())
-        printf("message %.*s %s\n", (int)id.length, (const char *)id.data,
-               done);
+        printf("message %.*s %s\n", (int)id.length, (const char *)id.data, done);
     else
         show_message(body);
 }
 
 static void show_retried(struct slice body)
 {
-    show_decision(body,
-                  "is sent again now; `postoffice explain' shows the result");
+    show_decision(body, "is sent again now; `postoffice explain' shows the result");
 }
 
 static void show_discarded(struct slice body)
@@ -251,9 +243,8 @@ static const struct subcommand command_discard = {
     .run = discard,
 };
 
-static const struct subcommand *const children[] = {
-    &command_show, &command_message_request, &command_retry, &command_discard,
-    NULL};
+static const struct subcommand *const children[] = {&command_show, &command_message_request,
+                                                    &command_retry, &command_discard, NULL};
 
 const struct subcommand command_message = {
     .name = "message",
@@ -263,8 +254,7 @@ const struct subcommand command_message = {
 
 /* ---- explain ---- */
 
-static void show_explanation(const struct invocation *invocation,
-                             const json_t *data)
+static void show_explanation(const struct invocation *invocation, const json_t *data)
 {
     static const char *const skipped[] = {"text", NULL};
     (void)invocation;
@@ -277,8 +267,7 @@ static void show_explanation(const struct invocation *invocation,
 static void show_explanations(struct slice body)
 {
     json_t *answer = json_tree_read(body, false, NULL);
-    const json_t *deliveries =
-        json_object_get(json_object_get(answer, "data"), "deliveries");
+    const json_t *deliveries = json_object_get(json_object_get(answer, "data"), "deliveries");
     size_t i;
     json_t *delivery;
     if (json_array_size(deliveries) == 0)
@@ -286,8 +275,7 @@ static void show_explanations(struct slice body)
     json_array_foreach(deliveries, i, delivery)
     {
         printf("publisher %lld: ", json_count_of(delivery, "publisher"));
-        print_text(
-            json_object_get(json_object_get(delivery, "explanation"), "text"));
+        print_text(json_object_get(json_object_get(delivery, "explanation"), "text"));
     }
     json_decref(answer);
 }
@@ -307,8 +295,8 @@ static const struct flag explain_flags[] = {
      .kind = FLAG_NUMBER,
      .value = "ID",
      .place = PLACE_QUERY,
-     .help = "explain the delivery of this publisher in detail; without it, "
-             "one line for each publisher"},
+     .help = "explain the delivery of this publisher in detail; without it, one line for each "
+             "publisher"},
     {.name = NULL},
 };
 

@@ -6,8 +6,7 @@
 #include <stdio.h>
 
 /* The body is JSON, so it gets JSON escapes, which keep its meaning. */
-static void show_request(const struct invocation *invocation,
-                         const json_t *data)
+static void show_request(const struct invocation *invocation, const json_t *data)
 {
     struct encoder out = {0};
     const char *name;

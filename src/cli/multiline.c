@@ -14,8 +14,8 @@ static enum completeness classify(struct slice text)
     return scan.at == scan.end ? INCOMPLETE : MALFORMED;
 }
 
-/* Counts the open brackets outside of strings. Returns false if the line closes too many, or
- * ends inside a string. */
+/* Counts the open brackets outside of strings. Returns false if the line closes too many, or ends
+ * inside a string. */
 static bool follow_brackets(struct slice line, uint64_t *depth)
 {
     bool quoted = false;
@@ -33,8 +33,8 @@ static bool follow_brackets(struct slice line, uint64_t *depth)
     return !quoted;
 }
 
-static enum multiline_result check_text(struct multiline *multiline,
-                                        bool balanced, struct slice *ret_text)
+static enum multiline_result check_text(struct multiline *multiline, bool balanced,
+                                        struct slice *ret_text)
 {
     struct slice text = encoder_slice(&multiline->text);
     /* Parsing the whole text again for each line would take quadratic time. */
@@ -52,16 +52,15 @@ static enum multiline_result check_text(struct multiline *multiline,
     return second ? MULTILINE_BAD_BEFORE : MULTILINE_BAD;
 }
 
-enum multiline_result multiline_add(struct multiline *multiline,
-                                    struct slice line, struct slice *ret_text)
+enum multiline_result multiline_add(struct multiline *multiline, struct slice line,
+                                    struct slice *ret_text)
 {
     if (multiline->lines++ == 0)
         multiline->text.length = 0;
     else
         encoder_u8(&multiline->text, ' ');
     encoder_bytes(&multiline->text, line);
-    return check_text(multiline, follow_brackets(line, &multiline->depth),
-                      ret_text);
+    return check_text(multiline, follow_brackets(line, &multiline->depth), ret_text);
 }
 
 void multiline_drop(struct multiline *multiline)

@@ -28,8 +28,8 @@ enum multiline_result {
     MULTILINE_BAD_BEFORE,
 };
 
-enum multiline_result multiline_add(struct multiline *multiline,
-                                    struct slice line, struct slice *ret_text);
+enum multiline_result multiline_add(struct multiline *multiline, struct slice line,
+                                    struct slice *ret_text);
 /* Discards the buffered lines. */
 void multiline_drop(struct multiline *multiline);
 void multiline_close(struct multiline *multiline);

@@ -8,8 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static void add_escaped(struct encoder *line, const char *format,
-                        va_list arguments)
+static void add_escaped(struct encoder *line, const char *format, va_list arguments)
 {
     char *text;
     if (vasprintf(&text, format, arguments) < 0)
@@ -33,8 +32,7 @@ void outcome_print(const json_t *data, const char *format, ...)
     encoder_close(&line);
 }
 
-void outcome_changes(const struct invocation *invocation, const json_t *data,
-                     struct encoder *out)
+void outcome_changes(const struct invocation *invocation, const json_t *data, struct encoder *out)
 {
     json_t *asked = flag_body(invocation);
     const char *name;
@@ -67,6 +65,5 @@ bool outcome_confirm(const char *format, ...)
     (void)output_flush();
     fprintf(stderr, "%s [y/N] ", encoder_text(&line));
     encoder_close(&line);
-    return fgets(answer, sizeof answer, stdin) != NULL &&
-           (answer[0] == 'y' || answer[0] == 'Y');
+    return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }

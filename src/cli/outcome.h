@@ -1,5 +1,4 @@
-/* outcome.h - prints the result of a command that changes something, and asks for
- * confirmation.
+/* outcome.h - prints the result of a command that changes something, and asks for confirmation.
  *
  * A terminal gets one line. Scripts get the whole object, one member per line. Thread: main. */
 #ifndef POSTOFFICE_CLI_OUTCOME_H
@@ -7,20 +6,18 @@
 
 #include "invocation.h"
 
-/* Prints the sentence, or `data` for scripts. The arguments are escaped, so they may come from
- * a server. */
+/* Prints the sentence, or `data` for scripts. The arguments are escaped, so they may come from a
+ * server. */
 void outcome_print(const json_t *data, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Appends the members that this call's flags have set, with their values in the answer:
  * "max_in_flight 64, filter -". */
-void outcome_changes(const struct invocation *invocation, const json_t *data,
-                     struct encoder *out);
+void outcome_changes(const struct invocation *invocation, const json_t *data, struct encoder *out);
 
 /* Returns whether standard input and output are a terminal. */
 bool outcome_is_interactive(void);
 /* Asks a yes-or-no question. Returns true without asking if there is no terminal. */
-bool outcome_confirm(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
+bool outcome_confirm(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

@@ -2,8 +2,8 @@
 
 static bool is_unreserved(char c)
 {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-           (c >= '0' && c <= '9') || (c != '\0' && strchr("-._~", c) != NULL);
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           (c != '\0' && strchr("-._~", c) != NULL);
 }
 
 static void add_escaped(struct encoder *path, const char *text)
@@ -16,8 +16,7 @@ static void add_escaped(struct encoder *path, const char *text)
     }
 }
 
-void path_add(struct encoder *path, const char *before, const char *name,
-              const char *after)
+void path_add(struct encoder *path, const char *before, const char *name, const char *after)
 {
     encoder_bytes(path, slice_text(before));
     if (name != NULL)

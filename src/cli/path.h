@@ -7,8 +7,7 @@
 #include "base/codec.h"
 
 /* Appends `before`, the encoded `name`, and `after`. The last two may be NULL. */
-void path_add(struct encoder *path, const char *before, const char *name,
-              const char *after);
+void path_add(struct encoder *path, const char *before, const char *name, const char *after);
 /* Appends ? or &, and the encoded name=value. */
 void path_query(struct encoder *path, const char *name, const char *value);
 #endif

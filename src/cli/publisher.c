@@ -9,8 +9,7 @@
 
 const char list_publishers_command[] = "postoffice publisher list";
 
-struct encoder publisher_path(const struct invocation *invocation,
-                              const char *after)
+struct encoder publisher_path(const struct invocation *invocation, const char *after)
 {
     struct encoder path = {0};
     path_add(&path, "/api/publishers/", argument_at(invocation, 0), after);
@@ -46,13 +45,12 @@ static int list(struct invocation *invocation)
 {
     struct encoder path = {0};
     path_add(&path, "/api/publishers", NULL, NULL);
-    bool filtered = flag_given(invocation, "topic") ||
-                    flag_given(invocation, "state") ||
+    bool filtered = flag_given(invocation, "topic") || flag_given(invocation, "state") ||
                     flag_given(invocation, "q");
     return client_list(invocation, &path, columns,
-                       filtered ? "no publisher matches"
-                                : "there are no publishers: `postoffice "
-                                  "publisher create' makes one");
+                       filtered
+                           ? "no publisher matches"
+                           : "there are no publishers: `postoffice publisher create' makes one");
 }
 
 static const struct flag filter_flags[] = {
@@ -87,9 +85,8 @@ static const struct flag filter_flags[] = {
 static const struct subcommand command_list = {
     .name = "list",
     .summary = "list the publishers with their backlogs",
-    .detail =
-        "A publisher must match all filters. --sort oldest_undelivered_at "
-        "begins with the one that is held up longest.",
+    .detail = "A publisher must match all filters. --sort oldest_undelivered_at begins with the "
+              "one that is held up longest.",
     .flags = filter_flags,
     .example = "postoffice publisher list --topic orders --state circuit_open\n"
                "postoffice publisher list --sort oldest_undelivered_at",
@@ -124,8 +121,7 @@ static void show_paused(const struct invocation *invocation, const json_t *data)
 static int pause_it(struct invocation *invocation)
 {
     struct encoder path = publisher_path(invocation, "/pause");
-    return client_ask(invocation, "POST", &path, flag_body(invocation),
-                      show_paused);
+    return client_ask(invocation, "POST", &path, flag_body(invocation), show_paused);
 }
 
 static const struct flag pause_flags[] = {
@@ -154,8 +150,7 @@ static void show_secret(const struct invocation *invocation, const json_t *data)
     (void)invocation;
     value_format(&secret, VALUE_WORD, json_object_get(data, "secret"));
     printf("%s\n", encoder_text(&secret));
-    fputs("(shown only once; the old secret also signs for 24 hours)\n",
-          stderr);
+    fputs("(shown only once; the old secret also signs for 24 hours)\n", stderr);
     encoder_close(&secret);
 }
 

@@ -9,8 +9,7 @@ extern const struct flag publisher_flags[];
 extern const char list_publishers_command[];
 
 /* Returns /api/publishers/ID followed by `after`, which may be NULL. */
-struct encoder publisher_path(const struct invocation *invocation,
-                              const char *after);
+struct encoder publisher_path(const struct invocation *invocation, const char *after);
 /* Prints a publisher; a callback for client_ask(). */
 void publisher_show(const struct invocation *invocation, const json_t *data);
 

@@ -10,29 +10,26 @@
 /* ---- Counting ---- */
 
 /* Sends the discard request. With `dry_run` the node only counts. */
-static struct answer ask(const struct invocation *invocation,
-                         struct client *client, const char *path, bool dry_run)
+static struct answer ask(const struct invocation *invocation, struct client *client,
+                         const char *path, bool dry_run)
 {
     json_t *body = flag_body(invocation);
     json_object_set_new(body, "action", json_string("discard"));
     json_object_set_new(body, "dry_run", json_boolean(dry_run));
     char *text = json_tree_text(body);
     struct answer answer = client_call(
-        client, &(struct client_request){
-                    .method = "POST", .path = path, .body = slice_text(text)});
+        client, &(struct client_request){.method = "POST", .path = path, .body = slice_text(text)});
     free(text);
     json_decref(body);
     return answer;
 }
 
-int discard_ask(const struct invocation *invocation, struct client *client,
-                const char *path)
+int discard_ask(const struct invocation *invocation, struct client *client, const char *path)
 {
     struct answer answer = ask(invocation, client, path, true);
     const json_t *data = json_object_get(answer.json, "data");
     long long count = json_count_of(data, "matched");
-    const char *least =
-        json_is_false(json_object_get(data, "complete")) ? "at least " : "";
+    const char *least = json_is_false(json_object_get(data, "complete")) ? "at least " : "";
     if (answer.status != 200) {
         client_report(client, invocation, &answer);
         return STATUS_FAILED;
@@ -43,8 +40,8 @@ int discard_ask(const struct invocation *invocation, struct client *client,
         fputs("there are no such messages to discard\n", stderr);
         return STATUS_DONE;
     }
-    fprintf(stderr, "%s%lld undelivered messages of publisher %s match\n",
-            least, count, argument_at(invocation, 0));
+    fprintf(stderr, "%s%lld undelivered messages of publisher %s match\n", least, count,
+            argument_at(invocation, 0));
     if (outcome_confirm("Discard them? They are never sent."))
         return STATUS_CONTINUE;
     fputs("nothing was discarded\n", stderr);
@@ -53,8 +50,7 @@ int discard_ask(const struct invocation *invocation, struct client *client,
 
 /* ---- The command ---- */
 
-static int follow(const struct invocation *invocation, struct client *client,
-                  long long id)
+static int follow(const struct invocation *invocation, struct client *client, long long id)
 {
     struct encoder path = {0};
     encoder_print(&path, "/api/replays/%lld", id);
@@ -62,9 +58,7 @@ static int follow(const struct invocation *invocation, struct client *client,
     encoder_close(&path);
     if (answer.status != 200) {
         client_report(client, invocation, &answer);
-        fprintf(stderr,
-                "  The discard has started and continues: `postoffice replay "
-                "watch %lld'\n",
+        fprintf(stderr, "  The discard has started and continues: `postoffice replay watch %lld'\n",
                 id);
         return STATUS_FAILED;
     }
@@ -75,19 +69,16 @@ static int follow(const struct invocation *invocation, struct client *client,
         printf("%lld messages are discarded\n", json_count_of(data, "done"));
     if (strcmp(json_text_of(data, "state"), "cancelled") != 0)
         return STATUS_DONE;
-    fprintf(stderr, "postoffice: replay %lld was cancelled before its end\n",
-            id);
+    fprintf(stderr, "postoffice: replay %lld was cancelled before its end\n", id);
     return STATUS_FAILED;
 }
 
-static int discard(const struct invocation *invocation, struct client *client,
-                   const char *path)
+static int discard(const struct invocation *invocation, struct client *client, const char *path)
 {
     struct answer answer = ask(invocation, client, path, false);
     if (answer.status == 202)
-        return follow(
-            invocation, client,
-            json_count_of(json_object_get(answer.json, "data"), "id"));
+        return follow(invocation, client,
+                      json_count_of(json_object_get(answer.json, "data"), "id"));
     client_report(client, invocation, &answer);
     return STATUS_FAILED;
 }
@@ -115,10 +106,9 @@ static const struct flag flags[] = {
 const struct subcommand command_publisher_discard = {
     .name = "discard",
     .summary = "discard many undelivered messages of a publisher",
-    .detail =
-        "Their number is shown first, and on a terminal you are asked. A "
-        "message must match all filters; without filters, all undelivered "
-        "messages are discarded. Messages that arrive later are not affected.",
+    .detail = "Their number is shown first, and on a terminal you are asked. A message must match "
+              "all filters; without filters, all undelivered messages are discarded. Messages that "
+              "arrive later are not affected.",
     .arguments = "ID",
     .flags = flags,
     .example = "postoffice publisher discard 3 --state dead --class timeout",

@@ -8,25 +8,22 @@
 
 /* ---- create ---- */
 
-/* Warns of older messages, because many users expect a subscription to begin with the next
- * one. */
+/* Warns of older messages, because many users expect a subscription to begin with the next one. */
 static void warn_of_older(const json_t *data)
 {
     long long older = json_count_of(data, "backlog");
     if (older > 0)
         fprintf(stderr,
-                "  It also gets the %lld older message%s that the topic still "
-                "has; --from-now leaves them out.\n",
+                "  It also gets the %lld older message%s that the topic still has; --from-now "
+                "leaves them out.\n",
                 older, older == 1 ? "" : "s");
 }
 
-static void show_created(const struct invocation *invocation,
-                         const json_t *data)
+static void show_created(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %lld is created%s: %s to %s",
-                  json_count_of(data, "id"),
-                  flag_given(invocation, "paused") ? ", paused" : "",
-                  json_text_of(data, "topic"), json_text_of(data, "target"));
+    outcome_print(data, "publisher %lld is created%s: %s to %s", json_count_of(data, "id"),
+                  flag_given(invocation, "paused") ? ", paused" : "", json_text_of(data, "topic"),
+                  json_text_of(data, "target"));
     (void)output_flush();
     warn_of_older(data);
 }
@@ -34,9 +31,8 @@ static void show_created(const struct invocation *invocation,
 static void show_found(const struct invocation *invocation, const json_t *data)
 {
     (void)invocation;
-    outcome_print(data, "publisher %lld already exists: %s to %s",
-                  json_count_of(data, "id"), json_text_of(data, "topic"),
-                  json_text_of(data, "target"));
+    outcome_print(data, "publisher %lld already exists: %s to %s", json_count_of(data, "id"),
+                  json_text_of(data, "topic"), json_text_of(data, "target"));
 }
 
 static int create(struct invocation *invocation)
@@ -46,19 +42,17 @@ static int create(struct invocation *invocation)
     /* Nodes of 0.2.0 and earlier require these two fields. */
     if (json_object_get(body, "type") == NULL)
         json_object_set_new(body, "type", json_string("http"));
-    json_object_set_new(body, "active",
-                        json_boolean(!flag_given(invocation, "paused")));
+    json_object_set_new(body, "active", json_boolean(!flag_given(invocation, "paused")));
     path_add(&existing, "/api/publishers", NULL, NULL);
     path_query(&existing, "topic", json_text_of(body, "topic"));
     path_query(&existing, "q", json_text_of(body, "target"));
-    int status =
-        creation_run(invocation, &(struct creation){
-                                     .path = "/api/publishers",
-                                     .existing = encoder_text(&existing),
-                                     .body = body,
-                                     .show = show_created,
-                                     .show_found = show_found,
-                                 });
+    int status = creation_run(invocation, &(struct creation){
+                                              .path = "/api/publishers",
+                                              .existing = encoder_text(&existing),
+                                              .body = body,
+                                              .show = show_created,
+                                              .show_found = show_found,
+                                          });
     encoder_close(&existing);
     return status;
 }
@@ -96,28 +90,24 @@ static const struct flag create_flags[] = {
 const struct subcommand command_publisher_create = {
     .name = "create",
     .summary = "create a publisher",
-    .detail =
-        "It gets every message that its topic still has, unless --from-now is "
-        "given. If one with these options already exists, nothing changes.",
+    .detail = "It gets every message that its topic still has, unless --from-now is given. If one "
+              "with these options already exists, nothing changes.",
     .flags = create_flags,
-    .example =
-        "postoffice publisher create --topic orders --target "
-        "https://crm.example.com/hook\n"
-        "postoffice publisher create -t orders --target "
-        "https://crm.example.com/hook --ordering key --seconds-timeout 10s",
+    .example = "postoffice publisher create --topic orders --target https://crm.example.com/hook\n"
+               "postoffice publisher create -t orders --target https://crm.example.com/hook "
+               "--ordering key --seconds-timeout 10s",
     .uses_api = true,
     .run = create,
 };
 
 /* ---- change ---- */
 
-static void show_changed(const struct invocation *invocation,
-                         const json_t *data)
+static void show_changed(const struct invocation *invocation, const json_t *data)
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
-    outcome_print(data, "publisher %s is changed: %s",
-                  argument_at(invocation, 0), encoder_text(&changes));
+    outcome_print(data, "publisher %s is changed: %s", argument_at(invocation, 0),
+                  encoder_text(&changes));
     encoder_close(&changes);
 }
 
@@ -143,8 +133,7 @@ static const struct flag change_flags[] = {
 const struct subcommand command_publisher_change = {
     .name = "change",
     .summary = "change options of a publisher",
-    .detail = "It applies at once, also to waiting messages. An empty value "
-              "restores the default.",
+    .detail = "It applies at once, also to waiting messages. An empty value restores the default.",
     .arguments = "ID",
     .flags = change_flags,
     .example = "postoffice publisher change 3 --max-in-flight 64 --filter=",

@@ -6,14 +6,10 @@
 #include <stdio.h>
 
 static const struct grid_column columns[] = {
-    {"CLASS", "class", VALUE_WORD, 0},
-    {"STATUS", "status", VALUE_NUMBER, 0},
-    {"ATTEMPTS", "attempts", VALUE_NUMBER, 0},
-    {"DEAD", "dead", VALUE_NUMBER, 0},
-    {"FIRST", "first_at", VALUE_AGE, 2},
-    {"LAST", "last_at", VALUE_AGE, 0},
-    {"LAST ANSWER", "text", VALUE_TEXT, 1},
-    {NULL, NULL, VALUE_TEXT, 0},
+    {"CLASS", "class", VALUE_WORD, 0},         {"STATUS", "status", VALUE_NUMBER, 0},
+    {"ATTEMPTS", "attempts", VALUE_NUMBER, 0}, {"DEAD", "dead", VALUE_NUMBER, 0},
+    {"FIRST", "first_at", VALUE_AGE, 2},       {"LAST", "last_at", VALUE_AGE, 0},
+    {"LAST ANSWER", "text", VALUE_TEXT, 1},    {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static void show_errors(const struct invocation *invocation, const json_t *data)

@@ -11,8 +11,7 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
      .place = PLACE_BODY,
-     .help =
-         "the first wait after a failure; it doubles each time (default: 30s)"},
+     .help = "the first wait after a failure; it doubles each time (default: 30s)"},
     {.name = "retry-max-seconds",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
@@ -22,8 +21,7 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_NUMBER,
      .value = "N",
      .place = PLACE_BODY,
-     .help =
-         "failures after which a message becomes a dead letter (default: 100)"},
+     .help = "failures after which a message becomes a dead letter (default: 100)"},
     {.name = "max-in-flight",
      .kind = FLAG_NUMBER,
      .value = "N",
@@ -33,8 +31,7 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
      .place = PLACE_BODY,
-     .help = "age at which an undelivered message becomes a dead letter "
-             "(default: never)"},
+     .help = "age at which an undelivered message becomes a dead letter (default: never)"},
     {.name = "rate-limit-per-second",
      .kind = FLAG_NUMBER,
      .value = "N",
@@ -49,14 +46,14 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_CHOICE,
      .value = "dead_letter|block",
      .place = PLACE_BODY,
-     .help = "with an order: whether a message that has used up its attempts "
-             "is skipped, or blocks the others (default: dead_letter)"},
+     .help = "with an order: whether a message that has used up its attempts is skipped, or blocks "
+             "the others (default: dead_letter)"},
     {.name = "guarantee",
      .kind = FLAG_CHOICE,
      .value = "at_least_once|at_most_once",
      .place = PLACE_BODY,
-     .help = "whether a message that was in flight during a crash is sent "
-             "again (default: at_least_once)"},
+     .help = "whether a message that was in flight during a crash is sent again (default: "
+             "at_least_once)"},
     {.name = "filter",
      .kind = FLAG_JSON,
      .value = "JSON",
@@ -94,8 +91,7 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_CREDENTIAL,
      .value = "FILE",
      .place = PLACE_BODY,
-     .help = "for an https target that requires a client certificate: PEM, "
-             "with its chain"},
+     .help = "for an https target that requires a client certificate: PEM, with its chain"},
     {.name = "client-key",
      .kind = FLAG_CREDENTIAL,
      .value = "FILE",
@@ -105,9 +101,7 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_TEXT,
      .value = "URL",
      .place = PLACE_BODY,
-     .help =
-         "where tokens for the target are fetched, by client credentials of "
-         "OAuth 2.0"},
+     .help = "where tokens for the target are fetched, by client credentials of OAuth 2.0"},
     {.name = "oauth-client-id",
      .kind = FLAG_TEXT,
      .value = "ID",
@@ -133,8 +127,8 @@ const struct flag publisher_flags[] = {
      .kind = FLAG_CHOICE,
      .value = "client_secret_basic|client_secret_post",
      .place = PLACE_BODY,
-     .help = "whether id and secret are sent in a header or in the body "
-             "(default: client_secret_basic)"},
+     .help = "whether id and secret are sent in a header or in the body (default: "
+             "client_secret_basic)"},
     {.name = "chunk-size",
      .kind = FLAG_NUMBER,
      .value = "N",

@@ -19,9 +19,9 @@ static bool resume_id(struct resumption *resumption, json_int_t id)
 {
     struct encoder path = {0};
     encoder_print(&path, "/api/publishers/%lld/resume", (long long)id);
-    struct answer answer = client_call(
-        resumption->client, &(struct client_request){
-                                .method = "POST", .path = encoder_text(&path)});
+    struct answer answer =
+        client_call(resumption->client,
+                    &(struct client_request){.method = "POST", .path = encoder_text(&path)});
     encoder_close(&path);
     /* A publisher that was deleted meanwhile is no error. */
     if (answer.status == 200)
@@ -34,18 +34,15 @@ static bool resume_id(struct resumption *resumption, json_int_t id)
 static bool resume_if_matching(void *context, const json_t *publisher)
 {
     struct resumption *resumption = context;
-    if (strcmp(json_text_of(publisher, "state_reason"), resumption->reason) ==
-        0)
-        resumption->failed =
-            !resume_id(resumption, json_count_of(publisher, "id"));
+    if (strcmp(json_text_of(publisher, "state_reason"), resumption->reason) == 0)
+        resumption->failed = !resume_id(resumption, json_count_of(publisher, "id"));
     return !resumption->failed;
 }
 
-static void show_resumed(const struct invocation *invocation,
-                         const json_t *data)
+static void show_resumed(const struct invocation *invocation, const json_t *data)
 {
-    outcome_print(data, "publisher %s is resumed: its state is %s",
-                  argument_at(invocation, 0), json_text_of(data, "state"));
+    outcome_print(data, "publisher %s is resumed: its state is %s", argument_at(invocation, 0),
+                  json_text_of(data, "state"));
 }
 
 static int run(struct invocation *invocation)
@@ -59,8 +56,7 @@ static int run(struct invocation *invocation)
         return client_ask(invocation, "POST", &path, NULL, show_resumed);
     }
     resumption.client = client_new(invocation);
-    bool good = client_each_row(resumption.client, invocation,
-                                "/api/publishers?state=paused",
+    bool good = client_each_row(resumption.client, invocation, "/api/publishers?state=paused",
                                 resume_if_matching, &resumption) &&
                 !resumption.failed;
     printf(flag_given(invocation, "json") ? "{\"resumed\":%llu}\n"
@@ -74,8 +70,7 @@ static const struct flag flags[] = {
     {.name = "reason",
      .kind = FLAG_TEXT,
      .value = "TEXT",
-     .help = "instead of ID: all publishers that are paused for exactly this "
-             "reason"},
+     .help = "instead of ID: all publishers that are paused for exactly this reason"},
     {.name = NULL},
 };
 

@@ -7,19 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void report_failure(const struct invocation *invocation,
-                           const json_t *test)
+static void report_failure(const struct invocation *invocation, const json_t *test)
 {
     long long status = json_count_of(test, "status");
     struct encoder reason = {0};
     terminal_escape(&reason, slice_text(json_text_of(test, "class")));
     if (status != 0)
         encoder_print(&reason, ", the target answered %lld", status);
-    fprintf(stderr, "postoffice: the test message did not arrive: %s\n",
-            encoder_text(&reason));
-    fprintf(stderr,
-            "  `postoffice publisher show %s' has the target; its own log may "
-            "say more.\n",
+    fprintf(stderr, "postoffice: the test message did not arrive: %s\n", encoder_text(&reason));
+    fprintf(stderr, "  `postoffice publisher show %s' has the target; its own log may say more.\n",
             argument_at(invocation, 0));
     encoder_close(&reason);
 }
@@ -35,8 +31,7 @@ static struct encoder make_body(const struct invocation *invocation)
     char *text = json_tree_text(fields);
     encoder_bytes(&body, slice_of(text, strlen(text) - 1));
     if (payload != NULL)
-        encoder_print(&body, "%s\"payload\":%s",
-                      json_object_size(fields) > 0 ? "," : "", payload);
+        encoder_print(&body, "%s\"payload\":%s", json_object_size(fields) > 0 ? "," : "", payload);
     encoder_u8(&body, '}');
     free(text);
     json_decref(fields);
@@ -49,9 +44,8 @@ static int run(struct invocation *invocation)
     struct encoder path = publisher_path(invocation, "/test");
     struct client *client = client_new(invocation);
     struct answer answer = client_call(
-        client, &(struct client_request){.method = "POST",
-                                         .path = encoder_text(&path),
-                                         .body = encoder_slice(&body)});
+        client, &(struct client_request){
+                    .method = "POST", .path = encoder_text(&path), .body = encoder_slice(&body)});
     const json_t *test = json_below(answer.json, "data.test");
     bool arrived = json_is_null(json_object_get(test, "class"));
     if (answer.status != 200)
@@ -72,15 +66,13 @@ static int run(struct invocation *invocation)
 const struct subcommand command_publisher_test = {
     .name = "test",
     .summary = "send one test message to a publisher's target",
-    .detail = "PAYLOAD is a JSON text (default: {\"test\":true}). It is sent "
-              "now, even while the publisher is paused, and is "
-              "marked as a test. Nothing is stored. The exit status is 1 if "
-              "the target did not accept it.",
+    .detail = "PAYLOAD is a JSON text (default: {\"test\":true}). It is sent now, even while the "
+              "publisher is paused, and is marked as a test. Nothing is stored. The exit status is "
+              "1 if the target did not accept it.",
     .arguments = "ID [PAYLOAD]",
     .flags = send_message_flags,
-    .example =
-        "postoffice publisher test 3\n"
-        "postoffice publisher test 3 '{\"order\": 17}' --attribute kind=new",
+    .example = "postoffice publisher test 3\n"
+               "postoffice publisher test 3 '{\"order\": 17}' --attribute kind=new",
     .uses_api = true,
     .list_command = list_publishers_command,
     .run = run,

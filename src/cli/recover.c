@@ -8,29 +8,27 @@
 
 static void warn(const struct recover_plan *plan)
 {
-    printf("Node %u continues as a cluster of its own, with its data up to "
-           "entry %llu of the log.\n",
-           plan->vote.node_id, (unsigned long long)plan->last_index);
+    printf(
+        "Node %u continues as a cluster of its own, with its data up to entry %llu of the log.\n",
+        plan->vote.node_id, (unsigned long long)plan->last_index);
     if (plan->fault.code != 0)
         printf("The rest of its log cannot be read: %s\n", plan->fault.text);
-    printf("\n"
-           "What may be lost: messages and changes that the other members "
-           "acknowledged after that.\n"
-           "What may be sent again: deliveries whose result only the others "
-           "know, marked postoffice-maybe-duplicate.\n"
-           "\n"
-           "Never start the other nodes again with the data that they have. "
-           "Move their data directories\n"
-           "away first; then they join as new members%s\n",
-           plan->others_count > 0 ? ":" : ".");
+    printf(
+        "\n"
+        "What may be lost: messages and changes that the other members acknowledged after that.\n"
+        "What may be sent again: deliveries whose result only the others know, marked "
+        "postoffice-maybe-duplicate.\n"
+        "\n"
+        "Never start the other nodes again with the data that they have. Move their data "
+        "directories\n"
+        "away first; then they join as new members%s\n",
+        plan->others_count > 0 ? ":" : ".");
     for (unsigned i = 0; i < plan->others_count; i++)
-        printf("  node %u at %s\n", plan->others[i].node_id,
-               plan->others[i].address);
+        printf("  node %u at %s\n", plan->others[i].node_id, plan->others[i].address);
     (void)output_flush();
 }
 
-static int force_new_cluster(struct recover_plan *plan, const char *address,
-                             struct error *error)
+static int force_new_cluster(struct recover_plan *plan, const char *address, struct error *error)
 {
     if (plan->needless) {
         puts("This node has no other members: there is nothing to recover.");
@@ -38,11 +36,10 @@ static int force_new_cluster(struct recover_plan *plan, const char *address,
     }
     if (address == NULL && plan->address[0] == '\0')
         return error_set(error, ERR_INVALID,
-                         "the log does not say where members reach this node: "
-                         "name the address with --raft-advertise");
+                         "the log does not say where members reach this node: name the address "
+                         "with --raft-advertise");
     warn(plan);
-    return recover_force_new_cluster(
-        plan, address != NULL ? address : plan->address, error);
+    return recover_force_new_cluster(plan, address != NULL ? address : plan->address, error);
 }
 
 static int recover(struct invocation *invocation)
@@ -72,8 +69,8 @@ static const struct flag recover_flags[] = {
     {.name = "data-dir",
      .kind = FLAG_FOLDER,
      .value = "DIR",
-     .help = "the data directory of a member that is not running (required, or "
-             "POSTOFFICE_DATA_DIR)"},
+     .help =
+         "the data directory of a member that is not running (required, or POSTOFFICE_DATA_DIR)"},
     {.name = "node-id",
      .kind = FLAG_NUMBER,
      .value = "N",
@@ -92,12 +89,10 @@ static const struct flag recover_flags[] = {
 const struct subcommand command_recover = {
     .name = "recover",
     .summary = "continue alone after the loss of a majority",
-    .detail =
-        "Choose the member with the highest last entry (`postoffice check` "
-        "shows it). As long as a majority can come back with its own data, "
-        "start those nodes instead: then nothing is lost.",
+    .detail = "Choose the member with the highest last entry (`postoffice check` shows it). As "
+              "long as a majority can come back with its own data, start those nodes instead: then "
+              "nothing is lost.",
     .flags = recover_flags,
-    .example =
-        "postoffice recover --force-new-cluster --data-dir /var/lib/postoffice",
+    .example = "postoffice recover --force-new-cluster --data-dir /var/lib/postoffice",
     .run = recover,
 };

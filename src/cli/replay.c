@@ -23,14 +23,11 @@ static void show_replay(const struct invocation *invocation, const json_t *data)
 
 /* ---- start ---- */
 
-static void show_started(const struct invocation *invocation,
-                         const json_t *data)
+static void show_started(const struct invocation *invocation, const json_t *data)
 {
     if (!flag_given(invocation, "dry-run")) {
-        outcome_print(data, "replay %lld has started",
-                      json_count_of(data, "id"));
-        fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n",
-                json_count_of(data, "id"));
+        outcome_print(data, "replay %lld has started", json_count_of(data, "id"));
+        fprintf(stderr, "(`postoffice replay watch %lld' follows it)\n", json_count_of(data, "id"));
         return;
     }
     const json_t *sample = json_object_get(data, "sample");
@@ -38,8 +35,7 @@ static void show_started(const struct invocation *invocation,
     bool discards = action != NULL && strcmp(action, "discard") == 0;
     printf("%s%lld messages would be %s\n",
            json_is_false(json_object_get(data, "complete")) ? "at least " : "",
-           json_count_of(data, "matched"),
-           discards ? "discarded" : "sent again");
+           json_count_of(data, "matched"), discards ? "discarded" : "sent again");
     if (json_array_size(sample) > 0) {
         puts("\nsome of them:");
         grid_print(message_columns, sample);
@@ -52,8 +48,7 @@ static int start(struct invocation *invocation)
     const char *action = flag_text(invocation, "action");
     bool discards = action != NULL && strcmp(action, "discard") == 0;
     path_add(&path, "/api/publishers/", argument_at(invocation, 0), "/replay");
-    if (discards && !flag_given(invocation, "dry-run") &&
-        outcome_is_interactive()) {
+    if (discards && !flag_given(invocation, "dry-run") && outcome_is_interactive()) {
         struct client *client = client_new(invocation);
         int status = discard_ask(invocation, client, encoder_text(&path));
         client_free(client);
@@ -62,8 +57,7 @@ static int start(struct invocation *invocation)
             return status;
         }
     }
-    return client_ask(invocation, "POST", &path, flag_body(invocation),
-                      show_started);
+    return client_ask(invocation, "POST", &path, flag_body(invocation), show_started);
 }
 
 static const struct flag start_flags[] = {
@@ -71,8 +65,7 @@ static const struct flag start_flags[] = {
      .kind = FLAG_CHOICE,
      .value = "send|discard",
      .place = PLACE_BODY,
-     .help = "send: send settled messages again (default). discard: discard "
-             "undelivered messages"},
+     .help = "send: send settled messages again (default). discard: discard undelivered messages"},
     {.include = replay_filters},
     {.name = "dry-run",
      .kind = FLAG_SWITCH,
@@ -87,9 +80,8 @@ static const struct subcommand command_start = {
     .detail = "A message must match all filters. --dry-run shows how many do.",
     .arguments = "PUBLISHER",
     .flags = start_flags,
-    .example =
-        "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
-        "postoffice replay start 3 --state dead",
+    .example = "postoffice replay start 3 --from 2026-01-31T09:00:00Z --dry-run\n"
+               "postoffice replay start 3 --state dead",
     .uses_api = true,
     .list_command = "postoffice publisher list",
     .run = start,
@@ -188,8 +180,7 @@ static const struct subcommand command_watch = {
     .run = watch,
 };
 
-static void show_cancelled(const struct invocation *invocation,
-                           const json_t *data)
+static void show_cancelled(const struct invocation *invocation, const json_t *data)
 {
     outcome_print(data, "replay %s is cancelled; %lld messages were done",
                   argument_at(invocation, 0), json_count_of(data, "done"));
@@ -203,8 +194,7 @@ static int cancel(struct invocation *invocation)
 
 static const struct subcommand command_cancel = {
     .name = "cancel",
-    .summary =
-        "cancel a replay; messages that it has already matched are still sent",
+    .summary = "cancel a replay; messages that it has already matched are still sent",
     .arguments = "ID",
     .example = "postoffice replay cancel 5",
     .uses_api = true,
@@ -212,9 +202,8 @@ static const struct subcommand command_cancel = {
     .run = cancel,
 };
 
-static const struct subcommand *const children[] = {
-    &command_start, &command_list,   &command_show,
-    &command_watch, &command_cancel, NULL};
+static const struct subcommand *const children[] = {&command_start, &command_list,   &command_show,
+                                                    &command_watch, &command_cancel, NULL};
 
 const struct subcommand command_replay = {
     .name = "replay",

@@ -20,16 +20,15 @@ const struct flag replay_filters[] = {
      .choices = "pending|retrying|delivered|dead|ambiguous|discarded|filtered",
      .place = PLACE_BODY,
      .repeated = true,
-     .help = "only messages in this state (pending, retrying, delivered, dead, "
-             "ambiguous, discarded, filtered); repeatable, for any of them"},
+     .help = "only messages in this state (pending, retrying, delivered, dead, ambiguous, "
+             "discarded, filtered); repeatable, for any of them"},
     {.name = "class",
      .kind = FLAG_CHOICE,
      .value = "CLASS",
      .choices = FAILURE_CLASSES,
      .place = PLACE_BODY,
      .help =
-         "only messages whose last error is of this class, such as timeout, "
-         "connect or http_5xx"},
+         "only messages whose last error is of this class, such as timeout, connect or http_5xx"},
     {.name = "status",
      .kind = FLAG_NUMBER,
      .value = "STATUS",

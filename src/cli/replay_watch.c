@@ -23,8 +23,7 @@ static void show_progress(const json_t *data)
     encoder_close(&line);
 }
 
-struct answer replay_watch(struct client *client, const char *path,
-                           bool started)
+struct answer replay_watch(struct client *client, const char *path, bool started)
 {
     struct client_request request = {.method = "GET", .path = path};
     bool shows_progress = isatty(STDERR_FILENO) != 0;
@@ -43,8 +42,8 @@ struct answer replay_watch(struct client *client, const char *path,
                    clock_ms() - answered_ms >= TIMEOUT_MS) {
             break;
         } else if (!unreachable) {
-            fprintf(stderr, "%s(%s does not answer; retrying)\n",
-                    shows_progress ? "\r\033[K" : "", client_url(client));
+            fprintf(stderr, "%s(%s does not answer; retrying)\n", shows_progress ? "\r\033[K" : "",
+                    client_url(client));
         }
         unreachable = answer.status != 200;
         usleep(WATCH_US);

@@ -10,13 +10,11 @@ static void print_line(const char *before, const char *text, const char *after)
 {
     struct encoder line = {0};
     terminal_escape(&line, slice_text(text));
-    fprintf(stderr, "%s%.*s%s\n", before, (int)line.length, encoder_text(&line),
-            after);
+    fprintf(stderr, "%s%.*s%s\n", before, (int)line.length, encoder_text(&line), after);
     encoder_close(&line);
 }
 
-static void report_no_answer(const struct client *client,
-                             const struct answer *answer)
+static void report_no_answer(const struct client *client, const struct answer *answer)
 {
     fprintf(stderr, "postoffice: no answer from %s: ", client_url(client));
     print_line("", answer->error_text, "");
@@ -30,9 +28,9 @@ static bool is_name_character(char c)
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
 }
 
-/* Appends the API's text with parameters and members replaced by their flags: "?force=true"
- * becomes --force, and "basic_auth" becomes --basic-auth. A word without an underscore stays,
- * because it may be plain English. */
+/* Appends the API's text with parameters and members replaced by their flags: "?force=true" becomes
+ * --force, and "basic_auth" becomes --basic-auth. A word without an underscore stays, because it
+ * may be plain English. */
 static void add_translated(struct encoder *out, const char *text,
                            const struct invocation *invocation)
 {
@@ -66,16 +64,14 @@ static const char *field_of(const json_t *error)
 }
 
 /* Appends "--seconds-timeout is invalid: ...", or "errors/0: ..." if the member has no flag. */
-static void add_error(struct encoder *out, const json_t *error,
-                      const struct invocation *invocation)
+static void add_error(struct encoder *out, const json_t *error, const struct invocation *invocation)
 {
     const char *field = field_of(error);
     const char *detail = json_string_value(json_object_get(error, "detail"));
     if (field != NULL) {
         size_t length = strcspn(field, "/");
         if (flag_of_member(invocation, slice_of(field, length), out))
-            encoder_print(out, field[length] == '\0' ? " " : ": %s ",
-                          field + length);
+            encoder_print(out, field[length] == '\0' ? " " : ": %s ", field + length);
         else
             encoder_print(out, "%s: ", field);
     }
@@ -88,17 +84,14 @@ static bool repeats_error(const char *detail_text, const json_t *error)
     const char *field = field_of(error);
     size_t length = field == NULL ? 0 : strcspn(field, "/");
     return length > 0 && strncmp(detail_text, field, length) == 0 &&
-           (detail_text[length] == ':' || detail_text[length] == '/' ||
-            detail_text[length] == '.');
+           (detail_text[length] == ':' || detail_text[length] == '/' || detail_text[length] == '.');
 }
 
 /* Prints the problem on the current line, and each further error on its own line. */
-static void report_problem(const json_t *problem,
-                           const struct invocation *invocation)
+static void report_problem(const json_t *problem, const struct invocation *invocation)
 {
     const json_t *errors = json_object_get(problem, "errors");
-    const char *detail_text =
-        json_string_value(json_object_get(problem, "detail"));
+    const char *detail_text = json_string_value(json_object_get(problem, "detail"));
     struct encoder printed = {0};
     size_t i;
     json_t *error;
@@ -106,8 +99,7 @@ static void report_problem(const json_t *problem,
         detail_text = json_string_value(json_object_get(problem, "title"));
     if (detail_text == NULL)
         detail_text = "the response has no error message";
-    if (json_array_size(errors) == 0 ||
-        !repeats_error(detail_text, json_array_get(errors, 0))) {
+    if (json_array_size(errors) == 0 || !repeats_error(detail_text, json_array_get(errors, 0))) {
         add_translated(&printed, detail_text, invocation);
         print_line("", encoder_text(&printed), "");
     }
@@ -116,10 +108,8 @@ static void report_problem(const json_t *problem,
         struct encoder line = {0};
         add_error(&line, error, invocation);
         /* The detail may already contain this error. */
-        if (printed.length == 0 ||
-            strstr(encoder_text(&printed), encoder_text(&line)) == NULL)
-            print_line(printed.length == 0 ? "" : "  ", encoder_text(&line),
-                       "");
+        if (printed.length == 0 || strstr(encoder_text(&printed), encoder_text(&line)) == NULL)
+            print_line(printed.length == 0 ? "" : "  ", encoder_text(&line), "");
         encoder_bytes(&printed, encoder_slice(&line));
         encoder_u8(&printed, '\n');
         encoder_close(&line);
@@ -127,22 +117,19 @@ static void report_problem(const json_t *problem,
     encoder_close(&printed);
 }
 
-void client_report(const struct client *client,
-                   const struct invocation *invocation,
+void client_report(const struct client *client, const struct invocation *invocation,
                    const struct answer *answer)
 {
     if (answer->failure != CLIENT_ANSWERED) {
         report_no_answer(client, answer);
         return;
     }
-    fprintf(stderr, "postoffice: %s answered %ld: ", client_url(client),
-            answer->status);
+    fprintf(stderr, "postoffice: %s answered %ld: ", client_url(client), answer->status);
     report_problem(answer->json, invocation);
     advise_on_answer(invocation, answer);
 }
 
-void client_warn(const struct invocation *invocation,
-                 const struct answer *answer)
+void client_warn(const struct invocation *invocation, const struct answer *answer)
 {
     size_t i;
     json_t *warning;

@@ -34,25 +34,21 @@ static int add_pair(json_t *body, const char *name, const char *text)
     const char *equals = strchr(text, '=');
     char *key = strndup(text, (size_t)(equals - text));
     json_t *pairs = get_or_create(body, name, json_object);
-    int rc = key == NULL
-                 ? -1
-                 : json_object_set_new(pairs, key, json_string(equals + 1));
+    int rc = key == NULL ? -1 : json_object_set_new(pairs, key, json_string(equals + 1));
     free(key);
     return rc;
 }
 
-/* Adds a string. It becomes a list only if there are several, because older nodes accept only
- * a string. */
-static int add_text(json_t *body, const struct flag *flag, const char *name,
-                    const char *text)
+/* Adds a string. It becomes a list only if there are several, because older nodes accept only a
+ * string. */
+static int add_text(json_t *body, const struct flag *flag, const char *name, const char *text)
 {
     json_t *first = json_object_get(body, name);
     if (first == NULL || !flag->repeated)
         return json_object_set_new(body, name, json_string(text));
     if (!json_is_array(first))
         json_object_set_new(body, name, json_pack("[O]", first));
-    return json_array_append_new(json_object_get(body, name),
-                                 json_string(text));
+    return json_array_append_new(json_object_get(body, name), json_string(text));
 }
 
 static int add_member(json_t *body, const struct invocation_value *value)
@@ -66,20 +62,17 @@ static int add_member(json_t *body, const struct invocation_value *value)
         return json_object_set_new(body, name, json_null());
     switch (flag->kind) {
     case FLAG_BOOLEAN:
-        return json_object_set_new(body, name,
-                                   json_boolean(value->text[0] == 't'));
+        return json_object_set_new(body, name, json_boolean(value->text[0] == 't'));
     case FLAG_ID_OR_TIME:
-        return json_object_set_new(
-            body, name,
-            is_number(value->text)
-                ? json_integer(strtoll(value->text, NULL, 10))
-                : json_string(value->text));
-    case FLAG_NUMBER:
         return json_object_set_new(body, name,
-                                   json_integer((json_int_t)value->number));
+                                   is_number(value->text)
+                                       ? json_integer(strtoll(value->text, NULL, 10))
+                                       : json_string(value->text));
+    case FLAG_NUMBER:
+        return json_object_set_new(body, name, json_integer((json_int_t)value->number));
     case FLAG_JSON:
-        return json_object_set_new(
-            body, name, json_tree_read(slice_text(value->text), false, NULL));
+        return json_object_set_new(body, name,
+                                   json_tree_read(slice_text(value->text), false, NULL));
     case FLAG_PAIR:
         return add_pair(body, name, value->text);
     case FLAG_LIST:
@@ -106,8 +99,7 @@ json_t *flag_body(const struct invocation *invocation)
             continue;
         if (value->flag->kind == FLAG_CREDENTIAL && value->text[0] != '\0') {
             if (add_credential(body, value) != 0)
-                usage_error(invocation, "--%s: nothing can be read from %s",
-                            value->flag->name,
+                usage_error(invocation, "--%s: nothing can be read from %s", value->flag->name,
                             setting_text_shown_path(value->text));
         } else if (add_member(body, value) != 0) {
             usage_error(invocation, "--%s is not UTF-8", value->flag->name);
@@ -138,15 +130,13 @@ void flag_query(const struct invocation *invocation, struct encoder *path)
         /* In attr.NAME=VALUE the pair's name is part of the parameter's name. */
         const char *equals = strchr(value->text, '=');
         struct encoder parameter = {0};
-        encoder_print(&parameter, "%s%.*s", name, (int)(equals - value->text),
-                      value->text);
+        encoder_print(&parameter, "%s%.*s", name, (int)(equals - value->text), value->text);
         path_query(path, encoder_text(&parameter), equals + 1);
         encoder_close(&parameter);
     }
 }
 
-bool flag_of_member(const struct invocation *invocation, struct slice member,
-                    struct encoder *out)
+bool flag_of_member(const struct invocation *invocation, struct slice member, struct encoder *out)
 {
     const struct subcommand *command = invocation->command;
     const struct flag *flags[FLAGS_MAX];
@@ -160,11 +150,9 @@ bool flag_of_member(const struct invocation *invocation, struct slice member,
         return true;
     }
     /* The API calls the first argument "id" unless the command says otherwise. */
-    const char *argument =
-        command->argument_member != NULL ? command->argument_member : "id";
+    const char *argument = command->argument_member != NULL ? command->argument_member : "id";
     if (command->arguments == NULL || !slice_is(member, argument))
         return false;
-    encoder_bytes(
-        out, slice_of(command->arguments, strcspn(command->arguments, " ")));
+    encoder_bytes(out, slice_of(command->arguments, strcspn(command->arguments, " ")));
     return true;
 }

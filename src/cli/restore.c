@@ -17,9 +17,7 @@ static json_t *uuid_json(const uint8_t bytes[16])
     char text[UUID_SIZE];
     char *at = text;
     for (int i = 0; i < 16; i++)
-        at += snprintf(at, 4,
-                       i == 4 || i == 6 || i == 8 || i == 10 ? "-%02x" : "%02x",
-                       bytes[i]);
+        at += snprintf(at, 4, i == 4 || i == 6 || i == 8 || i == 10 ? "-%02x" : "%02x", bytes[i]);
     return json_string(text);
 }
 
@@ -28,32 +26,27 @@ static json_t *summary_json(const struct restore_options *options,
 {
     const struct restored *changes = &summary->changes;
     char time[TIME_TEXT_SIZE];
-    return json_pack(
-        "{s:s, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:I}", "data_dir",
-        options->data_dir, "node", (json_int_t)options->node_id, "cluster_id",
-        uuid_json(summary->cluster_id), "backup_created_at",
-        time_text(summary->created_ms, time), "bytes",
-        (json_int_t)summary->bytes, "topics", (json_int_t)changes->topics,
-        "publishers", (json_int_t)changes->publishers, "publishers_paused",
-        (json_int_t)changes->publishers_paused, "recovery_switched_off",
-        (json_int_t)changes->recoveries_stopped);
+    return json_pack("{s:s, s:I, s:o, s:s, s:I, s:I, s:I, s:I, s:I}", "data_dir", options->data_dir,
+                     "node", (json_int_t)options->node_id, "cluster_id",
+                     uuid_json(summary->cluster_id), "backup_created_at",
+                     time_text(summary->created_ms, time), "bytes", (json_int_t)summary->bytes,
+                     "topics", (json_int_t)changes->topics, "publishers",
+                     (json_int_t)changes->publishers, "publishers_paused",
+                     (json_int_t)changes->publishers_paused, "recovery_switched_off",
+                     (json_int_t)changes->recoveries_stopped);
 }
 
-static void advise(const struct restore_options *options,
-                   const struct restore_summary *summary)
+static void advise(const struct restore_options *options, const struct restore_summary *summary)
 {
     printf("\nstart it: postoffice serve --data-dir %s\n", options->data_dir);
     if (summary->changes.publishers_paused > 0)
-        puts("publishers are paused, so that nothing is sent that the original "
-             "cluster may have\nsent: postoffice publisher resume "
-             "--reason restored");
+        puts("publishers are paused, so that nothing is sent that the original cluster may "
+             "have\nsent: postoffice publisher resume --reason restored");
     if (summary->changes.recoveries_stopped > 0)
-        puts("recovery from origin hosts is off, so that the original cluster "
-             "keeps its messages:\npostoffice topic change NAME "
-             "--recovery-enabled true");
+        puts("recovery from origin hosts is off, so that the original cluster keeps its "
+             "messages:\npostoffice topic change NAME --recovery-enabled true");
     if (summary->changes.marked)
-        puts("--definitions adds no active publisher and no recovery until you "
-             "run:\n"
+        puts("--definitions adds no active publisher and no recovery until you run:\n"
              "postoffice topic delete " RESTORED_TOPIC);
 }
 
@@ -69,10 +62,10 @@ static const char *address_of(const struct invocation *invocation)
     if (endpoint_parse(text, &endpoint, &error) != 0)
         usage_error(invocation, "--raft-advertise: %s", error.text);
     if (endpoint_is_wildcard(&endpoint))
-        usage_error(invocation,
-                    "--raft-advertise is '%s', expected an address that other "
-                    "members can connect to",
-                    text);
+        usage_error(
+            invocation,
+            "--raft-advertise is '%s', expected an address that other members can connect to",
+            text);
     return text;
 }
 
@@ -111,17 +104,14 @@ static const struct flag flags[] = {
     {.name = "data-dir",
      .kind = FLAG_FOLDER,
      .value = "DIR",
-     .help = "the new node's directory, missing or empty (required, or "
-             "POSTOFFICE_DATA_DIR)"},
+     .help = "the new node's directory, missing or empty (required, or POSTOFFICE_DATA_DIR)"},
     {.name = "deliver",
      .kind = FLAG_SWITCH,
-     .help = "the original cluster is gone: leave publishers and recovery as "
-             "they were"},
+     .help = "the original cluster is gone: leave publishers and recovery as they were"},
     {.name = "node-id",
      .kind = FLAG_NUMBER,
      .value = "N",
-     .help =
-         "id of the node, as `postoffice serve' will be given it (default: 1)"},
+     .help = "id of the node, as `postoffice serve' will be given it (default: 1)"},
     {.name = "raft-advertise",
      .kind = FLAG_TEXT,
      .value = "HOST:PORT",
@@ -133,17 +123,14 @@ static const struct flag flags[] = {
 const struct subcommand command_restore = {
     .name = "restore",
     .summary = "make a new cluster from a backup",
-    .detail = "Makes the data directory of a cluster that has one node. Others "
-              "join it as they join any cluster. Publishers are paused and "
-              "recovery from origin hosts is off, because the original cluster "
-              "may still be running; --deliver leaves them as they were. The "
-              "backup is verified before it is put in place; - is standard "
-              "input. --data-dir, "
-              "--node-id and --raft-advertise are also read from the "
-              "environment, as `postoffice serve' reads them.",
+    .detail =
+        "Makes the data directory of a cluster that has one node. Others join it as they join any "
+        "cluster. Publishers are paused and recovery from origin hosts is off, because the "
+        "original cluster may still be running; --deliver leaves them as they were. The backup is "
+        "verified before it is put in place; - is standard input. --data-dir, --node-id and "
+        "--raft-advertise are also read from the environment, as `postoffice serve' reads them.",
     .arguments = "FILE",
     .flags = flags,
-    .example =
-        "postoffice restore postoffice.backup --data-dir /var/lib/postoffice",
+    .example = "postoffice restore postoffice.backup --data-dir /var/lib/postoffice",
     .run = run,
 };

@@ -16,8 +16,7 @@ const struct flag search_filters[] = {
      .kind = FLAG_NUMBER,
      .value = "ID",
      .place = PLACE_QUERY,
-     .help = "messages for this publisher; states are then those of its "
-             "deliveries"},
+     .help = "messages for this publisher; states are then those of its deliveries"},
     {.name = "state",
      .letter = 's',
      .kind = FLAG_CHOICE,
@@ -26,16 +25,15 @@ const struct flag search_filters[] = {
                 "filtered",
      .place = PLACE_QUERY,
      .repeated = true,
-     .help = "messages with a delivery in this state (scheduled, pending, "
-             "retrying, delivered, dead, discarded, ambiguous, filtered); "
-             "repeatable, for any of them"},
+     .help = "messages with a delivery in this state (scheduled, pending, retrying, delivered, "
+             "dead, discarded, ambiguous, filtered); repeatable, for any of them"},
     {.name = "class",
      .kind = FLAG_CHOICE,
      .value = "CLASS",
      .choices = FAILURE_CLASSES,
      .place = PLACE_QUERY,
-     .help = "messages with a delivery whose last error is of this class, such "
-             "as timeout, connect or http_5xx"},
+     .help = "messages with a delivery whose last error is of this class, such as timeout, connect "
+             "or http_5xx"},
     {.name = "status",
      .kind = FLAG_NUMBER,
      .value = "STATUS",

@@ -6,8 +6,8 @@
 #include "subcommand.h"
 
 /* The choices of --class. */
-#define FAILURE_CLASSES                                                        \
-    "timeout|connect|dns|tls|policy|http_1xx|http_3xx|http_4xx|http_5xx|"      \
+#define FAILURE_CLASSES                                                                            \
+    "timeout|connect|dns|tls|policy|http_1xx|http_3xx|http_4xx|http_5xx|"                          \
     "protocol|expired"
 
 /* All filters of GET /api/messages. */

@@ -1,5 +1,5 @@
-/* `postoffice send` publishes one message from the command line, or many from a file or
- * standard input. */
+/* `postoffice send` publishes one message from the command line, or many from a file or standard
+ * input. */
 #include "send.h"
 
 #include "base/clock.h"
@@ -25,18 +25,16 @@ enum {
 
 static void wait_before_retry(const struct answer *answer, uint64_t *wait_ms)
 {
-    uint64_t wait =
-        answer->retry_after_ms > *wait_ms ? answer->retry_after_ms : *wait_ms;
+    uint64_t wait = answer->retry_after_ms > *wait_ms ? answer->retry_after_ms : *wait_ms;
     if (wait > WAIT_MS_MAX)
         wait = WAIT_MS_MAX;
     usleep((useconds_t)(wait * 1000));
     *wait_ms = *wait_ms * 2 > WAIT_MS_MAX ? WAIT_MS_MAX : *wait_ms * 2;
 }
 
-enum send_result send_with_retries(const struct invocation *invocation,
-                                   struct client *client,
-                                   const struct client_request *request,
-                                   bool first, struct answer *ret_answer)
+enum send_result send_with_retries(const struct invocation *invocation, struct client *client,
+                                   const struct client_request *request, bool first,
+                                   struct answer *ret_answer)
 {
     uint64_t seconds = flag_number(invocation, "retry-seconds", RETRY_SECONDS);
     uint64_t began_ms = clock_ms();
@@ -58,15 +56,13 @@ enum send_result send_with_retries(const struct invocation *invocation,
             return SEND_FAILED;
         }
         if (!reported)
-            fprintf(stderr, "(%s accepts no messages now; retrying)\n",
-                    client_url(client));
+            fprintf(stderr, "(%s accepts no messages now; retrying)\n", client_url(client));
         reported = true;
         wait_before_retry(&answer, &wait_ms);
     }
 }
 
-void send_make_key(const struct invocation *invocation,
-                   char key[CHECKPOINT_KEY_SIZE])
+void send_make_key(const struct invocation *invocation, char key[CHECKPOINT_KEY_SIZE])
 {
     const char *given = flag_text(invocation, "idempotency-key");
     unsigned char random_bytes[KEY_BYTES];
@@ -76,15 +72,12 @@ void send_make_key(const struct invocation *invocation,
             if (given[i] <= ' ' || given[i] > '~')
                 length = CHECKPOINT_KEY_SIZE;
         if (length == 0 || length >= CHECKPOINT_KEY_SIZE)
-            usage_error(invocation,
-                        "--idempotency-key is not 1 to %d visible "
-                        "ASCII characters",
+            usage_error(invocation, "--idempotency-key is not 1 to %d visible ASCII characters",
                         CHECKPOINT_KEY_SIZE - 1);
         memcpy(key, given, length + 1);
         return;
     }
-    if (getrandom(random_bytes, sizeof random_bytes, 0) !=
-        (ssize_t)sizeof random_bytes) {
+    if (getrandom(random_bytes, sizeof random_bytes, 0) != (ssize_t)sizeof random_bytes) {
         fprintf(stderr, "postoffice: no random bytes: %s\n", strerror(errno));
         exit(STATUS_FAILED);
     }
@@ -109,16 +102,14 @@ bool send_is_json(struct slice text)
     return json_scan_value(&scan, &value) && json_scan_end(&scan);
 }
 
-void send_check_payload(const struct invocation *invocation,
-                        const char *payload)
+void send_check_payload(const struct invocation *invocation, const char *payload)
 {
     if (!send_is_json(slice_text(payload)))
-        usage_error(invocation,
-                    "PAYLOAD is not JSON; quote a string like '\"this\"'");
+        usage_error(invocation, "PAYLOAD is not JSON; quote a string like '\"this\"'");
 }
 
-static int send_one(const struct invocation *invocation, struct client *client,
-                    struct slice prefix, const char *payload)
+static int send_one(const struct invocation *invocation, struct client *client, struct slice prefix,
+                    const char *payload)
 {
     char key[CHECKPOINT_KEY_SIZE];
     struct encoder body = {0};
@@ -131,8 +122,7 @@ static int send_one(const struct invocation *invocation, struct client *client,
                                      .body = encoder_slice(&body),
                                      .idempotency_key = key,
                                      .any_body = true};
-    enum send_result result =
-        send_with_retries(invocation, client, &request, true, &answer);
+    enum send_result result = send_with_retries(invocation, client, &request, true, &answer);
     if (result == SENT && json_object_get(answer.json, "id") == NULL) {
         answer_unreadable(&answer);
         client_report(client, invocation, &answer);
@@ -148,8 +138,7 @@ static int send_one(const struct invocation *invocation, struct client *client,
 }
 
 /* Replaces a relative --schedule-at, such as +5m, by the time that it means. */
-static void resolve_schedule(const struct invocation *invocation,
-                             json_t *message)
+static void resolve_schedule(const struct invocation *invocation, json_t *message)
 {
     const char *text = flag_text(invocation, "schedule-at");
     char due[sizeof "2026-01-31T12:00:00.000Z"];
@@ -157,28 +146,24 @@ static void resolve_schedule(const struct invocation *invocation,
     struct tm parts;
     if (text == NULL || text[0] != '+')
         return;
-    if (!quantity_parse(text + 1, QUANTITY_SECONDS, &seconds) ||
-        seconds > UINT32_MAX)
-        usage_error(invocation,
-                    "--schedule-at is '%s', expected a time, or a duration "
-                    "such as +90s, +5m or +1h30m",
-                    setting_text_shown(text));
+    if (!quantity_parse(text + 1, QUANTITY_SECONDS, &seconds) || seconds > UINT32_MAX)
+        usage_error(
+            invocation,
+            "--schedule-at is '%s', expected a time, or a duration such as +90s, +5m or +1h30m",
+            setting_text_shown(text));
     /* A second run would compute another time, and so send other messages. */
-    if (flag_given(invocation, "resume") ||
-        flag_given(invocation, "idempotency-key"))
-        usage_error(invocation,
-                    "--resume and --idempotency-key need the same "
-                    "--schedule-at in every run: give a time, not a duration");
+    if (flag_given(invocation, "resume") || flag_given(invocation, "idempotency-key"))
+        usage_error(invocation, "--resume and --idempotency-key need the same --schedule-at in "
+                                "every run: give a time, not a duration");
     uint64_t now_ms = clock_wall_ms();
     time_t at = (time_t)(now_ms / 1000 + seconds);
     size_t length = strftime(due, sizeof due, "%FT%T", gmtime_r(&at, &parts));
-    snprintf(due + length, sizeof due - length, ".%03uZ",
-             (unsigned)(now_ms % 1000));
+    snprintf(due + length, sizeof due - length, ".%03uZ", (unsigned)(now_ms % 1000));
     json_object_set_new(message, "schedule_at", json_string(due));
 }
 
-/* Returns the message's JSON up to its payload, which is appended byte for byte. Without
- * --topic it is empty, because each line is then a whole message. */
+/* Returns the message's JSON up to its payload, which is appended byte for byte. Without --topic it
+ * is empty, because each line is then a whole message. */
 static struct encoder begin_message(const struct invocation *invocation)
 {
     struct encoder prefix = {0};
@@ -211,16 +196,14 @@ static int run(struct invocation *invocation)
     if (!file && flag_given(invocation, "whole-lists"))
         usage_error(invocation, "--whole-lists is for --file");
     if (!file && prefix.length == 0 && (payload == NULL || !stream))
-        usage_error(invocation, "--topic is missing; - alone reads whole "
-                                "messages from standard input");
+        usage_error(invocation,
+                    "--topic is missing; - alone reads whole messages from standard input");
     if (!stream && flag_given(invocation, "resume"))
         usage_error(invocation, "--resume is for --file and standard input");
     struct client *client = client_new(invocation);
-    int status =
-        file ? send_file(invocation, client, encoder_slice(&prefix))
-        : stream
-            ? send_stream(invocation, client, encoder_slice(&prefix))
-            : send_one(invocation, client, encoder_slice(&prefix), payload);
+    int status = file     ? send_file(invocation, client, encoder_slice(&prefix))
+                 : stream ? send_stream(invocation, client, encoder_slice(&prefix))
+                          : send_one(invocation, client, encoder_slice(&prefix), payload);
     client_free(client);
     encoder_close(&prefix);
     return status;
@@ -255,12 +238,9 @@ static const struct flag send_flags[] = {
      .letter = 'f',
      .kind = FLAG_FILE,
      .value = "FILE",
-     .help =
-         "publish the JSON of FILE: one or more JSON values over any number of "
-         "lines; each element of a list is a message; - is standard input"},
-    {.name = "whole-lists",
-     .kind = FLAG_SWITCH,
-     .help = "with --file: a list is one message"},
+     .help = "publish the JSON of FILE: one or more JSON values over any number of lines; each "
+             "element of a list is a message; - is standard input"},
+    {.name = "whole-lists", .kind = FLAG_SWITCH, .help = "with --file: a list is one message"},
     {.include = send_message_flags},
     {.name = "schedule-at",
      .kind = FLAG_TEXT,
@@ -270,13 +250,12 @@ static const struct flag send_flags[] = {
     {.name = "idempotency-key",
      .kind = FLAG_TEXT,
      .value = "KEY",
-     .help = "requests with the same key within 24 hours are stored once "
-             "(default: a new key each time)"},
+     .help = "requests with the same key within 24 hours are stored once (default: a new key each "
+             "time)"},
     {.name = "resume",
      .kind = FLAG_FILE,
      .value = "FILE",
-     .help = "record the progress through the input in FILE, and continue "
-             "from there"},
+     .help = "record the progress through the input in FILE, and continue from there"},
     {.name = "retry-seconds",
      .kind = FLAG_NUMBER,
      .value = "S",
@@ -287,21 +266,18 @@ static const struct flag send_flags[] = {
 const struct subcommand command_send = {
     .name = "send",
     .summary = "publish messages",
-    .detail =
-        "PAYLOAD is a JSON text. Without it, or if it is -, each JSON text of "
-        "standard input is a payload; it may span several lines. With - and "
-        "without --topic, each is a whole message: {\"topic\", \"payload\", "
-        "\"attributes\", ...}. The ids are printed; for a stream on a "
-        "terminal, the progress instead. A refused line is reported, and the "
-        "others are sent. Exit status: 0 all are stored, 1 some were refused, "
-        "2 wrong usage, 3 stopped before the end of the input: the same "
-        "command with --resume continues, and nothing is stored twice.",
+    .detail = "PAYLOAD is a JSON text. Without it, or if it is -, each JSON text of standard input "
+              "is a payload; it may span several lines. With - and without --topic, each is a "
+              "whole message: {\"topic\", \"payload\", "
+              "\"attributes\", ...}. The ids are printed; for a stream on a terminal, the progress "
+              "instead. A refused line is reported, and the others are sent. Exit status: 0 all "
+              "are stored, 1 some were refused, 2 wrong usage, 3 stopped before the end of the "
+              "input: the same command with --resume continues, and nothing is stored twice.",
     .arguments = "[PAYLOAD]",
     .flags = send_flags,
-    .example =
-        "postoffice send --topic orders '{\"order\": 17}'\n"
-        "postoffice send --topic orders --file orders.json\n"
-        "postoffice send --topic orders --resume progress < payloads.ndjson",
+    .example = "postoffice send --topic orders '{\"order\": 17}'\n"
+               "postoffice send --topic orders --file orders.json\n"
+               "postoffice send --topic orders --resume progress < payloads.ndjson",
     .uses_api = true,
     .run = run,
 };

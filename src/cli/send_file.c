@@ -1,7 +1,7 @@
 /* `postoffice send --file` reads a whole file and publishes its messages.
  *
- * The file may hold one JSON text over many lines, a list, or several texts. It is checked
- * before anything is sent, so that a truncated file is never published in part. */
+ * The file may hold one JSON text over many lines, a list, or several texts. It is checked before
+ * anything is sent, so that a truncated file is never published in part. */
 #include "base/text_file.h"
 #include "json_values.h"
 #include "stream.h"
@@ -19,13 +19,11 @@ struct file_values {
     const uint8_t *start; /* Lines are counted up to here. */
 };
 
-static struct file_values values_of(const struct invocation *invocation,
-                                    struct slice text)
+static struct file_values values_of(const struct invocation *invocation, struct slice text)
 {
-    return (struct file_values){
-        .all = json_values_of(text, flag_given(invocation, "whole-lists")),
-        .line = 1,
-        .start = text.data};
+    return (struct file_values){.all = json_values_of(text, flag_given(invocation, "whole-lists")),
+                                .line = 1,
+                                .start = text.data};
 }
 
 static void count_lines(struct file_values *values, const uint8_t *up_to)
@@ -65,12 +63,9 @@ static void report_fault(const char *path, struct file_values *values)
     count_lines(values, scan->at);
     while (line > scan->start && line[-1] != '\n')
         line--;
-    size_t column =
-        terminal_text_width(slice_of(line, (size_t)(scan->at - line))) + 1;
-    fprintf(stderr,
-            "postoffice: %s: line %" PRIu64 ", column %zu: %s. Nothing was "
-            "sent.\n",
-            path, values->line, column, scan->failure);
+    size_t column = terminal_text_width(slice_of(line, (size_t)(scan->at - line))) + 1;
+    fprintf(stderr, "postoffice: %s: line %" PRIu64 ", column %zu: %s. Nothing was sent.\n", path,
+            values->line, column, scan->failure);
     if (values->number > 0)
         fputs("  With one JSON text per line, `postoffice send -t TOPIC < "
               "FILE' sends the\n"
@@ -85,8 +80,8 @@ static bool is_blank(struct slice text)
 }
 
 /* Counts the messages. Prints an error and returns false if the file is invalid. */
-static bool check(const struct stream *stream, const char *path,
-                  struct slice text, uint64_t *ret_count)
+static bool check(const struct stream *stream, const char *path, struct slice text,
+                  uint64_t *ret_count)
 {
     struct file_values values = values_of(stream->invocation, text);
     struct slice value;
@@ -125,8 +120,7 @@ static void add_value(struct stream *stream, uint64_t line, struct slice value)
 static void skip_values(struct stream *stream)
 {
     struct slice value;
-    while (stream->values->number < stream->checkpoint.line &&
-           next(stream->values, &value))
+    while (stream->values->number < stream->checkpoint.line && next(stream->values, &value))
         stream_advance(stream, stream->values->number, value);
 }
 
@@ -144,11 +138,9 @@ static bool send_values(struct stream *stream)
     return stream_send(stream);
 }
 
-int send_file(const struct invocation *invocation, struct client *client,
-              struct slice prefix)
+int send_file(const struct invocation *invocation, struct client *client, struct slice prefix)
 {
-    static const struct stream_source source = {.skip = skip_values,
-                                                .send = send_values};
+    static const struct stream_source source = {.skip = skip_values, .send = send_values};
     static struct stream stream; /* Too large for the stack. */
     const char *path = flag_text(invocation, "file");
     struct encoder text = {0};
@@ -161,8 +153,8 @@ int send_file(const struct invocation *invocation, struct client *client,
     if (text_file_read(path, FILE_BYTES_MAX, &text, &error) != 0) {
         fprintf(stderr, "postoffice: %s: %s\n", path, error.text);
         if (error.code == ERR_TOO_LARGE)
-            fputs("  `postoffice send -t TOPIC < FILE' takes any size, with "
-                  "one JSON text per line.\n",
+            fputs("  `postoffice send -t TOPIC < FILE' takes any size, with one JSON text per "
+                  "line.\n",
                   stderr);
     } else if (check(&stream, path, encoder_slice(&text), &count)) {
         struct file_values values = values_of(invocation, encoder_slice(&text));

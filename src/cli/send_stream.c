@@ -2,13 +2,12 @@
  *
  * Lines are collected into requests of bounded size. A request that begins with line N has the
  * idempotency key KEY:N, and the next request starts only when each line has a result. After a
- * failure the same lines are therefore sent again with the same key, and a line that is
- * already stored returns its id again.
+ * failure the same lines are therefore sent again with the same key, and a line that is already
+ * stored returns its id again.
  *
  *     read lines --> request --> node --> print results --> checkpoint
  *                       ^                      |
- *                       +---- retry, smaller --+
- */
+ *                       +---- retry, smaller --+ */
 #include "base/utf8.h"
 #include "stream.h"
 #include "terminal.h"
@@ -30,10 +29,10 @@ static bool is_blank(struct slice line)
     return true;
 }
 
-/* Refuses the lines from `first` to `last` without asking a node. Earlier lines are sent
- * first, so that the checkpoint advances in order. */
-static bool refuse_lines(struct stream *stream, uint64_t first,
-                         const struct input_position *last, const char *why)
+/* Refuses the lines from `first` to `last` without asking a node. Earlier lines are sent first, so
+ * that the checkpoint advances in order. */
+static bool refuse_lines(struct stream *stream, uint64_t first, const struct input_position *last,
+                         const char *why)
 {
     char reason[96];
     if (!stream_send(stream))
@@ -42,16 +41,16 @@ static bool refuse_lines(struct stream *stream, uint64_t first,
     stream->checkpoint.line = last->line;
     stream->checkpoint.digest = last->digest;
     if (first != last->line)
-        snprintf(reason, sizeof reason,
-                 "the text from here to line %" PRIu64 " %s", last->line, why);
+        snprintf(reason, sizeof reason, "the text from here to line %" PRIu64 " %s", last->line,
+                 why);
     else
         snprintf(reason, sizeof reason, "%s", why);
     progress_refused(stream, first, NULL, reason);
     return stream_save(stream);
 }
 
-/* Stops at a JSON text that is never closed. Its end is unknown, so the following lines cannot
- * be read as messages. */
+/* Stops at a JSON text that is never closed. Its end is unknown, so the following lines cannot be
+ * read as messages. */
 static bool fail_at_open_text(struct stream *stream)
 {
     progress_clear(stream);
@@ -63,14 +62,12 @@ static bool fail_at_open_text(struct stream *stream)
     return false;
 }
 
-static bool take_text(struct stream *stream,
-                      const struct input_position *before, struct slice line)
+static bool take_text(struct stream *stream, const struct input_position *before, struct slice line)
 {
     struct slice text = {0};
     if (stream->multiline.lines == 0)
         stream->text_line = stream->at.line;
-    enum multiline_result verdict =
-        multiline_add(&stream->multiline, line, &text);
+    enum multiline_result verdict = multiline_add(&stream->multiline, line, &text);
     if (verdict == MULTILINE_BAD_BEFORE) {
         if (!refuse_lines(stream, stream->text_line, before, "is not JSON"))
             return false;
@@ -78,8 +75,7 @@ static bool take_text(struct stream *stream,
         verdict = multiline_add(&stream->multiline, line, &text);
     }
     if (verdict == MULTILINE_BAD)
-        return refuse_lines(stream, stream->text_line, &stream->at,
-                            "is not JSON");
+        return refuse_lines(stream, stream->text_line, &stream->at, "is not JSON");
     if (verdict == MULTILINE_WHOLE)
         stream_add(stream, stream->text_line, text);
     else if (stream->multiline.text.length > LINE_BYTES_MAX)
@@ -87,16 +83,14 @@ static bool take_text(struct stream *stream,
     return true;
 }
 
-static bool take_line(struct stream *stream, enum line_kind kind,
-                      struct slice line)
+static bool take_line(struct stream *stream, enum line_kind kind, struct slice line)
 {
     struct input_position before = stream->at;
     stream_advance(stream, stream->lines.number, line);
     if (kind == LINE_TOO_LONG && stream->multiline.lines > 0)
         return fail_at_open_text(stream);
     if (kind == LINE_TOO_LONG)
-        return refuse_lines(stream, stream->at.line, &stream->at,
-                            "is too long");
+        return refuse_lines(stream, stream->at.line, &stream->at, "is too long");
     if (stream->at.line == 1)
         line = utf8_without_mark(line);
     if (is_blank(line))
@@ -120,8 +114,8 @@ static void check_encoding(struct slice line)
     if (encoding == NULL)
         return;
     fprintf(stderr,
-            "postoffice: standard input is %s, but UTF-8 is expected: convert "
-            "it by `iconv -f %s -t UTF-8`\n",
+            "postoffice: standard input is %s, but UTF-8 is expected: convert it by `iconv -f %s "
+            "-t UTF-8`\n",
             encoding, encoding);
     exit(STATUS_FAILED);
 }
@@ -132,14 +126,12 @@ static bool send_all(struct stream *stream)
     while (true) {
         struct slice line;
         stream->read = stream->lines.bytes;
-        /* A batch is sent when the pipe falls silent, unless an earlier run sent it together
-         * with lines that are still to come. */
-        bool waits = stream->count == 0 ||
-                     stream->lines.number < stream->checkpoint.until;
+        /* A batch is sent when the pipe falls silent, unless an earlier run sent it together with
+         * lines that are still to come. */
+        bool waits = stream->count == 0 || stream->lines.number < stream->checkpoint.until;
         enum line_kind kind = lines_next(&stream->lines, waits, &line);
         if (kind == LINE_FAILED) {
-            fprintf(stderr, "postoffice: standard input: %s\n",
-                    strerror(errno));
+            fprintf(stderr, "postoffice: standard input: %s\n", strerror(errno));
             return false;
         }
         bool taken = kind == LINE_TAKEN || kind == LINE_TOO_LONG;
@@ -166,11 +158,9 @@ static void skip_lines(struct stream *stream)
     }
 }
 
-int send_stream(const struct invocation *invocation, struct client *client,
-                struct slice prefix)
+int send_stream(const struct invocation *invocation, struct client *client, struct slice prefix)
 {
-    static const struct stream_source source = {.skip = skip_lines,
-                                                .send = send_all};
+    static const struct stream_source source = {.skip = skip_lines, .send = send_all};
     static struct stream stream; /* Too large for the stack. */
     struct stat input;
     stream.invocation = invocation;

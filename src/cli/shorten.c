@@ -17,8 +17,7 @@ static struct slice without_columns(struct slice text, size_t columns)
     return slice_of(text.data + dropped.length, text.length - dropped.length);
 }
 
-void shorten_add(struct encoder *out, struct slice text,
-                 const struct shortening *how, size_t width)
+void shorten_add(struct encoder *out, struct slice text, const struct shortening *how, size_t width)
 {
     size_t columns = terminal_text_width(text);
     if (columns <= width) {
@@ -77,8 +76,7 @@ static void try_shortening(struct choice *choice, struct shortening how)
         struct slice text = encoder_slice(&choice->texts[i * choice->stride]);
         cut.length = 0;
         shorten_add(&cut, text, &how, choice->width);
-        choice->names[i] = (struct name){.whole = hash(text),
-                                         .cut = hash(encoder_slice(&cut))};
+        choice->names[i] = (struct name){.whole = hash(text), .cut = hash(encoder_slice(&cut))};
     }
     encoder_close(&cut);
     qsort(choice->names, choice->count, sizeof *choice->names, compare);
@@ -110,34 +108,29 @@ static size_t common_columns(const struct choice *choice)
     return terminal_text_width(common);
 }
 
-struct shortening shorten_choose(const struct encoder *texts, size_t count,
-                                 size_t stride, size_t width)
+struct shortening shorten_choose(const struct encoder *texts, size_t count, size_t stride,
+                                 size_t width)
 {
     size_t room = width > 0 ? width - 1 : 0; /* The mark takes one column. */
     size_t half = room / 2;
-    struct choice choice = {
-        .texts = texts,
-        .count = count,
-        .stride = stride,
-        .width = width,
-        .names = memory_new_zeroed(count + 1, sizeof(struct name)),
-        .collisions = SIZE_MAX};
-    for (size_t step = 0; step <= room - half && choice.collisions > 0;
-         step++) {
+    struct choice choice = {.texts = texts,
+                            .count = count,
+                            .stride = stride,
+                            .width = width,
+                            .names = memory_new_zeroed(count + 1, sizeof(struct name)),
+                            .collisions = SIZE_MAX};
+    for (size_t step = 0; step <= room - half && choice.collisions > 0; step++) {
         try_shortening(&choice,
-                       (struct shortening){.head = half + step,
-                                           .tail = room - half - step});
+                       (struct shortening){.head = half + step, .tail = room - half - step});
         if (step <= half)
             try_shortening(&choice,
-                           (struct shortening){.head = half - step,
-                                               .tail = room - half + step});
+                           (struct shortening){.head = half - step, .tail = room - half + step});
     }
     /* The names may differ only in the middle. */
     if (choice.collisions > 0 && width > 4) {
         size_t common = common_columns(&choice);
         try_shortening(&choice,
-                       (struct shortening){.skip = common > 1 ? common - 1 : 1,
-                                           .head = width - 2});
+                       (struct shortening){.skip = common > 1 ? common - 1 : 1, .head = width - 2});
     }
     free(choice.names);
     return choice.best;

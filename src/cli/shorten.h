@@ -1,7 +1,7 @@
 /* shorten.h - shortens names so that they can still be told apart.
  *
- * URLs often have the same beginning or the same end. All names of a column are cut at the
- * same place, which is chosen so that as few as possible become equal:
+ * URLs often have the same beginning or the same end. All names of a column are cut at the same
+ * place, which is chosen so that as few as possible become equal:
  *
  *     https://shop.example.com/hooks/crm       https://sh…hooks/crm
  *     https://shop.example.com/hooks/erp       https://sh…hooks/erp
@@ -19,10 +19,10 @@ struct shortening {
     size_t tail; /* Columns that are kept at the end. */
 };
 
-struct shortening shorten_choose(const struct encoder *texts, size_t count,
-                                 size_t stride, size_t width);
+struct shortening shorten_choose(const struct encoder *texts, size_t count, size_t stride,
+                                 size_t width);
 /* Appends the text, shortened if it is wider than `width`. */
-void shorten_add(struct encoder *out, struct slice text,
-                 const struct shortening *how, size_t width);
+void shorten_add(struct encoder *out, struct slice text, const struct shortening *how,
+                 size_t width);
 
 #endif

@@ -10,14 +10,10 @@
 #include <string.h>
 
 static const struct grid_column columns[] = {
-    {"NODE", "id", VALUE_WORD, 0},
-    {"ROLE", "role", VALUE_WORD, 2},
-    {"STATE", "state", VALUE_STATE, 0},
-    {"APPLIED", "applied_index", VALUE_NUMBER, 3},
-    {"LAG", "lag", VALUE_NUMBER, 1},
-    {"VERSION", "version", VALUE_WORD, 5},
-    {"URL", "url", VALUE_NAME, 4},
-    {NULL, NULL, VALUE_TEXT, 0},
+    {"NODE", "id", VALUE_WORD, 0},      {"ROLE", "role", VALUE_WORD, 2},
+    {"STATE", "state", VALUE_STATE, 0}, {"APPLIED", "applied_index", VALUE_NUMBER, 3},
+    {"LAG", "lag", VALUE_NUMBER, 1},    {"VERSION", "version", VALUE_WORD, 5},
+    {"URL", "url", VALUE_NAME, 4},      {NULL, NULL, VALUE_TEXT, 0},
 };
 
 static const struct grid_column machine_columns[] = {
@@ -34,8 +30,7 @@ static const struct grid_column machine_columns[] = {
 /* ---- Deliveries ---- */
 
 /* Prints "NAME VALUE", and the command with details unless the value is 0 or empty. */
-static void print_total(const char *name, const char *value,
-                        const char *command)
+static void print_total(const char *name, const char *value, const char *command)
 {
     bool has_details = strcmp(value, "0") != 0 && strcmp(value, "-") != 0;
     printf("%-14s  %s", name, value);
@@ -55,8 +50,7 @@ static void print_oldest(const json_t *publishers)
 {
     struct encoder age = {0};
     value_format(&age, VALUE_AGE,
-                 json_object_get(json_array_get(publishers, 0),
-                                 "oldest_undelivered_at"));
+                 json_object_get(json_array_get(publishers, 0), "oldest_undelivered_at"));
     print_total("oldest waiting", encoder_text(&age),
                 "postoffice publisher list --sort oldest_undelivered_at");
     encoder_close(&age);
@@ -64,10 +58,8 @@ static void print_oldest(const json_t *publishers)
 
 static void show_definitions(struct client *client)
 {
-    struct client_request request = {.method = "GET",
-                                     .path = "/api/cluster/definitions"};
-    const json_t *data =
-        json_object_get(client_call(client, &request).json, "data");
+    struct client_request request = {.method = "GET", .path = "/api/cluster/definitions"};
+    const json_t *data = json_object_get(client_call(client, &request).json, "data");
     const json_t *reason = json_object_get(data, "reason");
     const char *state = json_string_value(json_object_get(data, "state"));
     struct encoder line = {0};
@@ -82,36 +74,31 @@ static void show_definitions(struct client *client)
     encoder_close(&line);
 }
 
-/* Prints the totals that need attention. Prints nothing if the node is too old, or if the
- * token may not read. */
+/* Prints the totals that need attention. Prints nothing if the node is too old, or if the token may
+ * not read. */
 static void show_deliveries(struct client *client)
 {
-    struct client_request oldest = {
-        .method = "GET",
-        .path = "/api/publishers?sort=oldest_undelivered_at&limit=1"};
-    struct client_request open = {
-        .method = "GET", .path = "/api/publishers?state=circuit_open&limit=1"};
-    struct client_request paused = {
-        .method = "GET", .path = "/api/publishers?state=paused&limit=1"};
+    struct client_request oldest = {.method = "GET",
+                                    .path = "/api/publishers?sort=oldest_undelivered_at&limit=1"};
+    struct client_request open = {.method = "GET",
+                                  .path = "/api/publishers?state=circuit_open&limit=1"};
+    struct client_request paused = {.method = "GET",
+                                    .path = "/api/publishers?state=paused&limit=1"};
     struct answer answer = client_call(client, &open);
     if (answer.status != 200 || json_object_get(answer.json, "totals") == NULL)
         return;
-    print_count(
-        "open circuits",
-        json_count_of(json_object_get(answer.json, "totals"), "publishers"),
-        "postoffice publisher list --state circuit_open");
+    print_count("open circuits",
+                json_count_of(json_object_get(answer.json, "totals"), "publishers"),
+                "postoffice publisher list --state circuit_open");
     answer = client_call(client, &paused);
-    long long count =
-        json_count_of(json_object_get(answer.json, "totals"), "publishers");
+    long long count = json_count_of(json_object_get(answer.json, "totals"), "publishers");
     if (count > 0)
-        print_count("paused", count,
-                    "postoffice publisher list --state paused");
+        print_count("paused", count, "postoffice publisher list --state paused");
     answer = client_call(client, &oldest);
     if (answer.status != 200)
         return;
     const json_t *totals = json_object_get(answer.json, "totals");
-    print_count("dead letters", json_count_of(totals, "dead"),
-                "postoffice search --state dead");
+    print_count("dead letters", json_count_of(totals, "dead"), "postoffice search --state dead");
     if (json_count_of(totals, "ambiguous") > 0)
         print_count("ambiguous", json_count_of(totals, "ambiguous"),
                     "postoffice search --state ambiguous");
@@ -130,10 +117,9 @@ struct writable {
 /* Asks the readiness probe, whose answer has the line "[-]write failed: REASON". */
 static struct writable ask_writable(struct client *client)
 {
-    struct answer answer =
-        client_call(client, &(struct client_request){.method = "GET",
-                                                     .path = "/readyz/write",
-                                                     .any_body = true});
+    struct answer answer = client_call(
+        client,
+        &(struct client_request){.method = "GET", .path = "/readyz/write", .any_body = true});
     struct writable writable = {.yes = answer.status == 200};
     while (answer.status == 503 && answer.body.length > 0) {
         struct slice line = slice_take_until(&answer.body, '\n');
@@ -145,17 +131,15 @@ static struct writable ask_writable(struct client *client)
     return writable;
 }
 
-static void show_cluster(struct client *client, const json_t *data,
-                         const struct writable *writable)
+static void show_cluster(struct client *client, const json_t *data, const struct writable *writable)
 {
     static const char *const skipped[] = {"members", NULL};
     enum terminal_colour colour = writable->yes ? COLOUR_GOOD : COLOUR_BAD;
     struct slice reason = encoder_slice(&writable->reason);
     details_print(data, skipped);
     printf("%s%s%s%.*s\n", terminal_colour_on(colour),
-           writable->yes ? "takes messages" : "takes no messages now",
-           terminal_colour_off(colour), (int)reason.length,
-           reason.length == 0 ? "" : (const char *)reason.data);
+           writable->yes ? "takes messages" : "takes no messages now", terminal_colour_off(colour),
+           (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
     show_deliveries(client);
     status_print_delays(client);
     putchar('\n');

@@ -29,33 +29,25 @@ static const struct {
 } reasons[REASON_NONE] = {
     [REASON_PAUSED] = {"it is paused", "state_reason", "publisher resume", "",
                        "publisher list --state paused"},
-    [REASON_CIRCUIT_OPEN] =
-        {"its circuit is open because the target keeps failing", "state_reason",
-         "publisher errors", "", "publisher list --state circuit_open"},
-    [REASON_RETRY_AFTER] = {"the target has answered with Retry-After",
-                            "last_error.text", "publisher errors", "",
-                            "publisher list --state throttled"},
-    [REASON_RATE_LIMIT] = {"it has reached its rate limit", NULL,
-                           "publisher change", " --rate-limit-per-second N",
-                           "publisher list --state throttled"},
-    [REASON_ORDER] = {"it keeps the order, and an earlier message has failed",
-                      "last_error.text", "search --state retrying --publisher",
-                      "", "publisher list --sort oldest_undelivered_at"},
-    [REASON_SLOW] =
-        {"the target answers slowly, and all allowed requests are in flight",
-         NULL, "publisher change", " --max-in-flight N",
-         "publisher list --sort backlog"},
-    [REASON_RETRYING] = {"failed attempts will be retried", "last_error.text",
-                         "publisher errors", "",
-                         "publisher list --sort oldest_undelivered_at"},
-    [REASON_NO_PUBLISHER] = {"it has no publisher", NULL,
-                             "publisher create --topic", " --target URL",
-                             "topic list"},
+    [REASON_CIRCUIT_OPEN] = {"its circuit is open because the target keeps failing", "state_reason",
+                             "publisher errors", "", "publisher list --state circuit_open"},
+    [REASON_RETRY_AFTER] = {"the target has answered with Retry-After", "last_error.text",
+                            "publisher errors", "", "publisher list --state throttled"},
+    [REASON_RATE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
+                           " --rate-limit-per-second N", "publisher list --state throttled"},
+    [REASON_ORDER] = {"it keeps the order, and an earlier message has failed", "last_error.text",
+                      "search --state retrying --publisher", "",
+                      "publisher list --sort oldest_undelivered_at"},
+    [REASON_SLOW] = {"the target answers slowly, and all allowed requests are in flight", NULL,
+                     "publisher change", " --max-in-flight N", "publisher list --sort backlog"},
+    [REASON_RETRYING] = {"failed attempts will be retried", "last_error.text", "publisher errors",
+                         "", "publisher list --sort oldest_undelivered_at"},
+    [REASON_NO_PUBLISHER] = {"it has no publisher", NULL, "publisher create --topic",
+                             " --target URL", "topic list"},
     [REASON_RECOVERY] = {"recovery cannot fetch messages from its origin host",
                          "recovery.last_error", "topic show", "", "topic list"},
-    [REASON_SCHEDULED] = {"the scheduled time has not come yet", NULL,
-                          "search --topic", " --state scheduled",
-                          "search --state scheduled"},
+    [REASON_SCHEDULED] = {"the scheduled time has not come yet", NULL, "search --topic",
+                          " --state scheduled", "search --state scheduled"},
 };
 
 struct delays {
@@ -64,23 +56,19 @@ struct delays {
 };
 
 /* Adds "publisher 3 of orders: 5 messages wait; REASON (DETAIL)". */
-static void describe(struct encoder *out, enum reason reason, const json_t *row,
-                     long long waiting)
+static void describe(struct encoder *out, enum reason reason, const json_t *row, long long waiting)
 {
     const json_t *topic = json_object_get(row, "topic");
-    const json_t *detail = reasons[reason].detail != NULL
-                               ? json_below(row, reasons[reason].detail)
-                               : NULL;
+    const json_t *detail =
+        reasons[reason].detail != NULL ? json_below(row, reasons[reason].detail) : NULL;
     if (topic != NULL)
         encoder_print(out, "publisher %lld of ", json_count_of(row, "id"));
     else
         encoder_print(out, "topic ");
-    value_format(out, VALUE_WORD,
-                 topic != NULL ? topic : json_object_get(row, "name"));
+    value_format(out, VALUE_WORD, topic != NULL ? topic : json_object_get(row, "name"));
     encoder_print(out, ": ");
     if (waiting > 0)
-        encoder_print(out, "%lld %s; ", waiting,
-                      waiting == 1 ? "message waits" : "messages wait");
+        encoder_print(out, "%lld %s; ", waiting, waiting == 1 ? "message waits" : "messages wait");
     encoder_print(out, "%s", reasons[reason].text);
     if (json_string_length(detail) > 0) {
         encoder_print(out, " (");
@@ -90,8 +78,7 @@ static void describe(struct encoder *out, enum reason reason, const json_t *row,
 }
 
 /* Adds a publisher or topic with the command to run next. */
-static void add(struct delays *delays, enum reason reason, const json_t *row,
-                long long waiting)
+static void add(struct delays *delays, enum reason reason, const json_t *row, long long waiting)
 {
     struct encoder *out = &delays->lines[reason];
     struct encoder text = {0};
@@ -102,8 +89,7 @@ static void add(struct delays *delays, enum reason reason, const json_t *row,
     terminal_wrap(out, encoder_slice(&text), 2, 4);
     encoder_close(&text);
     encoder_print(out, "    (`postoffice %s ", reasons[reason].before_name);
-    value_format(out, VALUE_WORD,
-                 name != NULL ? name : json_object_get(row, "id"));
+    value_format(out, VALUE_WORD, name != NULL ? name : json_object_get(row, "id"));
     encoder_print(out, "%s')\n", reasons[reason].after_name);
 }
 
@@ -123,15 +109,12 @@ static enum reason publisher_reason(const json_t *publisher)
     if (has(publisher, "state", "circuit_open"))
         return REASON_CIRCUIT_OPEN;
     if (has(publisher, "state", "throttled"))
-        return has(publisher, "state_reason", "rate_limit_per_second")
-                   ? REASON_RATE_LIMIT
-                   : REASON_RETRY_AFTER;
-    if (retrying > 0 &&
-        (json_count_of(publisher, "parked") > 0 ||
-         (has(publisher, "ordering", "strict") && backlog > retrying)))
+        return has(publisher, "state_reason", "rate_limit_per_second") ? REASON_RATE_LIMIT
+                                                                       : REASON_RETRY_AFTER;
+    if (retrying > 0 && (json_count_of(publisher, "parked") > 0 ||
+                         (has(publisher, "ordering", "strict") && backlog > retrying)))
         return REASON_ORDER;
-    if (backlog > in_flight &&
-        in_flight >= json_count_of(publisher, "max_in_flight"))
+    if (backlog > in_flight && in_flight >= json_count_of(publisher, "max_in_flight"))
         return REASON_SLOW;
     return retrying > 0 ? REASON_RETRYING : REASON_NONE;
 }
@@ -143,8 +126,7 @@ static bool check_publisher(void *delays, const json_t *publisher)
     enum reason reason = publisher_reason(publisher);
     if (backlog > 0 && reason != REASON_NONE)
         add(delays, reason, publisher,
-            reason == REASON_RETRYING ? json_count_of(publisher, "retrying")
-                                      : backlog);
+            reason == REASON_RETRYING ? json_count_of(publisher, "retrying") : backlog);
     return backlog > 0;
 }
 
@@ -166,17 +148,16 @@ void status_print_delays(struct client *client)
 {
     struct delays delays = {0};
     const char *title = "\nWhy messages wait:\n";
-    if (client_each_row(client, NULL,
-                        "/api/publishers?sort=oldest_undelivered_at",
-                        check_publisher, &delays))
+    if (client_each_row(client, NULL, "/api/publishers?sort=oldest_undelivered_at", check_publisher,
+                        &delays))
         client_each_row(client, NULL, "/api/topics", check_topic, &delays);
     for (unsigned i = 0; i < REASON_NONE; i++) {
         if (delays.counts[i] == 0)
             continue;
         printf("%s%s", title, encoder_text(&delays.lines[i]));
         if (delays.counts[i] > SHOWN_MAX)
-            printf("  and %u more like this  (`postoffice %s')\n",
-                   delays.counts[i] - SHOWN_MAX, reasons[i].list);
+            printf("  and %u more like this  (`postoffice %s')\n", delays.counts[i] - SHOWN_MAX,
+                   reasons[i].list);
         encoder_close(&delays.lines[i]);
         title = "";
     }

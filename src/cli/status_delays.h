@@ -5,8 +5,8 @@
 
 #include "client.h"
 
-/* Prints each reason with the command to run next. Prints nothing if no message is held
- * up, or if the node refuses the lists. */
+/* Prints each reason with the command to run next. Prints nothing if no message is held up, or if
+ * the node refuses the lists. */
 void status_print_delays(struct client *client);
 
 #endif

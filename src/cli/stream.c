@@ -1,5 +1,5 @@
-/* Runs a stream of messages from any source: it resumes from the checkpoint, collects batches,
- * and prints the totals. */
+/* Runs a stream of messages from any source: it resumes from the checkpoint, collects batches, and
+ * prints the totals. */
 #include "stream.h"
 
 #include "base/clock.h"
@@ -11,16 +11,16 @@ void stream_advance(struct stream *stream, uint64_t number, struct slice piece)
 {
     XXH3_64bits_update(stream->digest, piece.data, piece.length);
     XXH3_64bits_update(stream->digest, "\n", 1);
-    stream->at = (struct input_position){
-        .line = number, .digest = XXH3_64bits_digest(stream->digest)};
+    stream->at =
+        (struct input_position){.line = number, .digest = XXH3_64bits_digest(stream->digest)};
 }
 
 void stream_add(struct stream *stream, uint64_t line, struct slice text)
 {
     send_wrap(&stream->body, stream->prefix, text);
     encoder_u8(&stream->body, '\n');
-    stream->batch[stream->count++] = (struct batch_line){
-        .first = line, .last = stream->at, .end = stream->body.length};
+    stream->batch[stream->count++] =
+        (struct batch_line){.first = line, .last = stream->at, .end = stream->body.length};
 }
 
 bool stream_is_full(const struct stream *stream)
@@ -36,8 +36,8 @@ static bool resume(struct stream *stream, const struct stream_source *source)
         XXH3_64bits_digest(stream->digest) == stream->checkpoint.digest)
         return true;
     fprintf(stderr,
-            "postoffice: %s belongs to another input: give the same input and "
-            "flags, or remove it to start over\n",
+            "postoffice: %s belongs to another input: give the same input and flags, or remove it "
+            "to start over\n",
             stream->resume);
     return false;
 }
@@ -47,13 +47,11 @@ static bool begin(struct stream *stream, const struct stream_source *source)
     struct error error = {0};
     bool found = false;
     if (stream->resume != NULL &&
-        checkpoint_load(stream->resume, &stream->checkpoint, &found, &error) !=
-            0) {
+        checkpoint_load(stream->resume, &stream->checkpoint, &found, &error) != 0) {
         fprintf(stderr, "postoffice: %s\n", error.text);
         return false;
     }
-    XXH3_64bits_update(stream->digest, stream->prefix.data,
-                       stream->prefix.length);
+    XXH3_64bits_update(stream->digest, stream->prefix.data, stream->prefix.length);
     stream->before = stream->checkpoint.stored;
     if (found)
         return resume(stream, source);
@@ -82,9 +80,8 @@ int stream_run(struct stream *stream, const struct stream_source *source)
     int status = STATUS_FAILED;
     stream->resume = flag_text(stream->invocation, "resume");
     stream->began_ms = clock_ms();
-    stream->progress =
-        isatty(STDERR_FILENO) != 0 && !stream->single &&
-        !(flag_given(stream->invocation, "json") && !stream->ids);
+    stream->progress = isatty(STDERR_FILENO) != 0 && !stream->single &&
+                       !(flag_given(stream->invocation, "json") && !stream->ids);
     stream->digest = XXH3_createState();
     XXH3_64bits_reset(stream->digest);
     if (begin(stream, source))

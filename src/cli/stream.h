@@ -1,7 +1,7 @@
 /* stream.h - the state of a `send` with many messages.
  *
- * send_stream.c reads standard input, send_file.c reads a file, stream_batch.c sends the
- * requests, and stream_progress.c prints the progress. Thread: main. */
+ * send_stream.c reads standard input, send_file.c reads a file, stream_batch.c sends the requests,
+ * and stream_progress.c prints the progress. Thread: main. */
 #ifndef POSTOFFICE_CLI_STREAM_H
 #define POSTOFFICE_CLI_STREAM_H
 
@@ -14,8 +14,8 @@
 /* The limits of one request. They are far below a node's, so that a retry is cheap. */
 enum { BATCH_LINES = 1000, BATCH_BYTES = 1024 * 1024 };
 
-/* A position in the input: the number of a line or of a file's value, and the digest of the
- * input up to its end. */
+/* A position in the input: the number of a line or of a file's value, and the digest of the input
+ * up to its end. */
 struct input_position {
     uint64_t line;
     uint64_t digest;
@@ -46,10 +46,10 @@ struct stream {
     bool ids;       /* The ids of stored messages are printed. */
     uint64_t began_ms;
     uint64_t shown_ms;
-    uint64_t before; /* Messages that earlier runs have stored. */
-    uint64_t size;   /* The size of the input in bytes; 0: unknown. */
-    uint64_t read;   /* Bytes read so far. */
-    bool single;     /* The input is one message, so no progress is shown. */
+    uint64_t before;            /* Messages that earlier runs have stored. */
+    uint64_t size;              /* The size of the input in bytes; 0: unknown. */
+    uint64_t read;              /* Bytes read so far. */
+    bool single;                /* The input is one message, so no progress is shown. */
     struct file_values *values; /* Only send_file.c uses this. */
 };
 
@@ -66,8 +66,8 @@ int stream_run(struct stream *stream, const struct stream_source *source);
 
 /* Advances the input position past this line or value. */
 void stream_advance(struct stream *stream, uint64_t number, struct slice piece);
-/* Adds a JSON text without line breaks to the batch. It ends at the current input position.
- * `line` is where it begins, for error messages. */
+/* Adds a JSON text without line breaks to the batch. It ends at the current input position. `line`
+ * is where it begins, for error messages. */
 void stream_add(struct stream *stream, uint64_t line, struct slice text);
 bool stream_is_full(const struct stream *stream);
 
@@ -82,7 +82,7 @@ void progress_clear(const struct stream *stream);
 /* Prints "12 stored, 1 refused, 8000/s" without a line feed. */
 void progress_counts(const struct stream *stream);
 /* Prints "line 7: " and the problem's detail, or `otherwise` if it has none. */
-void progress_refused(const struct stream *stream, uint64_t number,
-                      const json_t *problem, const char *otherwise);
+void progress_refused(const struct stream *stream, uint64_t number, const json_t *problem,
+                      const char *otherwise);
 
 #endif

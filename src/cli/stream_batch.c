@@ -1,8 +1,8 @@
 /* Sends one batch of a stream until each of its lines has a final result.
  *
  * A cluster remembers a limited number of idempotency keys, so the lines of a topic share one
- * (?group=topic). With --idempotency-key each line has its own, because the user may repeat
- * the command with more lines, or with corrected ones. */
+ * (?group=topic). With --idempotency-key each line has its own, because the user may repeat the
+ * command with more lines, or with corrected ones. */
 #include "stream.h"
 
 #include "base/slice_parse.h"
@@ -23,8 +23,7 @@ enum {
 bool stream_save(struct stream *stream)
 {
     struct error error = {0};
-    if (stream->resume == NULL ||
-        checkpoint_save(stream->resume, &stream->checkpoint, &error) == 0)
+    if (stream->resume == NULL || checkpoint_save(stream->resume, &stream->checkpoint, &error) == 0)
         return true;
     progress_clear(stream);
     fprintf(stderr, "postoffice: %s\n", error.text);
@@ -38,8 +37,7 @@ static bool finish_lines(struct stream *stream, unsigned count)
     size_t end = last->end;
     stream->checkpoint.line = last->last.line;
     stream->checkpoint.digest = last->last.digest;
-    memmove(stream->body.data, stream->body.data + end,
-            stream->body.length - end);
+    memmove(stream->body.data, stream->body.data + end, stream->body.length - end);
     stream->body.length -= end;
     stream->count -= count;
     for (unsigned i = 0; i < stream->count; i++) {
@@ -80,8 +78,8 @@ static void show_outcome(struct stream *stream, unsigned i, struct slice text,
 enum outcomes { ALL_KNOWN, SOME_TRANSIENT, NOT_OUTCOMES };
 
 /* Classifies the results of the lines, and prints them if `show` is set. */
-static enum outcomes show_outcomes(struct stream *stream, unsigned count,
-                                   struct slice answer, bool show)
+static enum outcomes show_outcomes(struct stream *stream, unsigned count, struct slice answer,
+                                   bool show)
 {
     enum outcomes result = ALL_KNOWN;
     for (unsigned i = 0; i < count; i++) {
@@ -107,24 +105,21 @@ static bool record_sending(struct stream *stream, unsigned count)
 }
 
 /* Sends the first `count` lines. */
-static enum send_result send_lines(struct stream *stream, unsigned count,
-                                   struct answer *ret_answer)
+static enum send_result send_lines(struct stream *stream, unsigned count, struct answer *ret_answer)
 {
     char key[CHECKPOINT_KEY_SIZE + 24];
-    snprintf(key, sizeof key, "%s:%" PRIu64, stream->checkpoint.key,
-             stream->checkpoint.line + 1);
+    snprintf(key, sizeof key, "%s:%" PRIu64, stream->checkpoint.key, stream->checkpoint.line + 1);
     struct client_request request = {
         .method = "POST",
-        .path = stream->checkpoint.grouped ? "/api/messages/batch?group=topic"
-                                           : "/api/messages/batch",
+        .path =
+            stream->checkpoint.grouped ? "/api/messages/batch?group=topic" : "/api/messages/batch",
         .type = "application/x-ndjson",
         .body = slice_of(stream->body.data, stream->batch[count - 1].end),
         .idempotency_key = key,
         .any_body = true,
     };
-    enum send_result result =
-        send_with_retries(stream->invocation, stream->client, &request,
-                          !stream->contacted, ret_answer);
+    enum send_result result = send_with_retries(stream->invocation, stream->client, &request,
+                                                !stream->contacted, ret_answer);
     stream->contacted = true;
     return result;
 }
@@ -135,8 +130,7 @@ static json_t *find_transient(struct slice answer, bool *ret_all_full)
     json_t *found = NULL;
     *ret_all_full = true;
     while (answer.length > 0) {
-        json_t *outcome =
-            json_tree_read(slice_take_until(&answer, '\n'), false, NULL);
+        json_t *outcome = json_tree_read(slice_take_until(&answer, '\n'), false, NULL);
         json_t *problem = json_object_get(outcome, "error");
         if (problem == NULL || is_transient(problem))
             *ret_all_full &= json_count_of(problem, "status") == 507;
@@ -148,8 +142,7 @@ static json_t *find_transient(struct slice answer, bool *ret_all_full)
 }
 
 /* Returns SENT if the same request should be sent again. */
-static enum send_result handle_transient(struct stream *stream,
-                                         struct slice answer, unsigned tries)
+static enum send_result handle_transient(struct stream *stream, struct slice answer, unsigned tries)
 {
     bool all_full;
     json_t *problem = find_transient(answer, &all_full);
@@ -158,13 +151,11 @@ static enum send_result handle_transient(struct stream *stream,
     if (all_full && stream->checkpoint.grouped) {
         result = UNGROUPED;
     } else if (tries == OUTCOME_RETRIES ||
-               tries / 2 >= flag_number(stream->invocation, "retry-seconds",
-                                        UINT64_MAX)) {
+               tries / 2 >= flag_number(stream->invocation, "retry-seconds", UINT64_MAX)) {
         progress_clear(stream);
         client_report(
             stream->client, stream->invocation,
-            &(struct answer){.status = (long)json_count_of(problem, "status"),
-                             .json = problem});
+            &(struct answer){.status = (long)json_count_of(problem, "status"), .json = problem});
         result = SEND_FAILED;
     }
     json_decref(problem);
@@ -184,13 +175,11 @@ static enum send_result send_until_final(struct stream *stream, unsigned count,
         }
         if (result != SENT)
             return result;
-        enum outcomes outcomes =
-            show_outcomes(stream, count, answer->body, false);
+        enum outcomes outcomes = show_outcomes(stream, count, answer->body, false);
         if (outcomes == ALL_KNOWN)
             break;
         if (outcomes == NOT_OUTCOMES) {
-            fputs("postoffice: the answer does not have a result for each "
-                  "message\n"
+            fputs("postoffice: the answer does not have a result for each message\n"
                   "  Is a node of Postoffice at --url?\n",
                   stderr);
             return SEND_FAILED;
@@ -204,15 +193,14 @@ static enum send_result send_until_final(struct stream *stream, unsigned count,
     return SENT;
 }
 
-/* Returns the number of lines for the next request. A grouped request that may have been
- * stored is repeated with exactly the same lines. */
+/* Returns the number of lines for the next request. A grouped request that may have been stored is
+ * repeated with exactly the same lines. */
 static unsigned choose_lines(struct stream *stream, unsigned most)
 {
     struct checkpoint *checkpoint = &stream->checkpoint;
     unsigned count = most < stream->count ? most : stream->count;
     if (checkpoint->until <= checkpoint->line)
-        checkpoint->grouped =
-            !flag_given(stream->invocation, "idempotency-key");
+        checkpoint->grouped = !flag_given(stream->invocation, "idempotency-key");
     else
         while (checkpoint->grouped && count > 1 &&
                stream->batch[count - 1].last.line > checkpoint->until)
@@ -240,8 +228,7 @@ bool stream_send(struct stream *stream)
         }
         if (result == TOO_LARGE) {
             stream->checkpoint.refused++;
-            progress_refused(stream, stream->batch[0].first, answer.json,
-                             "is too large");
+            progress_refused(stream, stream->batch[0].first, answer.json, "is too large");
         } else if (result != SENT) {
             return false;
         }

@@ -35,8 +35,8 @@ void progress_show(struct stream *stream)
         fprintf(stderr, ", %" PRIu64 " %%", stream->read * 100 / stream->size);
 }
 
-void progress_refused(const struct stream *stream, uint64_t number,
-                      const json_t *problem, const char *otherwise)
+void progress_refused(const struct stream *stream, uint64_t number, const json_t *problem,
+                      const char *otherwise)
 {
     struct encoder reason = {0};
     const char *detail = json_string_value(json_object_get(problem, "detail"));

@@ -13,11 +13,9 @@
 
 enum { NAME_COLUMNS = 14 };
 
-const struct subcommand *subcommand_child(const struct subcommand *group,
-                                          const char *name)
+const struct subcommand *subcommand_child(const struct subcommand *group, const char *name)
 {
-    for (const struct subcommand *const *child = group->children;
-         *child != NULL; child++)
+    for (const struct subcommand *const *child = group->children; *child != NULL; child++)
         if (strcmp((*child)->name, name) == 0)
             return *child;
     return NULL;
@@ -28,20 +26,18 @@ static const struct flag common_flags[] = {
     {.name = "url",
      .kind = FLAG_TEXT,
      .value = "URL",
-     .help = "the node's API (default: POSTOFFICE_URL, or "
-             "http://127.0.0.1:4000)",
+     .help = "the node's API (default: POSTOFFICE_URL, or http://127.0.0.1:4000)",
      .group = 1},
     {.name = "token",
      .kind = FLAG_TEXT,
      .value = "TOKEN",
-     .help = "the API token (default: POSTOFFICE_TOKEN, which other users "
-             "cannot see)",
+     .help = "the API token (default: POSTOFFICE_TOKEN, which other users cannot see)",
      .group = 1},
     {.name = "ca-file",
      .kind = FLAG_FILE,
      .value = "FILE",
-     .help = "CA certificates (PEM) that verify the node's certificate "
-             "(default: POSTOFFICE_CA_FILE, or the system's)",
+     .help = "CA certificates (PEM) that verify the node's certificate (default: "
+             "POSTOFFICE_CA_FILE, or the system's)",
      .group = 1},
     {.name = "json",
      .letter = 'j',
@@ -51,11 +47,9 @@ static const struct flag common_flags[] = {
     {.name = NULL},
 };
 
-static unsigned add_flags(const struct flag *from, const struct flag **flags,
-                          unsigned count)
+static unsigned add_flags(const struct flag *from, const struct flag **flags, unsigned count)
 {
-    for (; from != NULL && (from->name != NULL || from->include != NULL);
-         from++) {
+    for (; from != NULL && (from->name != NULL || from->include != NULL); from++) {
         if (from->include != NULL) {
             count = add_flags(from->include, flags, count);
             continue;
@@ -66,8 +60,7 @@ static unsigned add_flags(const struct flag *from, const struct flag **flags,
     return count;
 }
 
-unsigned subcommand_flags(const struct subcommand *command,
-                          const struct flag *ret_flags[FLAGS_MAX])
+unsigned subcommand_flags(const struct subcommand *command, const struct flag *ret_flags[FLAGS_MAX])
 {
     unsigned count = add_flags(command->flags, ret_flags, 0);
     if (command->uses_api)
@@ -75,55 +68,45 @@ unsigned subcommand_flags(const struct subcommand *command,
     return count;
 }
 
-static void print_group(const struct subcommand *group, const char *path,
-                        FILE *to)
+static void print_group(const struct subcommand *group, const char *path, FILE *to)
 {
     fprintf(to, "Usage: %s COMMAND [OPTION...]\n%c%s.\n\n", path,
             toupper((unsigned char)group->summary[0]), group->summary + 1);
-    for (const struct subcommand *const *child = group->children;
-         *child != NULL; child++)
-        fprintf(to, "  %-*s %s\n", NAME_COLUMNS, (*child)->name,
-                (*child)->summary);
-    fprintf(to, "\n`%s COMMAND --help' has the flags and examples of each.\n",
-            path);
+    for (const struct subcommand *const *child = group->children; *child != NULL; child++)
+        fprintf(to, "  %-*s %s\n", NAME_COLUMNS, (*child)->name, (*child)->summary);
+    fprintf(to, "\n`%s COMMAND --help' has the flags and examples of each.\n", path);
     if (group->detail != NULL)
         fprintf(to, "%s\n", group->detail);
 }
 
 static bool asks_for_help(const char *word)
 {
-    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 ||
-           strcmp(word, "-?") == 0 || strcmp(word, "--usage") == 0 ||
-           strcmp(word, "help") == 0;
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 || strcmp(word, "-?") == 0 ||
+           strcmp(word, "--usage") == 0 || strcmp(word, "help") == 0;
 }
 
 /* Returns the command that the user probably meant by a misspelling or a synonym, or NULL. */
-static const char *find_suggestion(const struct subcommand *group,
-                                   const char *word)
+static const char *find_suggestion(const struct subcommand *group, const char *word)
 {
     static const struct {
         const char *said;
         const char *meant;
-    } others[] = {
-        {"ls", "list"},       {"get", "show"},    {"describe", "show"},
-        {"view", "show"},     {"add", "create"},  {"new", "create"},
-        {"edit", "change"},   {"set", "change"},  {"update", "change"},
-        {"remove", "delete"}, {"rm", "delete"},   {"publish", "send"},
-        {"logs", "history"},  {"start", "serve"}, {"stop", "pause"}};
+    } others[] = {{"ls", "list"},       {"get", "show"},    {"describe", "show"},
+                  {"view", "show"},     {"add", "create"},  {"new", "create"},
+                  {"edit", "change"},   {"set", "change"},  {"update", "change"},
+                  {"remove", "delete"}, {"rm", "delete"},   {"publish", "send"},
+                  {"logs", "history"},  {"start", "serve"}, {"stop", "pause"}};
     struct similar similar = {.word = word};
     for (unsigned i = 0; i < sizeof others / sizeof *others; i++)
-        if (strcmp(word, others[i].said) == 0 &&
-            subcommand_child(group, others[i].meant) != NULL)
+        if (strcmp(word, others[i].said) == 0 && subcommand_child(group, others[i].meant) != NULL)
             return others[i].meant;
-    for (const struct subcommand *const *child = group->children;
-         *child != NULL; child++)
+    for (const struct subcommand *const *child = group->children; *child != NULL; child++)
         similar_offer(&similar, (*child)->name);
     return similar.best;
 }
 
 /* Handles a command line that ends at a group, or continues with an unknown command. */
-static int answer_group(const struct subcommand *group, const char *path,
-                        const char *word)
+static int answer_group(const struct subcommand *group, const char *path, const char *word)
 {
     if (word != NULL && asks_for_help(word)) {
         print_group(group, path, stdout);
@@ -133,23 +116,20 @@ static int answer_group(const struct subcommand *group, const char *path,
         print_group(group, path, stderr);
         return STATUS_USAGE;
     }
-    fprintf(stderr, "%s: unknown %s '%s'\n", path,
-            word[0] == '-' ? "flag" : "command", word);
+    fprintf(stderr, "%s: unknown %s '%s'\n", path, word[0] == '-' ? "flag" : "command", word);
     const char *meant = find_suggestion(group, word);
     if (meant != NULL)
         fprintf(stderr, "  Did you mean `%s %s'?\n", path, meant);
     fputs("  The commands are:", stderr);
-    for (const struct subcommand *const *child = group->children;
-         *child != NULL; child++)
+    for (const struct subcommand *const *child = group->children; *child != NULL; child++)
         fprintf(stderr, " %s", (*child)->name);
     fprintf(stderr, "\nTry `%s --help' for more information.\n", path);
     return STATUS_USAGE;
 }
 
-/* Descends from the root as long as the words name commands. Returns the remaining words,
- * beginning with the name of the command that was found. */
-static char **find_command(const struct subcommand **command,
-                           struct encoder *path, char **words)
+/* Descends from the root as long as the words name commands. Returns the remaining words, beginning
+ * with the name of the command that was found. */
+static char **find_command(const struct subcommand **command, struct encoder *path, char **words)
 {
     while ((*command)->children != NULL && words[1] != NULL) {
         const struct subcommand *child = subcommand_child(*command, words[1]);
@@ -186,8 +166,7 @@ static int finish_output(int status)
 static int run(const struct subcommand *root, const struct subcommand *command,
                struct encoder *path, char **words)
 {
-    struct invocation invocation = {
-        .root = root, .command = command, .path = encoder_text(path)};
+    struct invocation invocation = {.root = root, .command = command, .path = encoder_text(path)};
     int count = 0;
     while (words[count] != NULL)
         count++;
@@ -203,15 +182,13 @@ int subcommand_main(const struct subcommand *root, int argc, char **argv)
     const struct subcommand *command = root;
     struct encoder path = {0};
     /* `postoffice help topic create' is `postoffice topic create --help'. */
-    bool help =
-        argc > 1 && root->children != NULL && strcmp(argv[1], "help") == 0;
+    bool help = argc > 1 && root->children != NULL && strcmp(argv[1], "help") == 0;
     int status;
     encoder_print(&path, "%s", root->name);
     char **words = find_command(&command, &path, argv + help);
     if (command->children != NULL) {
         const char *word = words[1];
-        status = answer_group(command, encoder_text(&path),
-                              help && word == NULL ? "--help" : word);
+        status = answer_group(command, encoder_text(&path), help && word == NULL ? "--help" : word);
     } else if (help) {
         help_print(command, encoder_text(&path), stdout);
         status = finish_output(STATUS_DONE);

@@ -1,8 +1,8 @@
 /* subcommand.h - describes the program's commands as data.
  *
- * A struct subcommand holds a command's flags, arguments and help. The parser, --help, the
- * manual page and the shell completions all read this one description, so they cannot differ.
- * A group, such as `topic`, only has children. Thread: main. */
+ * A struct subcommand holds a command's flags, arguments and help. The parser, --help, the manual
+ * page and the shell completions all read this one description, so they cannot differ. A group,
+ * such as `topic`, only has children. Thread: main. */
 #ifndef POSTOFFICE_CLI_SUBCOMMAND_H
 #define POSTOFFICE_CLI_SUBCOMMAND_H
 
@@ -81,8 +81,8 @@ enum {
     STATUS_INCOMPLETE = 3, /* `send` stopped before the end of its input. */
 };
 
-/* Finds the command that the arguments name below `root`, parses the rest and
- * runs it. Prints help and usage errors by itself. Returns the exit status. */
+/* Finds the command that the arguments name below `root`, parses the rest and runs it. Prints help
+ * and usage errors by itself. Returns the exit status. */
 int subcommand_main(const struct subcommand *root, int argc, char **argv);
 
 /* Prints the --help of a command that is not a group. */
@@ -92,14 +92,12 @@ void help_usage(const struct subcommand *command, const char *path, FILE *to);
 
 enum { FLAGS_MAX = 96 }; /* The most flags that one command can have. */
 
-/* Collects all flags of a command in order, with included and common ones. Returns their
- * number. */
+/* Collects all flags of a command in order, with included and common ones. Returns their number. */
 unsigned subcommand_flags(const struct subcommand *command,
                           const struct flag *ret_flags[FLAGS_MAX]);
 
 /* Returns the group's command with this name, or NULL. */
-const struct subcommand *subcommand_child(const struct subcommand *group,
-                                          const char *name);
+const struct subcommand *subcommand_child(const struct subcommand *group, const char *name);
 
 extern const struct subcommand command_status;
 extern const struct subcommand command_health;

@@ -1,12 +1,12 @@
 /* `postoffice tail` prints messages as they arrive.
  *
- * After each event from the node it polls for the newest messages, and prints the new ones,
- * oldest first. It also polls every second, because events may be lost. Each poll covers only
- * the time since the last one; otherwise a filter that rarely matches would make the node scan
- * all its messages. If the node goes away, tail keeps polling and continues where it stopped.
+ * After each event from the node it polls for the newest messages, and prints the new ones, oldest
+ * first. It also polls every second, because events may be lost. Each poll covers only the time
+ * since the last one; otherwise a filter that rarely matches would make the node scan all its
+ * messages. If the node goes away, tail keeps polling and continues where it stopped.
  *
- * Messages fail or are delivered in another order than that of their ids. With a filter on
- * that, a message is new if the last poll did not return it. */
+ * Messages fail or are delivered in another order than that of their ids. With a filter on that, a
+ * message is new if the last poll did not return it. */
 #include "client.h"
 #include "event_wait.h"
 #include "path.h"
@@ -51,11 +51,9 @@ struct tail {
     bool unreachable; /* The user was told that the node does not answer. */
 };
 
-static bool get(const struct tail *tail, struct encoder *path,
-                struct answer *ret_answer)
+static bool get(const struct tail *tail, struct encoder *path, struct answer *ret_answer)
 {
-    struct client_request request = {.method = "GET",
-                                     .path = encoder_text(path)};
+    struct client_request request = {.method = "GET", .path = encoder_text(path)};
     *ret_answer = client_call(tail->client, &request);
     encoder_close(path);
     return ret_answer->status == 200;
@@ -64,8 +62,7 @@ static bool get(const struct tail *tail, struct encoder *path,
 /* Returns whether a message matches the filters either when it arrives or never. */
 static bool matches_on_arrival(const struct invocation *invocation)
 {
-    static const char *const later[] = {"state", "processed-from",
-                                        "processed-to", "received-from"};
+    static const char *const later[] = {"state", "processed-from", "processed-to", "received-from"};
     bool given = false;
     for (unsigned i = 0; i < sizeof later / sizeof *later; i++)
         given |= flag_given(invocation, later[i]);
@@ -75,14 +72,12 @@ static bool matches_on_arrival(const struct invocation *invocation)
 static enum mode mode_of(const struct invocation *invocation)
 {
     bool processed = false, open = false;
-    bool failed =
-        flag_given(invocation, "class") || flag_given(invocation, "status");
+    bool failed = flag_given(invocation, "class") || flag_given(invocation, "status");
     for (unsigned i = 0; i < invocation->value_count; i++) {
         const struct invocation_value *value = &invocation->values[i];
         if (strcmp(value->flag->name, "state") != 0)
             continue;
-        bool ended =
-            strstr("delivered dead discarded ambiguous", value->text) != NULL;
+        bool ended = strstr("delivered dead discarded ambiguous", value->text) != NULL;
         processed |= ended;
         open |= !ended;
         failed |= strcmp(value->text, "retrying") == 0;
@@ -100,15 +95,13 @@ static void add_filters(const struct tail *tail, struct encoder *path)
     const char *from = flag_text(tail->invocation, "processed-from");
     others.value_count = 0;
     for (unsigned i = 0; i < tail->invocation->value_count; i++)
-        if (strcmp(tail->invocation->values[i].flag->name, "processed-from") !=
-            0)
+        if (strcmp(tail->invocation->values[i].flag->name, "processed-from") != 0)
             others.values[others.value_count++] = tail->invocation->values[i];
     flag_query(&others, path);
     if (tail->processed_last[0] != '\0')
         from = tail->processed_last;
     if (tail->mode == BY_TIME)
-        path_query(path, "processed_from",
-                   from != NULL ? from : "2000-01-01T00:00:00Z");
+        path_query(path, "processed_from", from != NULL ? from : "2000-01-01T00:00:00Z");
 }
 
 static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
@@ -120,8 +113,7 @@ static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
     add_filters(tail, &path);
     snprintf(number, sizeof number, "%llu", (unsigned long long)limit);
     path_query(&path, "limit", number);
-    if (tail->since[0] != '\0' && tail->mode == BY_ID &&
-        matches_on_arrival(tail->invocation))
+    if (tail->since[0] != '\0' && tail->mode == BY_ID && matches_on_arrival(tail->invocation))
         path_query(&path, "received_from", tail->since);
     if (cursor != NULL)
         path_query(&path, "cursor", cursor);
@@ -129,8 +121,7 @@ static bool ask_page(struct tail *tail, const char *cursor, uint64_t limit,
 }
 
 /* Asks when the newest message of the topic, or of all topics, was received. */
-static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
-                       struct answer *ret_answer)
+static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE], struct answer *ret_answer)
 {
     const char *topic = flag_text(tail->invocation, "topic");
     struct encoder path = {0};
@@ -141,8 +132,7 @@ static bool ask_newest(const struct tail *tail, char ret_time[TIME_SIZE],
     if (!get(tail, &path, ret_answer))
         return false;
     const json_t *page = json_object_get(ret_answer->json, "data");
-    const char *time = json_string_value(
-        json_object_get(json_array_get(page, 0), "received_at"));
+    const char *time = json_string_value(json_object_get(json_array_get(page, 0), "received_at"));
     snprintf(ret_time, TIME_SIZE, "%s", time == NULL ? "" : time);
     return true;
 }
@@ -163,8 +153,7 @@ static bool collect(const struct tail *tail, const json_t *page, json_t *list)
 
 /* Collects all messages that may be new, newest first. The first poll collects only the last
  * few. */
-static bool collect_all(struct tail *tail, json_t *list,
-                        struct answer *ret_answer)
+static bool collect_all(struct tail *tail, json_t *list, struct answer *ret_answer)
 {
     char cursor[1024];
     const char *next = NULL;
@@ -175,10 +164,8 @@ static bool collect_all(struct tail *tail, json_t *list,
         if (!ask_page(tail, next, limit, ret_answer))
             return false;
         const json_t *page = json_object_get(ret_answer->json, "data");
-        next =
-            json_string_value(json_object_get(ret_answer->json, "next_cursor"));
-        if (!collect(tail, page, list) || next == NULL ||
-            (few && json_array_size(list) >= limit) ||
+        next = json_string_value(json_object_get(ret_answer->json, "next_cursor"));
+        if (!collect(tail, page, list) || next == NULL || (few && json_array_size(list) >= limit) ||
             strlen(next) >= sizeof cursor)
             return true;
         memcpy(cursor, next, strlen(next) + 1);
@@ -186,10 +173,7 @@ static bool collect_all(struct tail *tail, json_t *list,
     }
     /* Older messages were not read, and must not count as new if a later poll reaches them. */
     if (tail->mode == BY_LIST && json_array_size(list) > 0)
-        tail->last =
-            json_count_of(json_array_get(list, json_array_size(list) - 1),
-                          "id") -
-            1;
+        tail->last = json_count_of(json_array_get(list, json_array_size(list) - 1), "id") - 1;
     if (tail->started && tail->mode != BY_LIST)
         fputs("(more arrived than can be shown: some are left out)\n", stderr);
     return true;
@@ -203,8 +187,7 @@ static const char *processed_at(const json_t *message)
     json_t *delivery;
     json_array_foreach(json_object_get(message, "deliveries"), i, delivery)
     {
-        const char *time =
-            json_string_value(json_object_get(delivery, "processed_at"));
+        const char *time = json_string_value(json_object_get(delivery, "processed_at"));
         if (time != NULL && strcmp(time, latest) > 0)
             latest = time;
     }
@@ -236,8 +219,7 @@ static void keep_new(struct tail *tail, json_t *list)
         char id[24];
         snprintf(id, sizeof id, "%lld", json_count_of(message, "id"));
         if (json_object_get(tail->known, id) == NULL &&
-            (tail->mode != BY_TIME ||
-             strcmp(processed_at(message), tail->processed_first) > 0))
+            (tail->mode != BY_TIME || strcmp(processed_at(message), tail->processed_first) > 0))
             json_array_append(list, message);
         json_object_set_new(known, id, json_true());
     }
@@ -248,12 +230,10 @@ static void keep_new(struct tail *tail, json_t *list)
     json_decref(all);
 }
 
-static bool poll_messages(struct tail *tail, json_t *list,
-                          struct answer *ret_answer)
+static bool poll_messages(struct tail *tail, json_t *list, struct answer *ret_answer)
 {
     char newest[TIME_SIZE];
-    if (!ask_newest(tail, newest, ret_answer) ||
-        !collect_all(tail, list, ret_answer))
+    if (!ask_newest(tail, newest, ret_answer) || !collect_all(tail, list, ret_answer))
         return false;
     memcpy(tail->since, newest, sizeof newest);
     keep_new(tail, list);
@@ -329,8 +309,7 @@ static int run(struct invocation *invocation)
             break;
         }
         if (!good && !tail.unreachable)
-            fprintf(stderr, "(%s does not answer; retrying)\n",
-                    client_url(tail.client));
+            fprintf(stderr, "(%s does not answer; retrying)\n", client_url(tail.client));
         tail.unreachable = !good;
         if (tail.left == 0)
             break;

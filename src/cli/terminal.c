@@ -46,16 +46,15 @@ bool terminal_has_colours(void)
 {
     const char *refused = getenv("NO_COLOR");
     const char *name = getenv("TERM");
-    return terminal_is_output() && (refused == NULL || refused[0] == '\0') &&
-           name != NULL && strcmp(name, "dumb") != 0;
+    return terminal_is_output() && (refused == NULL || refused[0] == '\0') && name != NULL &&
+           strcmp(name, "dumb") != 0;
 }
 
 const char *terminal_colour_on(enum terminal_colour colour)
 {
     static const char *const sequences[] = {
-        [COLOUR_NONE] = "",         [COLOUR_GOOD] = "\033[32m",
-        [COLOUR_WARN] = "\033[33m", [COLOUR_BAD] = "\033[31m",
-        [COLOUR_FAINT] = "\033[2m", [COLOUR_HEAD] = "\033[1m",
+        [COLOUR_NONE] = "",        [COLOUR_GOOD] = "\033[32m", [COLOUR_WARN] = "\033[33m",
+        [COLOUR_BAD] = "\033[31m", [COLOUR_FAINT] = "\033[2m", [COLOUR_HEAD] = "\033[1m",
     };
     return terminal_has_colours() ? sequences[colour] : "";
 }
@@ -75,13 +74,12 @@ static bool is_among(const char *word, const char *const *words)
 
 enum terminal_colour terminal_state_colour(const char *state)
 {
-    static const char *const good[] = {
-        "active", "delivered", "leader", "follower", "done", "ok", NULL};
+    static const char *const good[] = {"active", "delivered", "leader", "follower",
+                                       "done",   "ok",        NULL};
     static const char *const warn[] = {"paused",    "throttled",   "retrying",
                                        "ambiguous", "fetching",    "cancelled",
                                        "running",   "backing_off", NULL};
-    static const char *const bad[] = {"circuit_open", "dead", "unreachable",
-                                      "quarantined", NULL};
+    static const char *const bad[] = {"circuit_open", "dead", "unreachable", "quarantined", NULL};
     if (is_among(state, good))
         return COLOUR_GOOD;
     if (is_among(state, warn))

@@ -1,7 +1,7 @@
 /* terminal.h - the width and colours of standard output, and escaping for it.
  *
- * Text from a server or a message may hold control characters that move the cursor, set the
- * title or type keys. Everything that is not printable is therefore escaped. Thread: main. */
+ * Text from a server or a message may hold control characters that move the cursor, set the title
+ * or type keys. Everything that is not printable is therefore escaped. Thread: main. */
 #ifndef POSTOFFICE_CLI_TERMINAL_H
 #define POSTOFFICE_CLI_TERMINAL_H
 
@@ -33,11 +33,11 @@ const char *terminal_colour_off(enum terminal_colour colour);
 /* Returns the colour of a state such as "paused". */
 enum terminal_colour terminal_state_colour(const char *state);
 
-/* Appends the text with unprintable characters escaped: \n, \t, \x1b, \u202e. A byte that is
- * not UTF-8 becomes \x9b or the like. */
+/* Appends the text with unprintable characters escaped: \n, \t, \x1b, \u202e. A byte that is not
+ * UTF-8 becomes \x9b or the like. */
 void terminal_escape(struct encoder *out, struct slice text);
-/* Like terminal_escape(), but with JSON escapes (\u001b), so that the JSON keeps its meaning.
- * Line feeds and tabs stay. */
+/* Like terminal_escape(), but with JSON escapes (\u001b), so that the JSON keeps its meaning. Line
+ * feeds and tabs stay. */
 void terminal_escape_json(struct encoder *out, struct slice json);
 /* Returns how many columns escaped text takes. */
 size_t terminal_text_width(struct slice text);
@@ -48,7 +48,6 @@ struct slice terminal_truncate(struct slice text, size_t columns);
 struct slice terminal_take_line(struct slice *text, size_t columns);
 /* Appends escaped text in lines that fit the terminal. The first line is indented by
  * `first_indent`, the others by `indent`. */
-void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent,
-                   size_t indent);
+void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent, size_t indent);
 
 #endif

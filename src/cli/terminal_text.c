@@ -18,8 +18,7 @@ static uint32_t code_point(const uint8_t *at, size_t length)
 static bool is_bidi_control(uint32_t code)
 {
     return code == 0x061c || code == 0x200e || code == 0x200f ||
-           (code >= 0x202a && code <= 0x202e) ||
-           (code >= 0x2066 && code <= 0x2069);
+           (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
 }
 
 /* wcwidth() is negative for controls, line separators and unassigned code points. */
@@ -67,8 +66,7 @@ static void add_json_escape(struct encoder *out, uint32_t code)
         return;
     }
     code -= 0x10000; /* A surrogate pair. */
-    encoder_print(out, "\\u%04x\\u%04x", 0xd800 + (code >> 10),
-                  0xdc00 + (code & 0x3ff));
+    encoder_print(out, "\\u%04x\\u%04x", 0xd800 + (code >> 10), 0xdc00 + (code & 0x3ff));
 }
 
 void terminal_escape_json(struct encoder *out, struct slice json)
@@ -102,8 +100,7 @@ struct slice terminal_truncate(struct slice text, size_t columns)
     size_t taken = 0;
     while (at < text.length) {
         size_t length;
-        size_t more =
-            first_columns(slice_of(text.data + at, text.length - at), &length);
+        size_t more = first_columns(slice_of(text.data + at, text.length - at), &length);
         if (taken + more > columns)
             break;
         taken += more;
@@ -132,13 +129,11 @@ struct slice terminal_take_line(struct slice *text, size_t columns)
     return line;
 }
 
-void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent,
-                   size_t indent)
+void terminal_wrap(struct encoder *out, struct slice text, size_t first_indent, size_t indent)
 {
     for (size_t margin = first_indent; text.length > 0; margin = indent) {
         encoder_print(out, "%*s", (int)margin, "");
-        encoder_bytes(out,
-                      terminal_take_line(&text, terminal_columns() - margin));
+        encoder_bytes(out, terminal_take_line(&text, terminal_columns() - margin));
         encoder_u8(out, '\n');
     }
 }
@@ -148,8 +143,7 @@ size_t terminal_text_width(struct slice text)
     size_t columns = 0;
     for (size_t at = 0; at < text.length;) {
         size_t length;
-        columns +=
-            first_columns(slice_of(text.data + at, text.length - at), &length);
+        columns += first_columns(slice_of(text.data + at, text.length - at), &length);
         at += length;
     }
     return columns;

@@ -1,5 +1,4 @@
-/* `postoffice token` creates, lists and revokes tokens, in a node's file or in a running
- * cluster.
+/* `postoffice token` creates, lists and revokes tokens, in a node's file or in a running cluster.
  *
  * A node reloads its file within seconds; the cluster's tokens apply at once. A new token is
  * printed once, as the last word of the output, and only its digest is stored. */
@@ -15,8 +14,7 @@ static const char list_tokens_command[] = "postoffice token list";
 /* ---- create ---- */
 
 /* Reads and checks the flags before anything is written or sent. */
-static struct token token_from_flags(const struct invocation *invocation,
-                                     struct arena *arena)
+static struct token token_from_flags(const struct invocation *invocation, struct arena *arena)
 {
     struct token token = {.name = slice_text(flag_text(invocation, "name"))};
     const char *field = "topics";
@@ -32,8 +30,7 @@ static struct token token_from_flags(const struct invocation *invocation,
     return token;
 }
 
-static void show_created(const struct invocation *invocation,
-                         const json_t *data)
+static void show_created(const struct invocation *invocation, const json_t *data)
 {
     printf("token %s of role %s is created. It is shown only once:\n"
            "%s\n",
@@ -41,22 +38,19 @@ static void show_created(const struct invocation *invocation,
            json_text_of(data, "token"));
 }
 
-static int create_in_cluster(const struct invocation *invocation,
-                             const struct token *token)
+static int create_in_cluster(const struct invocation *invocation, const struct token *token)
 {
     struct encoder path = {0};
     path_add(&path, "/api/tokens", NULL, NULL);
-    return client_ask(invocation, "POST", &path, token_json(token),
-                      show_created);
+    return client_ask(invocation, "POST", &path, token_json(token), show_created);
 }
 
 static int create(struct invocation *invocation)
 {
     struct arena arena = {0};
     struct token token = token_from_flags(invocation, &arena);
-    int status = flag_given(invocation, "file")
-                     ? token_in_file_create(invocation, &token)
-                     : create_in_cluster(invocation, &token);
+    int status = flag_given(invocation, "file") ? token_in_file_create(invocation, &token)
+                                                : create_in_cluster(invocation, &token);
     arena_close(&arena);
     return status;
 }
@@ -65,8 +59,7 @@ static const struct flag file_flag[] = {
     {.name = "file",
      .kind = FLAG_FILE,
      .value = "FILE",
-     .help = "change this --api-tokens-file; without it, the tokens of the "
-             "cluster at --url"},
+     .help = "change this --api-tokens-file; without it, the tokens of the cluster at --url"},
     {.name = NULL},
 };
 
@@ -93,8 +86,7 @@ static const struct subcommand command_create = {
     .name = "create",
     .summary = "create a token and print it; it is not shown again",
     .flags = create_flags,
-    .example =
-        "postoffice token create --name shop --role publish --topics orders",
+    .example = "postoffice token create --name shop --role publish --topics orders",
     .uses_api = true,
     .run = create,
 };
@@ -114,9 +106,8 @@ static int list(struct invocation *invocation)
         return token_in_file_list(invocation, columns);
     struct encoder path = {0};
     path_add(&path, "/api/tokens", NULL, NULL);
-    return client_list(
-        invocation, &path, columns,
-        "there are no tokens: `postoffice token create' makes one");
+    return client_list(invocation, &path, columns,
+                       "there are no tokens: `postoffice token create' makes one");
 }
 
 static const struct flag token_list_flags[] = {
@@ -147,8 +138,7 @@ static const char *revoked_name(const struct invocation *invocation)
     return argument != NULL ? argument : flag;
 }
 
-static void show_revoked(const struct invocation *invocation,
-                         const json_t *data)
+static void show_revoked(const struct invocation *invocation, const json_t *data)
 {
     (void)data;
     printf("token %s is revoked\n", revoked_name(invocation));
@@ -184,8 +174,8 @@ static const struct subcommand command_revoke = {
     .run = revoke,
 };
 
-static const struct subcommand *const children[] = {
-    &command_create, &command_list, &command_revoke, NULL};
+static const struct subcommand *const children[] = {&command_create, &command_list, &command_revoke,
+                                                    NULL};
 
 const struct subcommand command_token = {
     .name = "token",

@@ -9,16 +9,14 @@ static json_t *topics_json(struct slice topics)
     struct slice topic;
     json_t *list = topics.length == 0 ? json_null() : json_array();
     while (text_list_next(&topics, &topic) == 0)
-        json_array_append_new(
-            list, json_stringn((const char *)topic.data, topic.length));
+        json_array_append_new(list, json_stringn((const char *)topic.data, topic.length));
     return list;
 }
 
 json_t *token_json(const struct token *token)
 {
-    return json_pack("{s:s#, s:s, s:o}", "name", token->name.data,
-                     (int)token->name.length, "role", role_text(token->role),
-                     "topics", topics_json(token->topics));
+    return json_pack("{s:s#, s:s, s:o}", "name", token->name.data, (int)token->name.length, "role",
+                     role_text(token->role), "topics", topics_json(token->topics));
 }
 
 static int failed(const struct error *error)
@@ -33,8 +31,7 @@ static void print_json(const json_t *value)
     putchar('\n');
 }
 
-int token_in_file_create(const struct invocation *invocation,
-                         struct token *token)
+int token_in_file_create(const struct invocation *invocation, struct token *token)
 {
     struct error error = {0};
     char text[TOKEN_TEXT_SIZE];
@@ -44,8 +41,8 @@ int token_in_file_create(const struct invocation *invocation,
     if (token_file_add(flag_text(invocation, "file"), token, &error) != 0)
         return failed(&error);
     if (!flag_given(invocation, "json")) {
-        printf("token %s of role %s is created; a running node accepts it "
-               "within seconds. It is shown only once:\n"
+        printf("token %s of role %s is created; a running node accepts it within seconds. It is "
+               "shown only once:\n"
                "%s\n",
                flag_text(invocation, "name"), role_text(token->role), text);
         return STATUS_DONE;
@@ -57,8 +54,7 @@ int token_in_file_create(const struct invocation *invocation,
     return STATUS_DONE;
 }
 
-int token_in_file_list(const struct invocation *invocation,
-                       const struct grid_column *columns)
+int token_in_file_list(const struct invocation *invocation, const struct grid_column *columns)
 {
     struct error error = {0};
     struct token_list list;
@@ -79,11 +75,8 @@ int token_in_file_list(const struct invocation *invocation,
 int token_in_file_revoke(const struct invocation *invocation, const char *name)
 {
     struct error error = {0};
-    if (token_file_remove(flag_text(invocation, "file"), slice_text(name),
-                          &error) != 0)
+    if (token_file_remove(flag_text(invocation, "file"), slice_text(name), &error) != 0)
         return failed(&error);
-    printf("token %s is removed from the file; a running node refuses it "
-           "within seconds\n",
-           name);
+    printf("token %s is removed from the file; a running node refuses it within seconds\n", name);
     return STATUS_DONE;
 }

@@ -9,10 +9,8 @@
 #include "src/access/token_file.h"
 
 /* Generates the token and adds its digest to the file. */
-int token_in_file_create(const struct invocation *invocation,
-                         struct token *token);
-int token_in_file_list(const struct invocation *invocation,
-                       const struct grid_column *columns);
+int token_in_file_create(const struct invocation *invocation, struct token *token);
+int token_in_file_list(const struct invocation *invocation, const struct grid_column *columns);
 int token_in_file_revoke(const struct invocation *invocation, const char *name);
 
 /* Returns {"name", "role", "topics"}, where topics is a list or null. The caller releases it. */

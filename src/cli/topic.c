@@ -34,8 +34,7 @@ static const struct grid_column columns[] = {
     {NULL, NULL, VALUE_TEXT, 0},
 };
 
-static const char none[] =
-    "there are no topics: `postoffice topic create' makes one";
+static const char none[] = "there are no topics: `postoffice topic create' makes one";
 
 static int list(struct invocation *invocation)
 {
@@ -73,8 +72,7 @@ static const struct subcommand command_show = {
 
 /* ---- create, change ---- */
 
-static void show_created(const struct invocation *invocation,
-                         const json_t *data)
+static void show_created(const struct invocation *invocation, const json_t *data)
 {
     outcome_print(data, "topic %s is created", argument_at(invocation, 0));
 }
@@ -84,8 +82,7 @@ static void show_found(const struct invocation *invocation, const json_t *data)
     outcome_print(data, "topic %s already exists", argument_at(invocation, 0));
 }
 
-static void show_changed(const struct invocation *invocation,
-                         const json_t *data)
+static void show_changed(const struct invocation *invocation, const json_t *data)
 {
     struct encoder changes = {0};
     outcome_changes(invocation, data, &changes);
@@ -99,20 +96,17 @@ static const struct flag topic_flags[] = {
      .kind = FLAG_TEXT,
      .value = "HOST",
      .place = PLACE_BODY,
-     .help = "the application from which recovery fetches messages (default: "
-             "none)"},
+     .help = "the application from which recovery fetches messages (default: none)"},
     {.name = "recovery-enabled",
      .kind = FLAG_BOOLEAN,
      .value = "true|false",
      .place = PLACE_BODY,
-     .help =
-         "whether messages are fetched from the origin host (default: false)"},
+     .help = "whether messages are fetched from the origin host (default: false)"},
     {.name = "retention-seconds",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",
      .place = PLACE_BODY,
-     .help = "how long settled messages are kept (default: the node's "
-             "--retention)"},
+     .help = "how long settled messages are kept (default: the node's --retention)"},
     {.name = "max-backlog-bytes",
      .kind = FLAG_NUMBER,
      .value = "BYTES",
@@ -124,8 +118,7 @@ static const struct flag topic_flags[] = {
      .place = PLACE_BODY,
      .member = "indexed_fields",
      .repeated = true,
-     .help = "a JSON pointer to a field of payloads that is indexed for "
-             "searches; repeatable"},
+     .help = "a JSON pointer to a field of payloads that is indexed for searches; repeatable"},
     {.name = NULL},
 };
 
@@ -136,14 +129,13 @@ static int create(struct invocation *invocation)
     const char *name = argument_at(invocation, 0);
     if (json_object_set_new(body, "name", json_string(name)) != 0)
         usage_error(invocation, "NAME is not UTF-8");
-    int status =
-        creation_run(invocation, &(struct creation){
-                                     .path = "/api/topics",
-                                     .existing = encoder_text(&existing),
-                                     .body = body,
-                                     .show = show_created,
-                                     .show_found = show_found,
-                                 });
+    int status = creation_run(invocation, &(struct creation){
+                                              .path = "/api/topics",
+                                              .existing = encoder_text(&existing),
+                                              .body = body,
+                                              .show = show_created,
+                                              .show_found = show_found,
+                                          });
     encoder_close(&existing);
     return status;
 }
@@ -183,8 +175,7 @@ static const struct subcommand command_change = {
 
 /* ---- delete ---- */
 
-static void show_deleted(const struct invocation *invocation,
-                         const json_t *data)
+static void show_deleted(const struct invocation *invocation, const json_t *data)
 {
     (void)data;
     printf("topic %s is deleted\n", argument_at(invocation, 0));
@@ -201,8 +192,7 @@ static const struct flag delete_flags[] = {
     {.name = "force",
      .kind = FLAG_SWITCH,
      .place = PLACE_QUERY,
-     .help = "also delete its publishers and undelivered messages, which "
-             "otherwise prevent it"},
+     .help = "also delete its publishers and undelivered messages, which otherwise prevent it"},
     {.name = NULL},
 };
 
@@ -218,8 +208,7 @@ static const struct subcommand command_delete = {
 };
 
 static const struct subcommand *const children[] = {
-    &command_list,   &command_show,   &command_create,
-    &command_change, &command_delete, NULL};
+    &command_list, &command_show, &command_create, &command_change, &command_delete, NULL};
 
 const struct subcommand command_topic = {
     .name = "topic",

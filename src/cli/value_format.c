@@ -17,8 +17,7 @@ static void add_time(struct encoder *out, const char *text)
     }
     terminal_escape(out, slice_of(text, TIME_DATE));
     encoder_u8(out, ' ');
-    terminal_escape(
-        out, slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
+    terminal_escape(out, slice_of(text + TIME_DATE + 1, TIME_SECONDS - TIME_DATE - 1));
 }
 
 /* The node's clock may be ahead of ours, so a time in the future counts as now. */
@@ -29,8 +28,7 @@ static void add_age(struct encoder *out, const char *text)
         terminal_escape(out, slice_text(text));
         return;
     }
-    long long passed =
-        (long long)(clock_wall_ms() / 1000) - (long long)timegm(&parts);
+    long long passed = (long long)(clock_wall_ms() / 1000) - (long long)timegm(&parts);
     if (passed < 0)
         passed = 0;
     if (passed < 60)
@@ -53,8 +51,7 @@ static void add_size(struct encoder *out, json_int_t bytes)
     encoder_print(out, i == 0 ? "%.0f %s" : "%.1f %s", size, units[i]);
 }
 
-static void add_string(struct encoder *out, enum value_kind kind,
-                       const json_t *value)
+static void add_string(struct encoder *out, enum value_kind kind, const json_t *value)
 {
     const char *text = json_string_value(value);
     const char *json = json_tree_verbatim(text);
@@ -95,8 +92,7 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
         const char *state = json_text_of(delivery, "state");
         if (strcmp(state, "delivered") == 0 || strcmp(state, "filtered") == 0)
             continue;
-        encoder_print(out, "%s%lld:", any ? " " : "",
-                      json_count_of(delivery, "publisher"));
+        encoder_print(out, "%s%lld:", any ? " " : "", json_count_of(delivery, "publisher"));
         terminal_escape(out, slice_text(state));
         any = true;
     }
@@ -104,8 +100,7 @@ static void add_deliveries(struct encoder *out, const json_t *deliveries)
         encoder_u8(out, '-');
 }
 
-void value_format(struct encoder *out, enum value_kind kind,
-                  const json_t *value)
+void value_format(struct encoder *out, enum value_kind kind, const json_t *value)
 {
     if (value == NULL || json_is_null(value)) {
         encoder_u8(out, kind == VALUE_LIMIT ? '*' : '-');

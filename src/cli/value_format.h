@@ -23,10 +23,8 @@ enum value_kind {
     VALUE_DELIVERIES,
 };
 
-/* Appends the value, or "-" if it is null or missing. A list of strings is separated by
- * commas. */
-void value_format(struct encoder *out, enum value_kind kind,
-                  const json_t *value);
+/* Appends the value, or "-" if it is null or missing. A list of strings is separated by commas. */
+void value_format(struct encoder *out, enum value_kind kind, const json_t *value);
 
 /* Returns the member at a path such as "last_error.text", or NULL. */
 json_t *json_below(const json_t *object, const char *path);

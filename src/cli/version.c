@@ -13,10 +13,7 @@ static int run(struct invocation *invocation)
 }
 
 static const struct flag flags[] = {
-    {.name = "json",
-     .letter = 'j',
-     .kind = FLAG_SWITCH,
-     .help = "print it as JSON"},
+    {.name = "json", .letter = 'j', .kind = FLAG_SWITCH, .help = "print it as JSON"},
     {.name = NULL},
 };
 

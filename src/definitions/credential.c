@@ -20,13 +20,11 @@ json_t *credential_read(const char *path)
     bool whole = length < sizeof text && !ferror(file);
     fclose(file);
     struct slice content = utf8_without_mark(slice_of(text, length));
-    while (content.length > 0 &&
-           strchr("\r\n", content.data[content.length - 1]))
+    while (content.length > 0 && strchr("\r\n", content.data[content.length - 1]))
         content.length--;
-    json_t *found =
-        whole && content.length > 0
-            ? json_stringn((const char *)content.data, content.length)
-            : NULL;
+    json_t *found = whole && content.length > 0
+                        ? json_stringn((const char *)content.data, content.length)
+                        : NULL;
     explicit_bzero(text, sizeof text);
     return found;
 }
@@ -36,10 +34,8 @@ struct credential_stamp credential_stamp(const char *path)
     struct stat file;
     if (stat(path, &file) != 0 || !S_ISREG(file.st_mode))
         return (struct credential_stamp){0};
-    const uint64_t fields[] = {file.st_ino, (uint64_t)file.st_size,
-                               (uint64_t)file.st_ctim.tv_sec,
+    const uint64_t fields[] = {file.st_ino, (uint64_t)file.st_size, (uint64_t)file.st_ctim.tv_sec,
                                (uint64_t)file.st_ctim.tv_nsec};
-    return (struct credential_stamp){
-        .mark = XXH3_64bits(fields, sizeof fields) | 1,
-        .changed_ms = fields[2] * 1000 + fields[3] / 1000000};
+    return (struct credential_stamp){.mark = XXH3_64bits(fields, sizeof fields) | 1,
+                                     .changed_ms = fields[2] * 1000 + fields[3] / 1000000};
 }

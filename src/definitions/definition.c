@@ -1,5 +1,5 @@
-/* Reads one entry of a definitions file. The API's own parser checks it, so that the file and
- * the API accept and store the same. */
+/* Reads one entry of a definitions file. The API's own parser checks it, so that the file and the
+ * API accept and store the same. */
 #include "definitions.h"
 
 #include "base/setting_text.h"
@@ -17,13 +17,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-const char *const definition_topic_fields[] = {
-    "origin_host",       "recovery_enabled", "retention_seconds",
-    "max_backlog_bytes", "indexed_fields",   NULL};
+const char *const definition_topic_fields[] = {"origin_host",       "recovery_enabled",
+                                               "retention_seconds", "max_backlog_bytes",
+                                               "indexed_fields",    NULL};
 const char *const definition_publisher_fields[] = {PUBLISHER_OPTION_NAMES};
 static const char *const topic_identity[] = {"name", NULL};
-static const char *const publisher_identity[] = {
-    "topic", "type", "active", "from_now", "moved_from", NULL};
+static const char *const publisher_identity[] = {"topic",    "type",       "active",
+                                                 "from_now", "moved_from", NULL};
 
 static bool is_among(const char *name, const char *const *names)
 {
@@ -35,15 +35,15 @@ static bool is_among(const char *name, const char *const *names)
 bool definition_is_credential(const char *field)
 {
     const struct option_info *option = publisher_option_find(field);
-    return option != NULL && ((option->traits & OPTION_SECRET) != 0 ||
-                              option->type == OPTION_CERTIFICATE);
+    return option != NULL &&
+           ((option->traits & OPTION_SECRET) != 0 || option->type == OPTION_CERTIFICATE);
 }
 
 bool definition_is_internal(const json_t *topic)
 {
     const char *name = json_string_value(json_object_get(topic, "name"));
-    return name != NULL && (strcmp(name, FEATURE_LEVEL_HOLD_TOPIC) == 0 ||
-                            strcmp(name, RESTORED_TOPIC) == 0);
+    return name != NULL &&
+           (strcmp(name, FEATURE_LEVEL_HOLD_TOPIC) == 0 || strcmp(name, RESTORED_TOPIC) == 0);
 }
 
 /* ---- Credentials ---- */
@@ -52,26 +52,22 @@ bool definition_is_internal(const json_t *topic)
  * place. */
 static const char *shown_variable(const char *name)
 {
-    bool usual =
-        name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")] == '\0' &&
-        strchr(name, '_') != NULL;
+    bool usual = name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_")] == '\0' &&
+                 strchr(name, '_') != NULL;
     return usual || !setting_text_may_be_secret(name)
                ? name
                : "such variable (not shown: it may be a secret)";
 }
 
 /* Records the file's stamp before it is read, so that no later change is missed. */
-static void note_file(struct definition *definition, const char *field,
-                      const char *path)
+static void note_file(struct definition *definition, const char *field, const char *path)
 {
     struct credential_stamp stamp = credential_stamp(path);
     if (definition->files == NULL)
         definition->files = json_array();
-    json_array_append_new(definition->files,
-                          json_pack("{s:s?, s:s?, s:I, s:I}", "field", field,
-                                    "path", path, "mark",
-                                    (json_int_t)stamp.mark, "changed_ms",
-                                    (json_int_t)stamp.changed_ms));
+    json_array_append_new(definition->files, json_pack("{s:s?, s:s?, s:I, s:I}", "field", field,
+                                                       "path", path, "mark", (json_int_t)stamp.mark,
+                                                       "changed_ms", (json_int_t)stamp.changed_ms));
 }
 
 /* Resolves {"env": NAME} or {"file": PATH}. Sets *ret to NULL if the value is missing. */
@@ -91,10 +87,8 @@ static int find_credential(const json_t *reference, const char *field,
     if (*ret == NULL) {
         char text[512];
         snprintf(text, sizeof text, "%s %s",
-                 name != NULL ? "the environment has no"
-                              : "nothing can be read from",
-                 name != NULL ? shown_variable(name)
-                              : setting_text_shown_path(path));
+                 name != NULL ? "the environment has no" : "nothing can be read from",
+                 name != NULL ? shown_variable(name) : setting_text_shown_path(path));
         free(definition->missing);
         definition->missing = strdup(text);
     }
@@ -107,13 +101,11 @@ static const char credential_hint[] =
 
 static bool is_blank(const json_t *value)
 {
-    return json_is_null(value) ||
-           (json_is_string(value) && json_string_length(value) == 0);
+    return json_is_null(value) || (json_is_string(value) && json_string_length(value) == 0);
 }
 
 /* Removes a missing credential, and records which one it was. */
-static void leave_out(json_t *object, const char *name,
-                      struct definition *definition)
+static void leave_out(json_t *object, const char *name, struct definition *definition)
 {
     if (definition_is_credential(name))
         definition->missing_field = publisher_option_find(name)->name;
@@ -121,16 +113,15 @@ static void leave_out(json_t *object, const char *name,
 }
 
 /* Keeps the stored value of a header whose reference cannot be resolved. */
-static void keep_header(json_t *headers, const char *name,
-                        struct definition *definition)
+static void keep_header(json_t *headers, const char *name, struct definition *definition)
 {
     definition->missing_field = "headers";
     json_object_set_new(headers, name, json_string(SECRET_MASK));
 }
 
 /* Replaces the references in an object by their values. */
-static int resolve(json_t *object, bool headers, const char *where,
-                   struct definition *definition, struct error *error)
+static int resolve(json_t *object, bool headers, const char *where, struct definition *definition,
+                   struct error *error)
 {
     const char *name;
     json_t *value;
@@ -138,8 +129,7 @@ static int resolve(json_t *object, bool headers, const char *where,
     json_object_foreach_safe(object, next, name, value)
     {
         bool credential = definition_is_credential(name);
-        if (strcmp(name, "filter") == 0 ||
-            (!credential && !json_is_object(value)))
+        if (strcmp(name, "filter") == 0 || (!credential && !json_is_object(value)))
             continue;
         if (strcmp(name, "headers") == 0) {
             int rc = resolve(value, true, where, definition, error);
@@ -151,10 +141,8 @@ static int resolve(json_t *object, bool headers, const char *where,
         if (credential && is_blank(value))
             continue;
         if (!json_is_object(value) ||
-            find_credential(value, headers ? "headers" : name, definition,
-                            &found) != 0)
-            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name,
-                             credential_hint);
+            find_credential(value, headers ? "headers" : name, definition, &found) != 0)
+            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name, credential_hint);
         if (found != NULL)
             json_object_set_new(object, name, found);
         else if (headers)
@@ -162,57 +150,48 @@ static int resolve(json_t *object, bool headers, const char *where,
         else if (credential)
             leave_out(object, name, definition);
         else
-            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name,
-                             definition->missing);
+            return error_set(error, ERR_INVALID, "%s.%s: %s", where, name, definition->missing);
     }
     return 0;
 }
 
 /* ---- Checks ---- */
 
-static int check_names(const json_t *entry, const char *where,
-                       const char *const *identity, const char *const *options,
-                       struct error *error)
+static int check_names(const json_t *entry, const char *where, const char *const *identity,
+                       const char *const *options, struct error *error)
 {
     const char *name;
     json_t *value;
     if (!json_is_object(entry))
-        return error_set(error, ERR_INVALID, "%s: an object is expected",
-                         where);
+        return error_set(error, ERR_INVALID, "%s: an object is expected", where);
     json_object_foreach((json_t *)entry, name, value)
     {
         if (!is_among(name, identity) && !is_among(name, options))
-            return error_set(error, ERR_INVALID, "%s: there is no field '%s'",
-                             where, name);
+            return error_set(error, ERR_INVALID, "%s: there is no field '%s'", where, name);
     }
     return 0;
 }
 
-static int set_error(const struct problem *problem, const char *where,
-                     struct error *error)
+static int set_error(const struct problem *problem, const char *where, struct error *error)
 {
     const struct problem_error *first = &problem->errors[0];
     if (problem->error_count == 0)
         return error_set(error, ERR_INVALID, "%s: %s", where,
-                         problem->detail != NULL ? problem->detail
-                                                 : "is invalid");
-    return error_set(
-        error, ERR_INVALID, "%s.%s%s%.*s: %s", where, first->field,
-        first->element.length > 0 ? "." : "", (int)first->element.length,
-        first->element.length > 0 ? (const char *)first->element.data : "",
-        first->text);
+                         problem->detail != NULL ? problem->detail : "is invalid");
+    return error_set(error, ERR_INVALID, "%s.%s%s%.*s: %s", where, first->field,
+                     first->element.length > 0 ? "." : "", (int)first->element.length,
+                     first->element.length > 0 ? (const char *)first->element.data : "",
+                     first->text);
 }
 
-static char *publisher_key(const char *topic, const char *type,
-                           const char *target)
+static char *publisher_key(const char *topic, const char *type, const char *target)
 {
     struct arena arena = {0};
     struct slice place = slice_text(target);
     if (strcmp(type, "http") == 0)
         place = target_place(place, &arena);
     struct encoder key = {0};
-    encoder_print(&key, "%s %s %.*s", topic, type, (int)place.length,
-                  (const char *)place.data);
+    encoder_print(&key, "%s %s %.*s", topic, type, (int)place.length, (const char *)place.data);
     char *text = strdup(encoder_text(&key));
     encoder_close(&key);
     arena_close(&arena);
@@ -232,8 +211,7 @@ char *definition_key_topic(const json_t *shown)
 
 char *definition_key_publisher(const json_t *shown)
 {
-    return publisher_key(text_of(shown, "topic"), text_of(shown, "type"),
-                         text_of(shown, "target"));
+    return publisher_key(text_of(shown, "topic"), text_of(shown, "type"), text_of(shown, "target"));
 }
 
 static json_t *read_back(struct encoder *text)
@@ -243,12 +221,11 @@ static json_t *read_back(struct encoder *text)
     return value;
 }
 
-int definition_topic(const json_t *entry, const char *where,
-                     struct definition *ret, struct error *error)
+int definition_topic(const json_t *entry, const char *where, struct definition *ret,
+                     struct error *error)
 {
     *ret = (struct definition){.body = json_deep_copy(entry)};
-    int rc = check_names(entry, where, topic_identity, definition_topic_fields,
-                         error);
+    int rc = check_names(entry, where, topic_identity, definition_topic_fields, error);
     if (rc == 0)
         rc = resolve(ret->body, false, where, ret, error);
     if (rc != 0)
@@ -278,21 +255,19 @@ static json_t *state_of_publisher(const struct backend_publisher_create *create)
     struct json_writer json = json_writer_of(&out);
     json_write_begin(&json, '{');
     json_member_text(&json, "topic", create->topic);
-    json_member_string(&json, "type",
-                       publisher_type_text(create->options.type));
+    json_member_string(&json, "type", publisher_type_text(create->options.type));
     publisher_options_write(&json, &create->options, false);
     json_write_end(&json, '}');
     return read_back(&out);
 }
 
-static void add_fault(void *problem, const char *field, struct slice element,
-                      const char *text)
+static void add_fault(void *problem, const char *field, struct slice element, const char *text)
 {
     problem_element(problem, field, element, text);
 }
 
-static void note_refusal(const struct publisher_options *options,
-                         const char *where, struct definition *definition)
+static void note_refusal(const struct publisher_options *options, const char *where,
+                         struct definition *definition)
 {
     struct problem problem = {0};
     struct error error = {0};
@@ -301,8 +276,8 @@ static void note_refusal(const struct publisher_options *options,
         definition->refusal = strdup(error.text);
 }
 
-static int check_publisher(const char *text, const char *where,
-                           struct definition *ret, struct error *error)
+static int check_publisher(const char *text, const char *where, struct definition *ret,
+                           struct error *error)
 {
     struct arena arena = {0};
     struct problem problem = {0};
@@ -318,20 +293,18 @@ static int check_publisher(const char *text, const char *where,
         bool given = !is_blank(json_object_get(ret->body, "basic_auth")) &&
                      json_object_get(ret->body, "basic_auth") != NULL;
         if (create.options.basic_auth.length > 0 && !given)
-            rc = error_set(error, ERR_INVALID,
-                           "%s.target: give its credentials as basic_auth, %s",
+            rc = error_set(error, ERR_INVALID, "%s.target: give its credentials as basic_auth, %s",
                            where, credential_hint);
     }
     arena_close(&arena);
     return rc;
 }
 
-int definition_publisher(const json_t *entry, const char *where,
-                         struct definition *ret, struct error *error)
+int definition_publisher(const json_t *entry, const char *where, struct definition *ret,
+                         struct error *error)
 {
     *ret = (struct definition){.body = json_deep_copy(entry)};
-    int rc = check_names(entry, where, publisher_identity,
-                         definition_publisher_fields, error);
+    int rc = check_names(entry, where, publisher_identity, definition_publisher_fields, error);
     if (rc == 0)
         rc = resolve(ret->body, false, where, ret, error);
     if (rc != 0)
@@ -343,16 +316,14 @@ int definition_publisher(const json_t *entry, const char *where,
         json_object_set_new(ret->body, "active", json_true());
     const json_t *earlier = json_object_get(entry, "moved_from");
     if (earlier != NULL && json_string_length(earlier) == 0)
-        return error_set(error, ERR_INVALID,
-                         "%s.moved_from: the earlier target is expected",
+        return error_set(error, ERR_INVALID, "%s.moved_from: the earlier target is expected",
                          where);
     json_object_del(ret->body, "moved_from");
     char *text = json_tree_text(ret->body);
     rc = check_publisher(text, where, ret, error);
     free(text);
     if (rc == 0 && earlier != NULL)
-        ret->earlier_key = publisher_key(text_of(ret->state, "topic"),
-                                         text_of(ret->state, "type"),
+        ret->earlier_key = publisher_key(text_of(ret->state, "topic"), text_of(ret->state, "type"),
                                          json_string_value(earlier));
     return rc;
 }

@@ -18,8 +18,8 @@ static int parse(struct slice text, json_t **ret, struct error *error)
     return *ret == NULL ? ERR_INVALID : 0;
 }
 
-typedef int read_entry(const json_t *entry, const char *where,
-                       struct definition *ret, struct error *error);
+typedef int read_entry(const json_t *entry, const char *where, struct definition *ret,
+                       struct error *error);
 
 static void add_files(json_t *files, const struct definition *definition)
 {
@@ -33,9 +33,8 @@ static void add_files(json_t *files, const struct definition *definition)
     }
 }
 
-static int read_list(const json_t *root, const char *name, read_entry *read,
-                     json_t *files, struct definition **ret_list,
-                     size_t *ret_count, struct error *error)
+static int read_list(const json_t *root, const char *name, read_entry *read, json_t *files,
+                     struct definition **ret_list, size_t *ret_count, struct error *error)
 {
     const json_t *list = json_object_get(root, name);
     size_t count = json_array_size(list);
@@ -51,22 +50,19 @@ static int read_list(const json_t *root, const char *name, read_entry *read,
         *ret_count = i + 1;
         rc = read(json_array_get(list, i), where, definition, error);
         add_files(files, definition);
-        const json_t *earlier =
-            rc == 0 ? json_object_get(known, definition->key) : NULL;
+        const json_t *earlier = rc == 0 ? json_object_get(known, definition->key) : NULL;
         if (earlier != NULL)
-            rc = error_set(error, ERR_INVALID, "%s is the same as %s[%lld]",
-                           where, name, (long long)json_integer_value(earlier));
+            rc = error_set(error, ERR_INVALID, "%s is the same as %s[%lld]", where, name,
+                           (long long)json_integer_value(earlier));
         if (rc == 0)
-            json_object_set_new(known, definition->key,
-                                json_integer((json_int_t)i));
+            json_object_set_new(known, definition->key, json_integer((json_int_t)i));
     }
     json_decref(known);
     return rc;
 }
 
 /* Refuses a moved_from that would make two entries claim the same publisher. */
-static int check_moves(const struct definitions *definitions,
-                       struct error *error)
+static int check_moves(const struct definitions *definitions, struct error *error)
 {
     json_t *keys = json_object();
     int rc = 0;
@@ -75,43 +71,35 @@ static int check_moves(const struct definitions *definitions,
     for (size_t i = 0; i < definitions->publisher_count && rc == 0; i++) {
         const char *key = definitions->publishers[i].earlier_key;
         if (json_object_get(keys, key) != NULL)
-            rc = error_set(
-                error, ERR_INVALID,
-                "publishers[%zu].moved_from: the file names this target twice",
-                i);
+            rc = error_set(error, ERR_INVALID,
+                           "publishers[%zu].moved_from: the file names this target twice", i);
         json_object_set_new(keys, key, json_true());
     }
     json_decref(keys);
     return rc;
 }
 
-static int read_root(const json_t *root, struct definitions *ret,
-                     struct error *error)
+static int read_root(const json_t *root, struct definitions *ret, struct error *error)
 {
     const char *name;
     json_t *value;
     if (!json_is_object(root))
-        return error_set(error, ERR_INVALID,
-                         "an object with topics and publishers is expected");
+        return error_set(error, ERR_INVALID, "an object with topics and publishers is expected");
     json_object_foreach((json_t *)root, name, value)
     {
         if (strcmp(name, "topics") != 0 && strcmp(name, "publishers") != 0)
-            return error_set(
-                error, ERR_INVALID,
-                "there is no field '%s': topics and publishers are "
-                "expected",
-                name);
+            return error_set(error, ERR_INVALID,
+                             "there is no field '%s': topics and publishers are expected", name);
     }
-    int rc = read_list(root, "topics", definition_topic, ret->files,
-                       &ret->topics, &ret->topic_count, error);
+    int rc = read_list(root, "topics", definition_topic, ret->files, &ret->topics,
+                       &ret->topic_count, error);
     if (rc == 0)
-        rc = read_list(root, "publishers", definition_publisher, ret->files,
-                       &ret->publishers, &ret->publisher_count, error);
+        rc = read_list(root, "publishers", definition_publisher, ret->files, &ret->publishers,
+                       &ret->publisher_count, error);
     return rc == 0 ? check_moves(ret, error) : rc;
 }
 
-int definitions_read(const char *path, struct definitions *ret,
-                     struct error *error)
+int definitions_read(const char *path, struct definitions *ret, struct error *error)
 {
     struct encoder text = {0};
     json_t *root = NULL;
@@ -126,13 +114,11 @@ int definitions_read(const char *path, struct definitions *ret,
     return error_wrap(error, rc, "definitions %s", path);
 }
 
-int definitions_check(const struct definitions *definitions,
-                      struct error *error)
+int definitions_check(const struct definitions *definitions, struct error *error)
 {
     for (size_t i = 0; i < definitions->publisher_count; i++)
         if (definitions->publishers[i].refusal != NULL)
-            return error_set(error, ERR_INVALID, "%s",
-                             definitions->publishers[i].refusal);
+            return error_set(error, ERR_INVALID, "%s", definitions->publishers[i].refusal);
     return 0;
 }
 

@@ -4,9 +4,9 @@
  *      "publishers": [{"topic": "orders", "target": "https://crm.example/hook",
  *                      "secret": {"env": "CRM_SECRET"}}]}
  *
- * The fields are those of the API, and a missing option has its default. Credentials are never
- * in the file: they come from {"env": NAME} or {"file": PATH}. A header's value and an origin
- * host may be given in the same way. Thread: any. */
+ * The fields are those of the API, and a missing option has its default. Credentials are never in
+ * the file: they come from {"env": NAME} or {"file": PATH}. A header's value and an origin host may
+ * be given in the same way. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 #define POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 
@@ -40,19 +40,17 @@ struct definitions {
 
 /* Reads and checks the whole file; "-" is standard input. Errors name the entry and the field.
  * Close *ret even after an error. */
-int definitions_read(const char *path, struct definitions *ret,
-                     struct error *error);
+int definitions_read(const char *path, struct definitions *ret, struct error *error);
 /* Fails if a node would refuse one of the publishers. `postoffice apply` then changes nothing,
  * whereas `serve` starts and applies the other entries. */
-int definitions_check(const struct definitions *definitions,
-                      struct error *error);
+int definitions_check(const struct definitions *definitions, struct error *error);
 void definitions_close(struct definitions *definitions);
 
 /* Checks one entry. `where` names it in errors. */
-int definition_topic(const json_t *entry, const char *where,
-                     struct definition *ret, struct error *error);
-int definition_publisher(const json_t *entry, const char *where,
-                         struct definition *ret, struct error *error);
+int definition_topic(const json_t *entry, const char *where, struct definition *ret,
+                     struct error *error);
+int definition_publisher(const json_t *entry, const char *where, struct definition *ret,
+                         struct error *error);
 void definition_close(struct definition *definition);
 
 /* Return the key of a row from the API's list. The caller frees it. */
@@ -65,8 +63,8 @@ bool definition_is_internal(const json_t *topic);
 /* The option names of a topic and of a publisher. Each list ends with NULL. */
 extern const char *const definition_topic_fields[];
 extern const char *const definition_publisher_fields[];
-/* Returns whether the field must be given as a reference. The API shows it as ***, or a
- * certificate as its subject. */
+/* Returns whether the field must be given as a reference. The API shows it as ***, or a certificate
+ * as its subject. */
 bool definition_is_credential(const char *field);
 
 #endif

@@ -37,8 +37,7 @@ static struct slice verbatim(struct reader *reader, struct slice json)
 
 static json_t *string_of(struct slice text)
 {
-    return json_stringn_nocheck(text.length > 0 ? (const char *)text.data : "",
-                                text.length);
+    return json_stringn_nocheck(text.length > 0 ? (const char *)text.data : "", text.length);
 }
 
 static json_t *read_number(struct reader *reader, struct slice json)
@@ -59,8 +58,7 @@ static json_t *read_scalar(struct reader *reader)
     if (value.kind == KIND_NUMBER)
         return read_number(reader, value.span);
     if (value.kind != KIND_STRING)
-        return value.kind == KIND_NULL ? json_null()
-                                       : json_boolean(value.kind == KIND_TRUE);
+        return value.kind == KIND_NULL ? json_null() : json_boolean(value.kind == KIND_TRUE);
     if (json_value_text(&value, &reader->arena, &text) != 0)
         text = verbatim(reader, value.span);
     return string_of(text);
@@ -74,9 +72,7 @@ static const char *name_of(struct reader *reader, const struct json_value *name)
     if (json_value_text(name, &reader->arena, &text) != 0 ||
         memchr(text.data, '\0', text.length) != NULL)
         return (const char *)verbatim(reader, name->span).data;
-    return text.length == 0
-               ? ""
-               : (const char *)arena_copy(&reader->arena, text).data;
+    return text.length == 0 ? "" : (const char *)arena_copy(&reader->arena, text).data;
 }
 
 static json_t *read_object(struct reader *reader, unsigned depth)
@@ -128,8 +124,7 @@ static void set_error(const struct json_scan *scan, struct error *error)
         line += *at == '\n';
         column = *at == '\n' ? 1 : column + ((*at & 0xc0) != 0x80);
     }
-    error_set(error, ERR_INVALID, "line %zu, column %zu: %s", line, column,
-              scan->failure);
+    error_set(error, ERR_INVALID, "line %zu, column %zu: %s", line, column, scan->failure);
 }
 
 json_t *json_tree_read(struct slice text, bool unique, struct error *error)
@@ -163,8 +158,7 @@ static void write_string(struct writer *writer, const char *text, size_t length)
 /* Writes a bracket or comma, and starts a new line if the output is indented. */
 static void write_break(struct writer *writer, const char *before, int depth)
 {
-    encoder_print(&writer->out, writer->indents ? "%s\n%*s" : "%s", before,
-                  2 * depth, "");
+    encoder_print(&writer->out, writer->indents ? "%s\n%*s" : "%s", before, 2 * depth, "");
 }
 
 static void write_value(struct writer *writer, const json_t *value, int depth);
@@ -204,12 +198,10 @@ static void write_value(struct writer *writer, const json_t *value, int depth)
     else if (json_array_size(value) > 0)
         write_array(writer, value, depth);
     else if (json_is_string(value))
-        write_string(writer, json_string_value(value),
-                     json_string_length(value));
+        write_string(writer, json_string_value(value), json_string_length(value));
     else
         encoder_bytes(&writer->out,
-                      slice_of(plain, json_dumpb(value, plain, sizeof plain,
-                                                 JSON_ENCODE_ANY)));
+                      slice_of(plain, json_dumpb(value, plain, sizeof plain, JSON_ENCODE_ANY)));
 }
 
 static char *text_of(const json_t *value, bool indents)

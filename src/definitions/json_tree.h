@@ -1,10 +1,10 @@
 /* json_tree.h - reads any JSON into jansson's values, and writes it back without loss.
  *
- * The API accepts and returns JSON that jansson's own reader refuses or rounds: integers
- * beyond 64 bits, 1e309, long fractions, U+0000 in a name, half a surrogate pair. Such a value
- * or name, and every number that is not a 64-bit integer, is kept verbatim: as a string with
- * the byte 0xff, which UTF-8 never has, followed by its JSON. Copying and comparing work as
- * usual, but only this module can write such a tree. Thread: any. */
+ * The API accepts and returns JSON that jansson's own reader refuses or rounds: integers beyond 64
+ * bits, 1e309, long fractions, U+0000 in a name, half a surrogate pair. Such a value or name, and
+ * every number that is not a 64-bit integer, is kept verbatim: as a string with the byte 0xff,
+ * which UTF-8 never has, followed by its JSON. Copying and comparing work as usual, but only this
+ * module can write such a tree. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_JSON_TREE_H
 #define POSTOFFICE_DEFINITIONS_JSON_TREE_H
 

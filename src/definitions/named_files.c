@@ -26,8 +26,7 @@ static void on_checked(uv_work_t *work, int status)
     named->checking = NULL;
     if (!current)
         return;
-    if (named->difference == 0 ||
-        named->difference != named->difference_before) {
+    if (named->difference == 0 || named->difference != named->difference_before) {
         named->difference_before = named->difference;
         return;
     }
@@ -44,8 +43,8 @@ static void on_timer(uv_timer_t *timer)
     uv_queue_work(timer->loop, &named->work, check_files, on_checked);
 }
 
-void named_files_open(struct named_files *named, uv_loop_t *loop,
-                      void (*changed)(void *context), void *context)
+void named_files_open(struct named_files *named, uv_loop_t *loop, void (*changed)(void *context),
+                      void *context)
 {
     *named = (struct named_files){.changed = changed, .context = context};
     uv_timer_init(loop, &named->timer);

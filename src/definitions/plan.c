@@ -26,8 +26,7 @@ static struct change *add(struct planner *planner, enum change_kind kind)
     struct plan *plan = planner->plan;
     if (plan->count == planner->capacity) {
         planner->capacity = planner->capacity * 2 + 16;
-        struct change *changes =
-            memory_new_zeroed(planner->capacity, sizeof *changes);
+        struct change *changes = memory_new_zeroed(planner->capacity, sizeof *changes);
         if (plan->count > 0)
             memcpy(changes, plan->changes, plan->count * sizeof *changes);
         free(plan->changes);
@@ -38,8 +37,7 @@ static struct change *add(struct planner *planner, enum change_kind kind)
     return change;
 }
 
-static char *print(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
+static char *print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 static char *print(const char *format, ...)
 {
     char *text;
@@ -83,25 +81,23 @@ static const char *find_hold(const json_t *topics, const json_t *publishers)
 
 /* Returns whether the definition would switch this field on during a hold, and counts such
  * cases. */
-static bool is_held(const struct planner *planner, const json_t *wanted,
-                    const json_t *shown, const char *field)
+static bool is_held(const struct planner *planner, const json_t *wanted, const json_t *shown,
+                    const char *field)
 {
     const json_t *value = json_object_get(wanted, field);
-    bool held =
-        planner->plan->release != NULL &&
-        (json_is_true(value) || strcmp(text_of(wanted, field), "true") == 0) &&
-        !json_is_true(json_object_get(shown, field));
+    bool held = planner->plan->release != NULL &&
+                (json_is_true(value) || strcmp(text_of(wanted, field), "true") == 0) &&
+                !json_is_true(json_object_get(shown, field));
     planner->plan->held += held;
     return held;
 }
 
 /* ---- Changes of options ---- */
 
-/* Returns whether the option needs no change: it has the wanted value, or it is a credential
- * that the file does not mention. */
-static bool is_up_to_date(const struct planner *planner,
-                          const struct definition *wanted, const json_t *shown,
-                          const char *field)
+/* Returns whether the option needs no change: it has the wanted value, or it is a credential that
+ * the file does not mention. */
+static bool is_up_to_date(const struct planner *planner, const struct definition *wanted,
+                          const json_t *shown, const char *field)
 {
     const json_t *given = json_object_get(wanted->body, field);
     bool credential = definition_is_credential(field);
@@ -111,11 +107,9 @@ static bool is_up_to_date(const struct planner *planner,
     if (strcmp(field, "client_key") == 0 && json_is_string(given) &&
         !is_up_to_date(planner, wanted, shown, "client_certificate"))
         return false;
-    if (credential && planner->options.renew_credentials &&
-        json_is_string(given))
+    if (credential && planner->options.renew_credentials && json_is_string(given))
         return false;
-    return json_equal(json_object_get(wanted->state, field),
-                      json_object_get(shown, field)) != 0;
+    return json_equal(json_object_get(wanted->state, field), json_object_get(shown, field)) != 0;
 }
 
 /* Returns the option with header values masked, because they may be credentials. */
@@ -126,21 +120,19 @@ static json_t *masked(const char *field, json_t *value)
     if (strcmp(field, "headers") != 0 || !json_is_object(value))
         return json_incref(value);
     json_t *names = json_object();
-    json_object_foreach(value, name, each)
-        json_object_set_new(names, name, json_string("***"));
+    json_object_foreach(value, name, each) json_object_set_new(names, name, json_string("***"));
     return names;
 }
 
-/* Returns whether the file gives header values. The API masks them, so they cannot be compared
- * and are always sent. The node ignores a PATCH that changes nothing. */
+/* Returns whether the file gives header values. The API masks them, so they cannot be compared and
+ * are always sent. The node ignores a PATCH that changes nothing. */
 static bool has_header_values(const struct definition *wanted)
 {
     const char *name;
     json_t *value;
     json_object_foreach(json_object_get(wanted->body, "headers"), name, value)
     {
-        if (json_is_string(value) &&
-            strcmp(json_string_value(value), SECRET_MASK) != 0)
+        if (json_is_string(value) && strcmp(json_string_value(value), SECRET_MASK) != 0)
             return true;
     }
     return false;
@@ -148,36 +140,31 @@ static bool has_header_values(const struct definition *wanted)
 
 /* Returns whether the file is newer than the stored secret. An older file must not undo a
  * rotation. */
-static bool is_newer(const struct planner *planner, const json_t *file,
-                     const json_t *shown)
+static bool is_newer(const struct planner *planner, const json_t *file, const json_t *shown)
 {
     char text[TIME_TEXT_SIZE];
     uint64_t changed_ms = (uint64_t)number_of(file, "changed_ms");
     return (planner->options.applied_ms != 0 &&
             changed_ms + CLOCK_STEP_MS >= planner->options.applied_ms) ||
-           strcmp(time_text(changed_ms, text), text_of(shown, "updated_at")) >
-               0;
+           strcmp(time_text(changed_ms, text), text_of(shown, "updated_at")) > 0;
 }
 
 /* Adds the credentials that cannot be compared and may be new. If the target changes, the API
  * requires all of them again. */
-static void add_credentials(const struct planner *planner,
-                            const struct definition *wanted,
+static void add_credentials(const struct planner *planner, const struct definition *wanted,
                             const json_t *shown, json_t *body)
 {
     const char *field;
     json_t *value;
     size_t i;
-    bool moves = json_object_get(body, "target") != NULL ||
-                 json_object_get(body, "oauth_token_url") != NULL;
+    bool moves =
+        json_object_get(body, "target") != NULL || json_object_get(body, "oauth_token_url") != NULL;
     json_object_foreach(wanted->body, field, value)
     {
-        if (moves && definition_is_credential(field) &&
-            strcmp(field, "secret") != 0)
+        if (moves && definition_is_credential(field) && strcmp(field, "secret") != 0)
             json_object_set(body, field, value);
     }
-    json_array_foreach(planner->options.automatic ? wanted->files : NULL, i,
-                       value)
+    json_array_foreach(planner->options.automatic ? wanted->files : NULL, i, value)
     {
         field = text_of(value, "field");
         if (definition_is_credential(field) &&
@@ -187,16 +174,14 @@ static void add_credentials(const struct planner *planner,
     /* The API takes a certificate and its key together. */
     if (json_object_get(body, "client_key") != NULL ||
         json_object_get(body, "client_certificate") != NULL) {
-        json_object_set(body, "client_key",
-                        json_object_get(wanted->body, "client_key"));
+        json_object_set(body, "client_key", json_object_get(wanted->body, "client_key"));
         json_object_set(body, "client_certificate",
                         json_object_get(wanted->body, "client_certificate"));
     }
 }
 
-static void add_options(struct planner *planner,
-                        const struct definition *wanted, const json_t *shown,
-                        const char *const *fields, char *subject, char *path)
+static void add_options(struct planner *planner, const struct definition *wanted,
+                        const json_t *shown, const char *const *fields, char *subject, char *path)
 {
     json_t *body = json_object();
     json_t *from = json_object();
@@ -208,16 +193,12 @@ static void add_options(struct planner *planner,
             continue;
         json_t *given = json_object_get(wanted->body, *fields);
         json_object_set(body, *fields, given != NULL ? given : json_null());
-        json_object_set_new(from, *fields,
-                            masked(*fields, json_object_get(shown, *fields)));
-        json_object_set_new(
-            to, *fields,
-            masked(*fields, json_object_get(wanted->state, *fields)));
+        json_object_set_new(from, *fields, masked(*fields, json_object_get(shown, *fields)));
+        json_object_set_new(to, *fields, masked(*fields, json_object_get(wanted->state, *fields)));
     }
     add_credentials(planner, wanted, shown, body);
     if (has_header_values(wanted))
-        json_object_set(body, "headers",
-                        json_object_get(wanted->body, "headers"));
+        json_object_set(body, "headers", json_object_get(wanted->body, "headers"));
     if (json_object_size(body) == 0) {
         json_decref(body);
         json_decref(from);
@@ -249,8 +230,7 @@ static void plan_topic(struct planner *planner, const struct definition *wanted,
                        const json_t *shown)
 {
     if (shown != NULL) {
-        add_options(planner, wanted, shown, definition_topic_fields,
-                    print("topic %s", wanted->key),
+        add_options(planner, wanted, shown, definition_topic_fields, print("topic %s", wanted->key),
                     topic_path(wanted->key, ""));
         return;
     }
@@ -269,35 +249,31 @@ static int prune_topic(struct planner *planner, const json_t *shown)
     long long scheduled = number_of(shown, "scheduled");
     if (scheduled > 0 && !planner->options.discard_backlog)
         return error_set(planner->error, ERR_CONFLICT,
-                         "topic %s has %lld scheduled messages, which would be "
-                         "lost: --discard-backlog deletes it nevertheless",
+                         "topic %s has %lld scheduled messages, which would be lost: "
+                         "--discard-backlog deletes it nevertheless",
                          name, scheduled);
     struct change *change = add(planner, CHANGE_DELETE);
     change->subject = print("topic %s", name);
     change->method = "DELETE";
-    change->path =
-        topic_path(name, planner->options.discard_backlog ? "?force=true" : "");
+    change->path = topic_path(name, planner->options.discard_backlog ? "?force=true" : "");
     return 0;
 }
 
 /* ---- Publishers ---- */
 
-static int plan_publisher(struct planner *planner,
-                          const struct definition *wanted, const json_t *shown,
-                          long long messages)
+static int plan_publisher(struct planner *planner, const struct definition *wanted,
+                          const json_t *shown, long long messages)
 {
     const char *topic = text_of(wanted->state, "topic");
     const char *target = text_of(wanted->state, "target");
     /* An existing publisher keeps the credential that it has. */
-    const json_t *own = wanted->missing == NULL
-                            ? NULL
-                            : json_object_get(shown, wanted->missing_field);
+    const json_t *own =
+        wanted->missing == NULL ? NULL : json_object_get(shown, wanted->missing_field);
     if (wanted->missing != NULL &&
-        (own == NULL || json_is_null(own) ||
-         (json_is_object(own) && json_object_size(own) == 0)))
+        (own == NULL || json_is_null(own) || (json_is_object(own) && json_object_size(own) == 0)))
         return error_set(planner->error, ERR_INVALID,
-                         "the publisher %s -> %s lacks a credential: %s", topic,
-                         target, wanted->missing);
+                         "the publisher %s -> %s lacks a credential: %s", topic, target,
+                         wanted->missing);
     if (shown != NULL) {
         long long id = number_of(shown, "id");
         add_options(planner, wanted, shown, definition_publisher_fields,
@@ -314,10 +290,8 @@ static int plan_publisher(struct planner *planner,
     bool old = messages > 0 && strcmp(from_now, "true") != 0 &&
                !json_is_true(json_object_get(wanted->body, "from_now"));
     change->subject =
-        old ? print(
-                  "publisher %s -> %s, which also gets the %lld messages that "
-                  "the topic has",
-                  topic, target, messages)
+        old ? print("publisher %s -> %s, which also gets the %lld messages that the topic has",
+                    topic, target, messages)
             : print("publisher %s -> %s", topic, target);
     change->method = "POST";
     change->gets_stored = old;
@@ -331,27 +305,23 @@ static int prune_publisher(struct planner *planner, const json_t *shown)
     long long id = number_of(shown, "id");
     long long waiting = number_of(shown, "backlog");
     if (waiting > 0 && !planner->options.discard_backlog)
-        return error_set(
-            planner->error, ERR_CONFLICT,
-            "publisher %lld (%s -> %s) has %lld messages to deliver, "
-            "which would be lost: --discard-backlog deletes it "
-            "nevertheless",
-            id, text_of(shown, "topic"), text_of(shown, "target"), waiting);
+        return error_set(planner->error, ERR_CONFLICT,
+                         "publisher %lld (%s -> %s) has %lld messages to deliver, which would be "
+                         "lost: --discard-backlog deletes it nevertheless",
+                         id, text_of(shown, "topic"), text_of(shown, "target"), waiting);
     struct change *change = add(planner, CHANGE_DELETE);
-    change->subject = print("publisher %lld: %s -> %s", id,
-                            text_of(shown, "topic"), text_of(shown, "target"));
+    change->subject =
+        print("publisher %lld: %s -> %s", id, text_of(shown, "topic"), text_of(shown, "target"));
     change->method = "DELETE";
-    bool checks =
-        !planner->options.discard_backlog && !planner->options.no_conditions;
-    change->path =
-        print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
+    bool checks = !planner->options.discard_backlog && !planner->options.no_conditions;
+    change->path = print("/api/publishers/%lld%s", id, checks ? "?if_settled=true" : "");
     return 0;
 }
 
 /* ---- Matching definitions with the cluster ---- */
 
-/* Returns an index from each Pub/Sub publisher's key without the project to its full keys. A
- * file may name a Pub/Sub topic alone, and the node then adds the project. */
+/* Returns an index from each Pub/Sub publisher's key without the project to its full keys. A file
+ * may name a Pub/Sub topic alone, and the node then adds the project. */
 static json_t *index_short_names(json_t *publishers)
 {
     json_t *index = json_object();
@@ -378,8 +348,8 @@ static json_t *index_short_names(json_t *publishers)
 }
 
 /* Returns the first match that no other definition has claimed. */
-static json_t *find_by_short_name(const struct definition *wanted,
-                                  json_t *publishers, const json_t *short_names)
+static json_t *find_by_short_name(const struct definition *wanted, json_t *publishers,
+                                  const json_t *short_names)
 {
     size_t i;
     json_t *key;
@@ -392,10 +362,10 @@ static json_t *find_by_short_name(const struct definition *wanted,
     return NULL;
 }
 
-/* Removes the publisher that matches the definition from the index and returns it. Returns
- * NULL if the definition is new. */
-static json_t *take_publisher(const struct definition *wanted,
-                              json_t *publishers, const json_t *short_names)
+/* Removes the publisher that matches the definition from the index and returns it. Returns NULL if
+ * the definition is new. */
+static json_t *take_publisher(const struct definition *wanted, json_t *publishers,
+                              const json_t *short_names)
 {
     json_t *shown = json_object_get(publishers, wanted->key);
     if (shown == NULL)
@@ -407,8 +377,7 @@ static json_t *take_publisher(const struct definition *wanted,
         return NULL;
     json_incref(shown);
     if (!moves && strcmp(text_of(shown, "type"), "pubsub") == 0)
-        json_object_set(wanted->state, "target",
-                        json_object_get(shown, "target"));
+        json_object_set(wanted->state, "target", json_object_get(shown, "target"));
     char *key = definition_key_publisher(shown);
     json_object_del(publishers, key);
     free(key);
@@ -416,8 +385,7 @@ static json_t *take_publisher(const struct definition *wanted,
 }
 
 /* Indexes the rows of an API list by key. */
-static json_t *index_of(const json_t *list,
-                        char *(*key_of)(const json_t *shown))
+static json_t *index_of(const json_t *list, char *(*key_of)(const json_t *shown))
 {
     json_t *index = json_object();
     size_t i;
@@ -433,8 +401,7 @@ static json_t *index_of(const json_t *list,
 
 /* Plans each definition and removes it from the indexes, which then hold only what the file
  * lacks. */
-static int plan_wanted(struct planner *planner,
-                       const struct definitions *wanted, json_t *topics,
+static int plan_wanted(struct planner *planner, const struct definitions *wanted, json_t *topics,
                        json_t *publishers)
 {
     json_t *messages = json_object(); /* Message counts by topic. */
@@ -452,11 +419,9 @@ static int plan_wanted(struct planner *planner,
     int rc = 0;
     for (size_t i = 0; i < wanted->publisher_count && rc == 0; i++) {
         const struct definition *publisher = &wanted->publishers[i];
-        json_t *shown_publisher =
-            take_publisher(publisher, publishers, short_names);
-        rc = plan_publisher(
-            planner, publisher, shown_publisher,
-            number_of(messages, text_of(publisher->state, "topic")));
+        json_t *shown_publisher = take_publisher(publisher, publishers, short_names);
+        rc = plan_publisher(planner, publisher, shown_publisher,
+                            number_of(messages, text_of(publisher->state, "topic")));
         json_decref(shown_publisher);
     }
     json_decref(short_names);
@@ -464,8 +429,7 @@ static int plan_wanted(struct planner *planner,
     return rc;
 }
 
-static int plan_prune(struct planner *planner, json_t *topics,
-                      json_t *publishers)
+static int plan_prune(struct planner *planner, json_t *topics, json_t *publishers)
 {
     const char *key;
     json_t *shown;
@@ -492,30 +456,23 @@ static void note_unlisted(struct planner *planner, json_t *publishers)
     json_object_foreach(publishers, key, shown)
     {
         const char *topic = text_of(shown, "topic");
-        char *subject =
-            print("publisher %lld: %s -> %s", number_of(shown, "id"), topic,
-                  text_of(shown, "target"));
-        json_object_set_new(
-            planner->plan->unlisted, subject,
-            json_boolean(json_object_get(planner->topics_with_new, topic) !=
-                         NULL));
+        char *subject = print("publisher %lld: %s -> %s", number_of(shown, "id"), topic,
+                              text_of(shown, "target"));
+        json_object_set_new(planner->plan->unlisted, subject,
+                            json_boolean(json_object_get(planner->topics_with_new, topic) != NULL));
         free(subject);
     }
 }
 
-int plan_make(const struct definitions *wanted, const json_t *topics,
-              const json_t *publishers, struct plan_options options,
-              struct plan *ret, struct error *error)
+int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
+              struct plan_options options, struct plan *ret, struct error *error)
 {
-    struct planner planner = {.plan = ret,
-                              .options = options,
-                              .error = error,
-                              .topics_with_new = json_object()};
+    struct planner planner = {
+        .plan = ret, .options = options, .error = error, .topics_with_new = json_object()};
     json_t *topics_left = index_of(topics, definition_key_topic);
     json_t *publishers_left = index_of(publishers, definition_key_publisher);
-    *ret = (struct plan){
-        .unlisted = json_object(),
-        .release = options.automatic ? find_hold(topics, publishers) : NULL};
+    *ret = (struct plan){.unlisted = json_object(),
+                         .release = options.automatic ? find_hold(topics, publishers) : NULL};
     int rc = plan_wanted(&planner, wanted, topics_left, publishers_left);
     if (rc == 0 && options.prune)
         rc = plan_prune(&planner, topics_left, publishers_left);

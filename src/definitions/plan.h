@@ -1,8 +1,8 @@
 /* plan.h - computes the changes that make a cluster match a definitions file.
  *
  * It compares the definitions with the API's lists, and orders the requests so that each can
- * succeed. An existing publisher is neither paused nor resumed, because somebody may have
- * paused it on purpose. No I/O. Thread: any. */
+ * succeed. An existing publisher is neither paused nor resumed, because somebody may have paused it
+ * on purpose. No I/O. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_PLAN_H
 #define POSTOFFICE_DEFINITIONS_PLAN_H
 
@@ -14,8 +14,8 @@ struct plan_options {
     bool no_conditions;   /* The cluster is too old for ?if_settled. */
     /* Sends the credentials of existing publishers again. */
     bool renew_credentials;
-    /* The leader applies the file by itself. The plan then respects the hold of a restored
-     * cluster (storage/restore.h), and sends credentials from files again. */
+    /* The leader applies the file by itself. The plan then respects the hold of a restored cluster
+     * (storage/restore.h), and sends credentials from files again. */
     bool automatic;
     uint64_t applied_ms; /* When the last applied file was read; 0: unknown. */
 };
@@ -26,10 +26,9 @@ struct change {
     enum change_kind kind;
     /* Changes of one step may run in any order or in parallel. The next step depends on them. */
     unsigned step;
-    char *
-        subject; /* Such as "publisher 3: orders -> https://crm.example/hook". */
-    json_t *from; /* The old values of the options that change. */
-    json_t *to; /* Their new values; NULL unless the kind is CHANGE_OPTIONS. */
+    char *subject; /* Such as "publisher 3: orders -> https://crm.example/hook". */
+    json_t *from;  /* The old values of the options that change. */
+    json_t *to;    /* Their new values; NULL unless the kind is CHANGE_OPTIONS. */
     const char *method;
     char *path;
     json_t *body; /* May hold credentials; NULL: none. */
@@ -46,16 +45,15 @@ struct plan {
     /* The number of changes that wait because the cluster was restored. */
     size_t held;
     const char *release; /* The commands that end that hold; a static string. */
-    /* The publishers that the file lacks and that stay. Each subject maps to whether its topic
-     * gets a new publisher, which may be meant to replace it. */
+    /* The publishers that the file lacks and that stay. Each subject maps to whether its topic gets
+     * a new publisher, which may be meant to replace it. */
     json_t *unlisted;
 };
 
-/* `topics` and `publishers` are the rows of the API's lists. Errors: ERR_INVALID (a credential
- * is missing), ERR_CONFLICT (messages would be lost). */
-int plan_make(const struct definitions *wanted, const json_t *topics,
-              const json_t *publishers, struct plan_options options,
-              struct plan *ret, struct error *error);
+/* `topics` and `publishers` are the rows of the API's lists. Errors: ERR_INVALID (a credential is
+ * missing), ERR_CONFLICT (messages would be lost). */
+int plan_make(const struct definitions *wanted, const json_t *topics, const json_t *publishers,
+              struct plan_options options, struct plan *ret, struct error *error);
 void plan_close(struct plan *plan);
 
 #endif

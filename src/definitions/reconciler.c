@@ -29,16 +29,14 @@ static void on_freed(uv_work_t *work, int status)
     free(work->data);
 }
 
-/* Frees the run on another thread, because thousands of definitions take too long for the
- * loop. */
+/* Frees the run on another thread, because thousands of definitions take too long for the loop. */
 static void end_run(struct reconciler *reconciler)
 {
     if (reconciler->run != NULL) {
         struct free_job *free_job = memory_new_zeroed(1, sizeof *free_job);
         free_job->work.data = free_job;
         free_job->run = reconciler->run;
-        uv_queue_work(reconciler->timer.loop, &free_job->work, free_run,
-                      on_freed);
+        uv_queue_work(reconciler->timer.loop, &free_job->work, free_run, on_freed);
     }
     encoder_close(&reconciler->list);
     reconciler->run = NULL;
@@ -47,8 +45,8 @@ static void end_run(struct reconciler *reconciler)
     reconciler->wait_ms = 0;
 }
 
-/* Schedules the next step after an answer or a job. After a failure it first waits for the
- * requests in flight. */
+/* Schedules the next step after an answer or a job. After a failure it first waits for the requests
+ * in flight. */
 static void schedule(struct reconciler *reconciler)
 {
     if (reconciler->in_flight > 0 && reconciler->failed)
@@ -59,14 +57,12 @@ static void schedule(struct reconciler *reconciler)
         end_run(reconciler);
 }
 
-static void set_status(struct reconciler *reconciler, const char *state,
-                       const char *reason)
+static void set_status(struct reconciler *reconciler, const char *state, const char *reason)
 {
     if (!reconciler->leads)
         return;
     reconciler->status.state = state;
-    snprintf(reconciler->status.reason, sizeof reconciler->status.reason, "%s",
-             reason);
+    snprintf(reconciler->status.reason, sizeof reconciler->status.reason, "%s", reason);
 }
 
 static void report_error(struct reconciler *reconciler)
@@ -96,8 +92,7 @@ static void on_read(uv_work_t *work, int status)
     else if (reconciler->leads)
         reconciler->run = definitions_run_new(
             &reconciler->read,
-            (struct plan_options){.automatic = true,
-                                  .applied_ms = reconciler->applied_ms});
+            (struct plan_options){.automatic = true, .applied_ms = reconciler->applied_ms});
     definitions_close(&reconciler->read);
     schedule(reconciler);
 }
@@ -108,18 +103,16 @@ static const char *detail_of(const json_t *problem)
     return detail != NULL ? detail : "it is refused";
 }
 
-static void report_refusals(struct reconciler *reconciler,
-                            const json_t *refusals)
+static void report_refusals(struct reconciler *reconciler, const json_t *refusals)
 {
     size_t count = json_array_size(refusals);
     struct encoder reason = {0};
     for (size_t i = 0; i < count && i < DEFINITIONS_REPORTED_MAX; i++) {
         const json_t *refusal = json_array_get(refusals, i);
-        const char *subject =
-            json_string_value(json_object_get(refusal, "subject"));
+        const char *subject = json_string_value(json_object_get(refusal, "subject"));
         const char *detail = detail_of(json_object_get(refusal, "problem"));
-        LOG_ERROR("definitions", "a change was refused",
-                  FIELD_TEXT("change", subject), FIELD_TEXT("answer", detail));
+        LOG_ERROR("definitions", "a change was refused", FIELD_TEXT("change", subject),
+                  FIELD_TEXT("answer", detail));
         if (i == 0)
             encoder_print(&reason, "%s: %s", subject, detail);
     }
@@ -133,8 +126,8 @@ static void report_hold(struct reconciler *reconciler, const struct plan *plan)
 {
     struct encoder reason = {0};
     encoder_print(&reason,
-                  "this cluster was restored, so %zu changes that would start "
-                  "deliveries or recovery wait for %s",
+                  "this cluster was restored, so %zu changes that would start deliveries or "
+                  "recovery wait for %s",
                   plan->held, plan->release);
     LOG_WARN("definitions", "a part of the file is held back",
              FIELD_TEXT("reason", encoder_text(&reason)));
@@ -149,10 +142,8 @@ static void log_plan(const struct plan *plan)
     json_t *replaced;
     unsigned logged[3] = {0};
     for (size_t i = 0; i < plan->count; i++)
-        if (plan->changes[i].gets_stored &&
-            logged[2]++ < DEFINITIONS_REPORTED_MAX)
-            LOG_INFO("definitions",
-                     "a new publisher begins with stored messages",
+        if (plan->changes[i].gets_stored && logged[2]++ < DEFINITIONS_REPORTED_MAX)
+            LOG_INFO("definitions", "a new publisher begins with stored messages",
                      FIELD_TEXT("change", plan->changes[i].subject));
     json_object_foreach(plan->unlisted, subject, replaced)
     {
@@ -160,12 +151,11 @@ static void log_plan(const struct plan *plan)
             continue;
         if (json_is_true(replaced))
             LOG_WARN("definitions",
-                     "a publisher that is not in the file keeps delivering "
-                     "beside a new one; use moved_from to move a publisher",
+                     "a publisher that is not in the file keeps delivering beside a new one; use "
+                     "moved_from to move a publisher",
                      FIELD_TEXT("subject", subject));
         else
-            LOG_INFO("definitions",
-                     "a publisher that is not in the file keeps delivering",
+            LOG_INFO("definitions", "a publisher that is not in the file keeps delivering",
                      FIELD_TEXT("subject", subject));
     }
 }
@@ -187,8 +177,7 @@ static void on_done(struct reconciler *reconciler)
     set_status(reconciler, "applied", "");
     if (reconciler->changes > 0)
         LOG_INFO("definitions", "topics and publishers are as the file says",
-                 FIELD_TEXT("file", reconciler->path),
-                 FIELD_U64("changes", reconciler->changes));
+                 FIELD_TEXT("file", reconciler->path), FIELD_U64("changes", reconciler->changes));
 }
 
 /* A request in flight. */
@@ -201,8 +190,7 @@ struct pending {
 static void take_list(uv_work_t *work)
 {
     struct reconciler *reconciler = work->data;
-    json_t *answer =
-        json_tree_read(encoder_slice(&reconciler->list), false, NULL);
+    json_t *answer = json_tree_read(encoder_slice(&reconciler->list), false, NULL);
     reconciler->error = (struct error){0};
     definitions_run_take(reconciler->run, answer, &reconciler->error);
     json_decref(answer);
@@ -221,14 +209,13 @@ static void on_taken(uv_work_t *work, int status)
     schedule(reconciler);
 }
 
-static void take_refusal(struct reconciler *reconciler,
-                         const struct change *change, int status,
+static void take_refusal(struct reconciler *reconciler, const struct change *change, int status,
                          struct slice body)
 {
     json_t *problem = json_tree_read(body, false, NULL);
     if (!definitions_run_refused(reconciler->run, change, status, problem)) {
-        error_set(&reconciler->error, ERR_INVALID, "the API answers %d: %s",
-                  status, detail_of(problem));
+        error_set(&reconciler->error, ERR_INVALID, "the API answers %d: %s", status,
+                  detail_of(problem));
         report_error(reconciler);
         reconciler->failed = true;
     }
@@ -251,8 +238,7 @@ static void on_answer(void *context, int status, struct slice body)
         reconciler->list.length = 0;
         encoder_bytes(&reconciler->list, body);
         reconciler->working =
-            uv_queue_work(reconciler->timer.loop, &reconciler->work, take_list,
-                          on_taken) == 0;
+            uv_queue_work(reconciler->timer.loop, &reconciler->work, take_list, on_taken) == 0;
         return;
     } else {
         reconciler->changes += !pending.change->resends_only;
@@ -261,18 +247,15 @@ static void on_answer(void *context, int status, struct slice body)
     schedule(reconciler);
 }
 
-static void send_request(struct reconciler *reconciler,
-                         const struct definitions_request *next)
+static void send_request(struct reconciler *reconciler, const struct definitions_request *next)
 {
     const struct own_request request = {.caller = "definitions",
                                         .method = next->method,
                                         .target = next->path,
-                                        .body = next->body != NULL
-                                                    ? slice_text(next->body)
-                                                    : slice_of(NULL, 0)};
+                                        .body = next->body != NULL ? slice_text(next->body)
+                                                                   : slice_of(NULL, 0)};
     struct pending *pending = memory_new(sizeof *pending);
-    *pending =
-        (struct pending){.reconciler = reconciler, .change = next->change};
+    *pending = (struct pending){.reconciler = reconciler, .change = next->change};
     reconciler->in_flight++;
     own_request_send(reconciler->server, &request, on_answer, pending);
 }
@@ -290,8 +273,7 @@ static void on_timer(uv_timer_t *timer)
     struct reconciler *reconciler = timer->data;
     if (!reconciler->leads || reconciler->working)
         return;
-    if (reconciler->run != NULL && !reconciler->restart &&
-        !reconciler->failed) {
+    if (reconciler->run != NULL && !reconciler->restart && !reconciler->failed) {
         send_requests(reconciler);
         if (reconciler->in_flight > 0 || reconciler->failed)
             return;
@@ -314,12 +296,11 @@ static void on_timer(uv_timer_t *timer)
     if (!reconciler->restart)
         return;
     reconciler->restart = false;
-    reconciler->working =
-        uv_queue_work(timer->loop, &reconciler->work, read_file, on_read) == 0;
+    reconciler->working = uv_queue_work(timer->loop, &reconciler->work, read_file, on_read) == 0;
 }
 
-void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop,
-                     struct http_server *server, const char *path)
+void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop, struct http_server *server,
+                     const char *path)
 {
     *reconciler = (struct reconciler){.path = path, .server = server};
     uv_timer_init(loop, &reconciler->timer);
@@ -355,8 +336,7 @@ void reconciler_reload(void *context)
 void reconciler_hold_may_have_ended(struct reconciler *reconciler)
 {
     /* A run in progress may have read the lists before the hold ended. */
-    bool may_hold =
-        reconciler->held || reconciler->working || reconciler->run != NULL;
+    bool may_hold = reconciler->held || reconciler->working || reconciler->run != NULL;
     if (!reconciler->leads || !may_hold)
         return;
     reconciler->released = true;

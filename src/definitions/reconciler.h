@@ -1,9 +1,9 @@
 /* reconciler.h - applies the file of `serve --definitions`. It does so when this node becomes
  * leader, and when that file or one that it refers to changes.
  *
- * Topics and publishers that are not in the file stay. A change that gets 429 or 5xx is
- * retried. A change that stays refused (run.h) is logged and shown in `status`, and waits
- * until the file or the leader changes. Thread: the loop. */
+ * Topics and publishers that are not in the file stay. A change that gets 429 or 5xx is retried. A
+ * change that stays refused (run.h) is logged and shown in `status`, and waits until the file or
+ * the leader changes. Thread: the loop. */
 #ifndef POSTOFFICE_DEFINITIONS_RECONCILER_H
 #define POSTOFFICE_DEFINITIONS_RECONCILER_H
 
@@ -19,10 +19,10 @@ struct reconciler {
     /* `work` is running, and owns `run`, `read`, `list` and `error`. */
     bool working;
     bool leads;
-    bool released; /* The hold may have ended since the lists were read. */
-    bool held;     /* The last plan left changes out because of a hold. */
-    bool restart;  /* Start a new run once no request is in flight. */
-    bool failed;   /* The run sends nothing more, and waits for its requests. */
+    bool released;      /* The hold may have ended since the lists were read. */
+    bool held;          /* The last plan left changes out because of a hold. */
+    bool restart;       /* Start a new run once no request is in flight. */
+    bool failed;        /* The run sends nothing more, and waits for its requests. */
     unsigned in_flight; /* The number of requests in flight. */
     uint64_t wait_ms;   /* The delay before the next attempt. */
     struct definitions_run *run;
@@ -38,14 +38,14 @@ struct reconciler {
 };
 
 /* `path` and `server` must live until reconciler_close(). */
-void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop,
-                     struct http_server *server, const char *path);
+void reconciler_open(struct reconciler *reconciler, uv_loop_t *loop, struct http_server *server,
+                     const char *path);
 void reconciler_begin(struct reconciler *reconciler);
 void reconciler_stop(struct reconciler *reconciler);
 /* Call it when the file has changed. */
 void reconciler_reload(void *reconciler);
-/* Call it when a publisher was resumed or deleted, or a topic deleted. That may end the hold
- * of a restored cluster. */
+/* Call it when a publisher was resumed or deleted, or a topic deleted. That may end the hold of a
+ * restored cluster. */
 void reconciler_hold_may_have_ended(struct reconciler *reconciler);
 /* Call it after the server is closed. The struct must stay valid until the loop ends. */
 void reconciler_close(struct reconciler *reconciler);

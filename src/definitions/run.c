@@ -26,8 +26,7 @@ struct definitions_run {
     char *body;
 };
 
-struct definitions_run *definitions_run_new(struct definitions *wanted,
-                                            struct plan_options options)
+struct definitions_run *definitions_run_new(struct definitions *wanted, struct plan_options options)
 {
     struct definitions_run *run = memory_new_zeroed(1, sizeof *run);
     run->wanted = *wanted;
@@ -90,8 +89,7 @@ static size_t in_flight_limit(size_t done)
 {
     if (done < DEFINITIONS_SERIAL)
         return 1;
-    return done / 2 < DEFINITIONS_IN_FLIGHT_MAX ? done / 2
-                                                : DEFINITIONS_IN_FLIGHT_MAX;
+    return done / 2 < DEFINITIONS_IN_FLIGHT_MAX ? done / 2 : DEFINITIONS_IN_FLIGHT_MAX;
 }
 
 /* Returns the next change, or NULL if there is none or it must wait. */
@@ -110,8 +108,7 @@ static const struct change *next_change(const struct definitions_run *run)
     return in_flight < in_flight_limit(run->done) ? change : NULL;
 }
 
-bool definitions_run_next(struct definitions_run *run,
-                          struct definitions_request *ret)
+bool definitions_run_next(struct definitions_run *run, struct definitions_request *ret)
 {
     *ret = (struct definitions_request){.method = "GET"};
     if (run->phase < PLANNED) {
@@ -135,8 +132,7 @@ bool definitions_run_next(struct definitions_run *run,
     return true;
 }
 
-int definitions_run_take(struct definitions_run *run, const json_t *answer,
-                         struct error *error)
+int definitions_run_take(struct definitions_run *run, const json_t *answer, struct error *error)
 {
     if (run->phase == CHANGING) {
         run->done++;
@@ -152,24 +148,21 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer,
     run->cursor = json_is_string(cursor) ? json_incref(cursor) : NULL;
     if (run->cursor == NULL)
         run->phase++;
-    return run->phase == PLANNED
-               ? plan_make(&run->wanted, run->lists[0], run->lists[1],
-                           run->options, &run->plan, error)
-               : 0;
+    return run->phase == PLANNED ? plan_make(&run->wanted, run->lists[0], run->lists[1],
+                                             run->options, &run->plan, error)
+                                 : 0;
 }
 
 /* ---- Refusals ---- */
 
-bool definitions_run_refused(struct definitions_run *run,
-                             const struct change *change, int status,
+bool definitions_run_refused(struct definitions_run *run, const struct change *change, int status,
                              const json_t *problem)
 {
-    if (change == NULL || (status != 400 && status != 404 && status != 409 &&
-                           status != 412 && status != 413))
+    if (change == NULL ||
+        (status != 400 && status != 404 && status != 409 && status != 412 && status != 413))
         return false;
     const json_t *error = json_array_get(json_object_get(problem, "errors"), 0);
-    const char *parameter =
-        json_string_value(json_object_get(error, "parameter"));
+    const char *parameter = json_string_value(json_object_get(error, "parameter"));
     /* The node is too old for if_settled, so the next plan relies on fresh counts instead. */
     if (parameter != NULL && strcmp(parameter, "if_settled") == 0) {
         run->options.no_conditions = true;
@@ -177,9 +170,8 @@ bool definitions_run_refused(struct definitions_run *run,
     }
     if (json_array_size(run->refusals) == 0)
         run->refused_step = change->step;
-    json_array_append_new(
-        run->refusals, json_pack("{s:s, s:i, s:O?}", "subject", change->subject,
-                                 "status", status, "problem", problem));
+    json_array_append_new(run->refusals, json_pack("{s:s, s:i, s:O?}", "subject", change->subject,
+                                                   "status", status, "problem", problem));
     run->done++;
     return true;
 }
@@ -194,8 +186,7 @@ static const char *name_of(const struct change *change, struct encoder *name)
 {
     char *to = json_tree_text(change->to);
     name->length = 0;
-    encoder_print(name, "%s %s %s", change->method, change->subject,
-                  to != NULL ? to : "");
+    encoder_print(name, "%s %s %s", change->method, change->subject, to != NULL ? to : "");
     free(to);
     return encoder_text(name);
 }
@@ -205,8 +196,7 @@ bool definitions_run_has_new_changes(const struct definitions_run *run)
     struct encoder name = {0};
     bool found = false;
     for (size_t i = 0; i < run->plan.count && !found; i++)
-        found = json_object_get(run->planned,
-                                name_of(&run->plan.changes[i], &name)) == NULL;
+        found = json_object_get(run->planned, name_of(&run->plan.changes[i], &name)) == NULL;
     encoder_close(&name);
     return found;
 }
@@ -219,8 +209,8 @@ bool definitions_run_replan(struct definitions_run *run)
     if (refused == 0 || stuck || run->plans + 1 == DEFINITIONS_PLANS_MAX)
         return false;
     for (size_t i = 0; i < run->plan.count; i++)
-        json_object_set_new_nocheck(
-            run->planned, name_of(&run->plan.changes[i], &name), json_true());
+        json_object_set_new_nocheck(run->planned, name_of(&run->plan.changes[i], &name),
+                                    json_true());
     encoder_close(&name);
     plan_close(&run->plan);
     json_array_clear(run->refusals);

@@ -4,26 +4,25 @@
  *        ^                                                                             |
  *        +--------------------------- definitions_run_replan() ------------------------+
  *
- * A refused change holds back only deletions. After a refusal a new plan is made, because
- * somebody may have changed the cluster since the lists were read.
+ * A refused change holds back only deletions. After a refusal a new plan is made, because somebody
+ * may have changed the cluster since the lists were read.
  *
- * The caller sends each request and passes in its answer: the command line over HTTP, the
- * leader to its own API. Many changes are sent at once, because changes in flight share their
- * two disk syncs. No I/O. Thread: any. */
+ * The caller sends each request and passes in its answer: the command line over HTTP, the leader to
+ * its own API. Many changes are sent at once, because changes in flight share their two disk syncs.
+ * No I/O. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_RUN_H
 #define POSTOFFICE_DEFINITIONS_RUN_H
 
 #include "plan.h"
 
 enum {
-    /* This many changes are made one at a time. A common error then shows early, and the
-     * entries of a small file get their ids in the file's order. */
+    /* This many changes are made one at a time. A common error then shows early, and the entries of
+     * a small file get their ids in the file's order. */
     DEFINITIONS_SERIAL = 16,
-    /* After that, half as many changes as are done may be in flight, up to this limit. The
-     * node is so spared many handshakes at once. */
+    /* After that, half as many changes as are done may be in flight, up to this limit. The node is
+     * so spared many handshakes at once. */
     DEFINITIONS_IN_FLIGHT_MAX = 128,
-    DEFINITIONS_REPORTED_MAX =
-        10, /* The most refusals that are printed or logged. */
+    DEFINITIONS_REPORTED_MAX = 10, /* The most refusals that are printed or logged. */
     /* The most plans of one run, as long as each makes progress. */
     DEFINITIONS_PLANS_MAX = 4,
 };
@@ -43,22 +42,19 @@ struct definitions_run *definitions_run_new(struct definitions *wanted,
                                             struct plan_options options);
 void definitions_run_free(struct definitions_run *run); /* NULL is fine. */
 
-/* Gets the next request. Returns false if there is none until another answer arrives. If no
- * request is in flight then, the phase is over. */
-bool definitions_run_next(struct definitions_run *run,
-                          struct definitions_request *ret);
+/* Gets the next request. Returns false if there is none until another answer arrives. If no request
+ * is in flight then, the phase is over. */
+bool definitions_run_next(struct definitions_run *run, struct definitions_request *ret);
 /* Takes a successful answer: the JSON of a list, or NULL for a change. Errors: those of
  * plan_make(). */
-int definitions_run_take(struct definitions_run *run, const json_t *answer,
-                         struct error *error);
+int definitions_run_take(struct definitions_run *run, const json_t *answer, struct error *error);
 
-/* Takes the answer to a refused change; `problem` may be NULL. Returns false if the error
- * concerns more than this change, as 401 and 503 do. The run has then failed. */
-bool definitions_run_refused(struct definitions_run *run,
-                             const struct change *change, int status,
+/* Takes the answer to a refused change; `problem` may be NULL. Returns false if the error concerns
+ * more than this change, as 401 and 503 do. The run has then failed. */
+bool definitions_run_refused(struct definitions_run *run, const struct change *change, int status,
                              const json_t *problem);
-/* Call it when all changes are answered. Returns true if the lists are to be read again.
- * Otherwise the refusals are final. */
+/* Call it when all changes are answered. Returns true if the lists are to be read again. Otherwise
+ * the refusals are final. */
 bool definitions_run_replan(struct definitions_run *run);
 /* Returns the final refusals as a list of {"subject", "status", "problem"}. */
 const json_t *definitions_run_refusals(const struct definitions_run *run);

@@ -1,7 +1,7 @@
 #include "backoff.h"
 
-uint64_t backoff_ms(uint32_t retry_seconds, uint32_t retry_seconds_max,
-                    uint32_t attempts, uint64_t random)
+uint64_t backoff_ms(uint32_t retry_seconds, uint32_t retry_seconds_max, uint32_t attempts,
+                    uint64_t random)
 {
     uint64_t most = (uint64_t)retry_seconds_max * 1000u;
     uint64_t wait = (uint64_t)retry_seconds * 1000u;

@@ -9,10 +9,10 @@
 
 #include <stdint.h>
 
-/* Returns milliseconds, at least 1, after so many attempts (from 1). `random`
- * is any number; equal numbers give equal results. */
-uint64_t backoff_ms(uint32_t retry_seconds, uint32_t retry_seconds_max,
-                    uint32_t attempts, uint64_t random);
+/* Returns milliseconds, at least 1, after so many attempts (from 1). `random` is any number; equal
+ * numbers give equal results. */
+uint64_t backoff_ms(uint32_t retry_seconds, uint32_t retry_seconds_max, uint32_t attempts,
+                    uint64_t random);
 
 /* Returns an upper bound of backoff_ms(). */
 static inline uint64_t backoff_ms_max(uint32_t retry_seconds_max)
@@ -20,8 +20,8 @@ static inline uint64_t backoff_ms_max(uint32_t retry_seconds_max)
     return (uint64_t)retry_seconds_max * 1100u + 1;
 }
 
-/* Returns the next number of a xorshift64* sequence, which is not for secrets.
- * Expects a state other than 0. */
+/* Returns the next number of a xorshift64* sequence, which is not for secrets. Expects a state
+ * other than 0. */
 uint64_t random_next(uint64_t *state);
 
 #endif

@@ -19,8 +19,7 @@ static void copy_error(struct breaker *breaker, const struct attempt *attempt)
     breaker->circuit.error.headers = slice_of(NULL, 0);
 }
 
-static void move(struct breaker *breaker, enum circuit_state state,
-                 uint64_t now_ms)
+static void move(struct breaker *breaker, enum circuit_state state, uint64_t now_ms)
 {
     breaker->circuit.state = state;
     breaker->circuit.since_ms = now_ms;
@@ -40,16 +39,14 @@ void breaker_release(struct breaker *breaker)
     breaker->text = NULL;
 }
 
-uint32_t breaker_window(const struct breaker *breaker,
-                        const struct breaker_options *options, uint64_t now_ms)
+uint32_t breaker_window(const struct breaker *breaker, const struct breaker_options *options,
+                        uint64_t now_ms)
 {
     switch (breaker->circuit.state) {
     case CIRCUIT_OPEN:
         return breaker->circuit.next_probe_ms <= now_ms ? 1 : 0;
     case CIRCUIT_RAMPING:
-        return breaker->window < options->max_in_flight
-                   ? breaker->window
-                   : options->max_in_flight;
+        return breaker->window < options->max_in_flight ? breaker->window : options->max_in_flight;
     case CIRCUIT_CLOSED:
         break;
     }
@@ -65,13 +62,12 @@ uint64_t breaker_wake_ms(const struct breaker *breaker, uint64_t now_ms)
 
 bool breaker_is_outage(enum attempt_class class)
 {
-    return class == ATTEMPT_CONNECT || class == ATTEMPT_DNS ||
-           class == ATTEMPT_TLS || class == ATTEMPT_TIMEOUT ||
-           class == ATTEMPT_POLICY;
+    return class == ATTEMPT_CONNECT || class == ATTEMPT_DNS || class == ATTEMPT_TLS ||
+           class == ATTEMPT_TIMEOUT || class == ATTEMPT_POLICY;
 }
 
-void breaker_succeeded(struct breaker *breaker,
-                       const struct breaker_options *options, uint64_t now_ms)
+void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
+                       uint64_t now_ms)
 {
     struct circuit *circuit = &breaker->circuit;
     circuit->failures = 0;
@@ -90,9 +86,8 @@ void breaker_succeeded(struct breaker *breaker,
     }
 }
 
-static void plan_probe(struct breaker *breaker,
-                       const struct breaker_options *options, uint64_t random,
-                       uint64_t now_ms)
+static void plan_probe(struct breaker *breaker, const struct breaker_options *options,
+                       uint64_t random, uint64_t now_ms)
 {
     breaker->circuit.step++;
     breaker->circuit.next_probe_ms =
@@ -101,8 +96,7 @@ static void plan_probe(struct breaker *breaker,
     breaker->changed = true;
 }
 
-static void count_failure(struct breaker *breaker, uint64_t position,
-                          enum attempt_class class)
+static void count_failure(struct breaker *breaker, uint64_t position, enum attempt_class class)
 {
     if (breaker->circuit.failures++ == 0) {
         breaker->failing = position;
@@ -113,9 +107,8 @@ static void count_failure(struct breaker *breaker, uint64_t position,
     breaker->answered |= !breaker_is_outage(class);
 }
 
-bool breaker_failed(struct breaker *breaker,
-                    const struct breaker_options *options, uint64_t position,
-                    const struct attempt *attempt, bool probe, uint64_t random,
+bool breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+                    uint64_t position, const struct attempt *attempt, bool probe, uint64_t random,
                     uint64_t now_ms)
 {
     struct circuit *circuit = &breaker->circuit;
@@ -128,8 +121,7 @@ bool breaker_failed(struct breaker *breaker,
         }
         return false;
     }
-    if (circuit->failures < BREAKER_FAILURES ||
-        (!breaker->several && breaker->answered))
+    if (circuit->failures < BREAKER_FAILURES || (!breaker->several && breaker->answered))
         return false;
     copy_error(breaker, attempt);
     move(breaker, CIRCUIT_OPEN, now_ms);
@@ -150,8 +142,8 @@ void breaker_probe_now(struct breaker *breaker, uint64_t now_ms)
     if (!breaker_is_open(breaker) || breaker->circuit.next_probe_ms <= now_ms)
         return;
     breaker->circuit.next_probe_ms = now_ms;
-    /* It takes the place of the planned one: if it fails, the next one waits as
-     * long as that would have. */
+    /* It takes the place of the planned one: if it fails, the next one waits as long as that would
+     * have. */
     if (breaker->circuit.step > 0)
         breaker->circuit.step--;
     breaker->changed = true;

@@ -1,5 +1,5 @@
-/* breaker.h - the circuit breaker of one publisher: during an outage of the
- * target messages use no attempts, and deliveries resume without a user.
+/* breaker.h - the circuit breaker of one publisher: during an outage of the target messages use no
+ * attempts, and deliveries resume without a user.
  *
  *     CLOSED ----failures----> OPEN <--probe fails--+
  *       ^                      ^  |  |              |
@@ -8,18 +8,17 @@
  *       |                      |  v
  *       +----full window---- RAMPING
  *
- * Failures: five in a row, of at least two messages, or all without an answer
- * from the target (connection, DNS, TLS, timeout or address policy).
+ * Failures: five in a row, of at least two messages, or all without an answer from the target
+ * (connection, DNS, TLS, timeout or address policy).
  *
- * OPEN: one message at a time is sent as a probe, with the same backoff as the
- * retries of a message.
- * RAMPING: the window of requests in flight begins at one and grows by one with
- * every success, so that it doubles every round trip and a target that comes
- * back is not flooded. A circuit that opens again continues with its last
- * backoff.
+ * OPEN: one message at a time is sent as a probe, with the same backoff as the retries of a
+ * message.
+ * RAMPING: the window of requests in flight begins at one and grows by one with every success, so
+ * that it doubles every round trip and a target that comes back is not flooded. A circuit that
+ * opens again continues with its last backoff.
  *
- * Changes are logged (COMMAND_CIRCUIT), so that the next leader continues from
- * there. A pure state machine; times are wall-clock milliseconds.
+ * Changes are logged (COMMAND_CIRCUIT), so that the next leader continues from there. A pure state
+ * machine; times are wall-clock milliseconds.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_BREAKER_H
 #define POSTOFFICE_DELIVERY_BREAKER_H
@@ -52,8 +51,8 @@ void breaker_init(struct breaker *breaker, const struct circuit *circuit);
 void breaker_release(struct breaker *breaker);
 
 /* Returns how many requests may be in flight now. */
-uint32_t breaker_window(const struct breaker *breaker,
-                        const struct breaker_options *options, uint64_t now_ms);
+uint32_t breaker_window(const struct breaker *breaker, const struct breaker_options *options,
+                        uint64_t now_ms);
 /* Returns the time of the next probe; 0 if none is waited for. */
 uint64_t breaker_wake_ms(const struct breaker *breaker, uint64_t now_ms);
 static inline bool breaker_is_open(const struct breaker *breaker)
@@ -61,17 +60,15 @@ static inline bool breaker_is_open(const struct breaker *breaker)
     return breaker->circuit.state == CIRCUIT_OPEN;
 }
 
-/* Returns whether an attempt of this class failed without an answer from the
- * target. */
+/* Returns whether an attempt of this class failed without an answer from the target. */
 bool breaker_is_outage(enum attempt_class class);
 
-void breaker_succeeded(struct breaker *breaker,
-                       const struct breaker_options *options, uint64_t now_ms);
-/* `probe`: the request was sent while the circuit was open. `random` is for
- * jitter. Returns whether the circuit has just opened. */
-bool breaker_failed(struct breaker *breaker,
-                    const struct breaker_options *options, uint64_t position,
-                    const struct attempt *attempt, bool probe, uint64_t random,
+void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
+                       uint64_t now_ms);
+/* `probe`: the request was sent while the circuit was open. `random` is for jitter. Returns whether
+ * the circuit has just opened. */
+bool breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+                    uint64_t position, const struct attempt *attempt, bool probe, uint64_t random,
                     uint64_t now_ms);
 /* Delays the next probe: the target answered with Retry-After. */
 void breaker_held(struct breaker *breaker, uint64_t until_ms);

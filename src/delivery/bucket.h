@@ -1,10 +1,8 @@
-/* bucket.h - a token bucket for rate_limit_per_second: each request takes a
- * token.
+/* bucket.h - a token bucket for rate_limit_per_second: each request takes a token.
  *
- * The bucket fills at the rate and holds the tokens of a 25th of a second, at least
- * one. So requests are spread over the second, and no second has more than the rate
- * plus a twentieth, though a request may go out some milliseconds after it has taken
- * its token.
+ * The bucket fills at the rate and holds the tokens of a 25th of a second, at least one. So
+ * requests are spread over the second, and no second has more than the rate plus a twentieth,
+ * though a request may go out some milliseconds after it has taken its token.
  * Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_BUCKET_H
 #define POSTOFFICE_DELIVERY_BUCKET_H
@@ -19,8 +17,8 @@ struct bucket {
     uint64_t at_ms;  /* ... at this time. */
 };
 
-/* Changes the rate and keeps the tokens that still fit. A bucket without a
- * limit begins with one token. */
+/* Changes the rate and keeps the tokens that still fit. A bucket without a limit begins with one
+ * token. */
 void bucket_limit(struct bucket *bucket, uint32_t rate, uint64_t now_ms);
 /* Takes a token. Returns false if there is none. */
 bool bucket_take(struct bucket *bucket, uint64_t now_ms);

@@ -17,12 +17,11 @@ struct filtered {
     size_t bytes;
 };
 
-static struct message message_copy(struct arena *arena,
-                                   const struct message *message)
+static struct message message_copy(struct arena *arena, const struct message *message)
 {
     struct message copy = *message;
-    struct slice *texts[] = {&copy.key, &copy.traceparent, &copy.origin,
-                             &copy.attributes, &copy.payload};
+    struct slice *texts[] = {&copy.key, &copy.traceparent, &copy.origin, &copy.attributes,
+                             &copy.payload};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         *texts[i] = arena_copy(arena, *texts[i]);
     return copy;
@@ -46,8 +45,7 @@ static void add(struct filtered *filtered, const struct feed_item *item)
     const struct delivery_read *read = filtered->read;
     const struct message *message = &item->message;
     bool wanted =
-        item->discarded ||
-        filter_match(read->filter, message->attributes, message->payload);
+        item->discarded || filter_match(read->filter, message->attributes, message->payload);
     if (!wanted && !(read->keyed && item->key != 0)) {
         exclude(filtered, item->position);
         return;
@@ -56,35 +54,31 @@ static void add(struct filtered *filtered, const struct feed_item *item)
     *copy = *item;
     if (!item->discarded)
         copy->message = message_copy(filtered->arena, message);
-    filtered->marks[filtered->count++] =
-        (struct feed_mark){.unwanted = !wanted};
+    filtered->marks[filtered->count++] = (struct feed_mark){.unwanted = !wanted};
     filtered->wanted += wanted && !item->discarded;
     filtered->bytes += message->payload.length + message->attributes.length;
 }
 
 static bool is_full(const struct filtered *filtered)
 {
-    return filtered->wanted >= filtered->read->count ||
-           filtered->count == filtered->capacity ||
+    return filtered->wanted >= filtered->read->count || filtered->count == filtered->capacity ||
            filtered->bytes >= BOUND_AHEAD_BYTES;
 }
 
-/* Reads until enough messages have passed, or so many were examined that the
- * view has been open for long enough. */
-static int fill(struct filtered *filtered, struct view *view,
-                struct error *error)
+/* Reads until enough messages have passed, or so many were examined that the view has been open for
+ * long enough. */
+static int fill(struct filtered *filtered, struct view *view, struct error *error)
 {
     const struct delivery_read *read = filtered->read;
     struct arena scratch = {0};
     uint64_t from = read->from;
     uint32_t examined = 0;
     int rc = 0;
-    while (rc == 0 && !is_full(filtered) &&
-           examined + BOUND_FEED_MESSAGES <= BOUND_READ_RECORDS) {
+    while (rc == 0 && !is_full(filtered) && examined + BOUND_FEED_MESSAGES <= BOUND_READ_RECORDS) {
         struct feed_item *items;
         uint32_t count = 0;
-        rc = query_ahead(view, read->publisher_id, from, BOUND_FEED_MESSAGES,
-                         BOUND_FEED_BYTES, &scratch, &items, &count, error);
+        rc = query_ahead(view, read->publisher_id, from, BOUND_FEED_MESSAGES, BOUND_FEED_BYTES,
+                         &scratch, &items, &count, error);
         if (rc != 0 || count == 0)
             break;
         for (uint32_t i = 0; i < count && !is_full(filtered); i++) {
@@ -98,22 +92,18 @@ static int fill(struct filtered *filtered, struct view *view,
     return rc;
 }
 
-static int read_feed(struct delivery_read *read, struct view *view,
-                     struct arena *arena, struct error *error)
+static int read_feed(struct delivery_read *read, struct view *view, struct arena *arena,
+                     struct error *error)
 {
     if (read->filter == NULL)
-        return query_ahead(view, read->publisher_id, read->from, read->count,
-                           BOUND_AHEAD_BYTES, arena, &read->items,
-                           &read->item_count, error);
-    struct filtered filtered = {
-        .read = read,
-        .arena = arena,
-        /* A range between any two messages, and some discarded ones. */
-        .capacity = 2 * read->count + BOUND_FEED_MESSAGES};
-    filtered.items =
-        arena_take(arena, filtered.capacity * sizeof *filtered.items);
-    filtered.marks =
-        arena_take(arena, filtered.capacity * sizeof *filtered.marks);
+        return query_ahead(view, read->publisher_id, read->from, read->count, BOUND_AHEAD_BYTES,
+                           arena, &read->items, &read->item_count, error);
+    struct filtered filtered = {.read = read,
+                                .arena = arena,
+                                /* A range between any two messages, and some discarded ones. */
+                                .capacity = 2 * read->count + BOUND_FEED_MESSAGES};
+    filtered.items = arena_take(arena, filtered.capacity * sizeof *filtered.items);
+    filtered.marks = arena_take(arena, filtered.capacity * sizeof *filtered.marks);
     int rc = fill(&filtered, view, error);
     read->items = filtered.items;
     read->item_count = filtered.count;
@@ -123,10 +113,10 @@ static int read_feed(struct delivery_read *read, struct view *view,
 
 /* ---- Parked messages ---- */
 
-/* Returns a key's parked messages, with those that the filter excludes: they
- * are counted one by one. */
-static int read_parked(struct delivery_read *read, struct view *view,
-                       struct arena *arena, struct error *error)
+/* Returns a key's parked messages, with those that the filter excludes: they are counted one by
+ * one. */
+static int read_parked(struct delivery_read *read, struct view *view, struct arena *arena,
+                       struct error *error)
 {
     struct blocked_key first = {.key = read->key};
     int rc = 0;
@@ -136,18 +126,15 @@ static int read_parked(struct delivery_read *read, struct view *view,
         return 0;
     read->found_key = first.key;
     if (rc == 0)
-        rc = query_parked(view, read->publisher_id, first.key, read->from,
-                          read->count, BOUND_AHEAD_BYTES, arena, &read->items,
-                          &read->item_count, error);
+        rc = query_parked(view, read->publisher_id, first.key, read->from, read->count,
+                          BOUND_AHEAD_BYTES, arena, &read->items, &read->item_count, error);
     if (rc != 0)
         return rc;
-    struct feed_mark *marks =
-        arena_take(arena, read->item_count * sizeof *marks);
+    struct feed_mark *marks = arena_take(arena, read->item_count * sizeof *marks);
     for (uint32_t i = 0; i < read->item_count; i++) {
         const struct message *message = &read->items[i].message;
         marks[i] = (struct feed_mark){
-            .unwanted = !filter_match(read->filter, message->attributes,
-                                      message->payload)};
+            .unwanted = !filter_match(read->filter, message->attributes, message->payload)};
     }
     read->marks = marks;
     return 0;
@@ -155,33 +142,32 @@ static int read_parked(struct delivery_read *read, struct view *view,
 
 /* ---- All kinds ---- */
 
-int delivery_read_run(struct delivery_read *read, struct view *view,
-                      struct arena *arena, struct error *error)
+int delivery_read_run(struct delivery_read *read, struct view *view, struct arena *arena,
+                      struct error *error)
 {
     uint32_t id = read->publisher_id;
     switch (read->kind) {
     case READ_PUBLISHERS:
-        return query_pipelines(view, (uint32_t)read->from, read->count, arena,
-                               &read->views, &read->view_count, error);
+        return query_pipelines(view, (uint32_t)read->from, read->count, arena, &read->views,
+                               &read->view_count, error);
     case READ_SCHEDULES:
-        return query_schedules(view, (uint32_t)read->from, read->count, arena,
-                               &read->schedules, &read->schedule_count, error);
+        return query_schedules(view, (uint32_t)read->from, read->count, arena, &read->schedules,
+                               &read->schedule_count, error);
     case READ_FEED:
         return read_feed(read, view, arena, error);
     case READ_DUE:
-        return query_due(view, id, read->due, read->count, BOUND_FEED_BYTES,
-                         arena, &read->items, &read->item_count,
-                         &read->next_due_ms, error);
+        return query_due(view, id, read->due, read->count, BOUND_FEED_BYTES, arena, &read->items,
+                         &read->item_count, &read->next_due_ms, error);
     case READ_OPEN:
-        return query_open(view, id, 0, BOUND_OPEN_POSITIONS, arena,
-                          &read->items, &read->item_count, error);
+        return query_open(view, id, 0, BOUND_OPEN_POSITIONS, arena, &read->items, &read->item_count,
+                          error);
     case READ_COUNTS:
         read->views = arena_take(arena, sizeof *read->views);
         read->view_count = 1;
         return query_pipeline(view, id, arena, read->views, error);
     case READ_KEYS:
-        return query_blocked(view, id, read->from, read->count, arena,
-                             &read->keys, &read->key_count, error);
+        return query_blocked(view, id, read->from, read->count, arena, &read->keys,
+                             &read->key_count, error);
     case READ_PARKED:
         return read_parked(read, view, arena, error);
     }

@@ -1,7 +1,7 @@
 /* delivery_read.h - reads of the store for delivery.
  *
- * A backlog passes the publisher's filter here, in a reader's thread: messages
- * that the filter excludes are counted and not copied.
+ * A backlog passes the publisher's filter here, in a reader's thread: messages that the filter
+ * excludes are counted and not copied.
  * Thread: the one that began the view. */
 #ifndef POSTOFFICE_DELIVERY_DELIVERY_READ_H
 #define POSTOFFICE_DELIVERY_DELIVERY_READ_H
@@ -35,14 +35,13 @@ struct delivery_read {
     uint32_t publisher_id;
     uint32_t topic_id;
     uint32_t options_version; /* Of the publisher. */
-    uint64_t from;            /* FEED, PARKED: a position. Others: an id or key;
-                               * the results are above it. */
-    uint32_t count;           /* Limit. */
-    struct due_range due;     /* DUE */
-    uint64_t key;             /* PARKED; 0: the key with the first message. */
-    bool keyed;               /* FEED: include unwanted messages with keys. */
-    bool committed;           /* The store's last commit is new enough. */
-    struct filter *filter;    /* FEED, PARKED: a reference. NULL: none. */
+    uint64_t from;  /* FEED, PARKED: a position. Others: an id or key; the results are above it. */
+    uint32_t count; /* Limit. */
+    struct due_range due;  /* DUE */
+    uint64_t key;          /* PARKED; 0: the key with the first message. */
+    bool keyed;            /* FEED: include unwanted messages with keys. */
+    bool committed;        /* The store's last commit is new enough. */
+    struct filter *filter; /* FEED, PARKED: a reference. NULL: none. */
     /* Results, in the arena of delivery_read_run(). */
     struct feed_item *items; /* FEED, DUE, OPEN, PARKED */
     uint32_t item_count;
@@ -58,8 +57,8 @@ struct delivery_read {
 };
 
 /* Fills in the results. Errors: as query.h. */
-int delivery_read_run(struct delivery_read *read, struct view *view,
-                      struct arena *arena, struct error *error);
+int delivery_read_run(struct delivery_read *read, struct view *view, struct arena *arena,
+                      struct error *error);
 /* Drops the reference to the filter. */
 void delivery_read_close(const struct delivery_read *read);
 

@@ -9,8 +9,8 @@ void early_grant_add(struct early_grant *early, struct shared_message *shared)
 }
 
 /* A different position would mean that another message was granted. */
-struct shared_message *early_grant_take(struct early_grant *early,
-                                        uint64_t position, uint64_t received_ms)
+struct shared_message *early_grant_take(struct early_grant *early, uint64_t position,
+                                        uint64_t received_ms)
 {
     if (early->taken == early->count)
         return NULL;

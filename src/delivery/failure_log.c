@@ -12,14 +12,12 @@ static bool take_line(struct failure_log *log, uint64_t now_ms)
     return true;
 }
 
-enum failure_event failure_log_note(struct failure_log *log,
-                                    const struct attempt *attempt,
+enum failure_event failure_log_note(struct failure_log *log, const struct attempt *attempt,
                                     uint64_t now_ms)
 {
     bool succeeded = attempt->class == ATTEMPT_OK;
     uint16_t status = succeeded ? 0 : attempt->status;
-    if ((log->class == attempt->class && log->status == status) ||
-        !take_line(log, now_ms))
+    if ((log->class == attempt->class && log->status == status) || !take_line(log, now_ms))
         return FAILURE_NOT_LOGGED;
     log->class = attempt->class;
     log->status = status;

@@ -1,10 +1,9 @@
-/* failure_log.h - decides when the node logs that deliveries to a target fail,
- * and that they succeed again; without I/O.
+/* failure_log.h - decides when the node logs that deliveries to a target fail, and that they
+ * succeed again; without I/O.
  *
- * One line is logged when the cause (class and status) differs from the last
- * one, and one at the first success: an outage of a week is two lines. For a
- * target that keeps changing, the number of lines a minute is limited; metrics
- * and the messages' histories have the rest.
+ * One line is logged when the cause (class and status) differs from the last one, and one at the
+ * first success: an outage of a week is two lines. For a target that keeps changing, the number of
+ * lines a minute is limited; metrics and the messages' histories have the rest.
  * Thread: the loop; plain data. */
 #ifndef POSTOFFICE_DELIVERY_FAILURE_LOG_H
 #define POSTOFFICE_DELIVERY_FAILURE_LOG_H
@@ -27,8 +26,7 @@ struct failure_log {
 enum failure_event { FAILURE_NOT_LOGGED, FAILURE_BEGAN, FAILURE_ENDED };
 
 /* Records an attempt and returns what to log; the caller must log it. */
-enum failure_event failure_log_note(struct failure_log *log,
-                                    const struct attempt *attempt,
+enum failure_event failure_log_note(struct failure_log *log, const struct attempt *attempt,
                                     uint64_t now_ms);
 
 #endif

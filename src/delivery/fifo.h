@@ -1,5 +1,4 @@
-/* fifo.h - a queue with intrusive entries, in which an entry stands at most
- * once.
+/* fifo.h - a queue with intrusive entries, in which an entry stands at most once.
  * Thread: one at a time. */
 #ifndef POSTOFFICE_DELIVERY_FIFO_H
 #define POSTOFFICE_DELIVERY_FIFO_H

@@ -27,18 +27,16 @@ void leadership_free(struct leadership *leadership)
     free(leadership);
 }
 
-bool leadership_may_send(const struct leadership *leadership, uint32_t epoch,
-                         uint32_t publisher_id)
+bool leadership_may_send(const struct leadership *leadership, uint32_t epoch, uint32_t publisher_id)
 {
     return leadership->phase == PHASE_RUNNING &&
-           (epoch == 0 ||
-            (epoch == leadership->epoch &&
-             catalog_publisher(leadership->catalog, publisher_id) != NULL)) &&
+           (epoch == 0 || (epoch == leadership->epoch &&
+                           catalog_publisher(leadership->catalog, publisher_id) != NULL)) &&
            leadership->port.holds_lease(leadership->port.context);
 }
 
-bool leadership_admit(struct leadership *leadership, uint32_t epoch,
-                      uint32_t publisher_id, uint64_t token, uint64_t now_ms)
+bool leadership_admit(struct leadership *leadership, uint32_t epoch, uint32_t publisher_id,
+                      uint64_t token, uint64_t now_ms)
 {
     return leadership_may_send(leadership, epoch, publisher_id) &&
            scheduler_admit(leadership->scheduler, publisher_id, token, now_ms);
@@ -66,39 +64,34 @@ static struct scheduler *new_scheduler(struct leadership *leadership)
     };
     struct scheduler *scheduler = scheduler_new(&leadership->port, &options);
     const struct topic *topic;
-    for (uint32_t id = 0;
-         (topic = catalog_next_topic(leadership->catalog, &id)) != NULL;)
-        scheduler_add_topic(scheduler, id, topic->options.name,
-                            topic->last_position);
+    for (uint32_t id = 0; (topic = catalog_next_topic(leadership->catalog, &id)) != NULL;)
+        scheduler_add_topic(scheduler, id, topic->options.name, topic->last_position);
     return scheduler;
 }
 
 /* ---- Taking over ---- */
 
-/* Returns whether a proposal is the leadership's own: its token is the epoch,
- * or 0 if the result does not matter. The scheduler's tokens have a publisher's
- * id, which is never 0, in their upper half. */
+/* Returns whether a proposal is the leadership's own: its token is the epoch, or 0 if the result
+ * does not matter. The scheduler's tokens have a publisher's id, which is never 0, in their upper
+ * half. */
 static bool is_own_token(uint64_t token)
 {
     return token >> 32 == 0;
 }
 
-static void propose(struct leadership *leadership, struct encoder *command,
-                    uint64_t token)
+static void propose(struct leadership *leadership, struct encoder *command, uint64_t token)
 {
-    leadership->port.propose(leadership->port.context, encoder_slice(command),
-                             token);
+    leadership->port.propose(leadership->port.context, encoder_slice(command), token);
     encoder_close(command);
 }
 
-/* Proposes the cluster's id, a random UUID (RFC 9562, version 4), and the space
- * of its public ids. */
+/* Proposes the cluster's id, a random UUID (RFC 9562, version 4), and the space of its public
+ * ids. */
 static void propose_init(struct leadership *leadership, uint64_t now_ms)
 {
     struct command_init init;
     struct encoder command = {0};
-    leadership->port.random(leadership->port.context, init.cluster_id,
-                            sizeof init.cluster_id);
+    leadership->port.random(leadership->port.context, init.cluster_id, sizeof init.cluster_id);
     init.cluster_id[6] = (uint8_t)((init.cluster_id[6] & 0x0f) | 0x40);
     init.cluster_id[8] = (uint8_t)((init.cluster_id[8] & 0x3f) | 0x80);
     init.id_space = random_number(leadership) | 1u; /* 0 means unknown. */
@@ -114,8 +107,7 @@ void leadership_lead(struct leadership *leadership, uint64_t now_ms)
     leadership->phase = PHASE_TAKEOVER;
     if (catalog_identity(leadership->catalog)->id_spaces.count == 0)
         propose_init(leadership, now_ms);
-    command_id_encode(&command, COMMAND_TAKEOVER, now_ms,
-                      leadership->options.node_id);
+    command_id_encode(&command, COMMAND_TAKEOVER, now_ms, leadership->options.node_id);
     propose(leadership, &command, leadership->epoch);
 }
 
@@ -142,10 +134,8 @@ void leadership_deposed(struct leadership *leadership)
 
 static void read_publishers(struct leadership *leadership, uint64_t after_id)
 {
-    const struct delivery_read read = {.kind = READ_PUBLISHERS,
-                                       .epoch = leadership->epoch,
-                                       .from = after_id,
-                                       .count = PAGE};
+    const struct delivery_read read = {
+        .kind = READ_PUBLISHERS, .epoch = leadership->epoch, .from = after_id, .count = PAGE};
     leadership->port.read(leadership->port.context, &read);
 }
 
@@ -157,17 +147,14 @@ static void begin_loading(struct leadership *leadership)
     read_publishers(leadership, 0);
 }
 
-/* Adds a publisher of a page. The catalog is newer than the view: meanwhile the
- * publisher may have been paused, changed or deleted. `next` and the open
- * messages, which only the view has, cannot have changed, since nothing is
- * granted yet. An outage, however, belongs to the target of that time:
- * therefore the pipeline begins with the old options and is then updated. */
-static void add_pipeline(struct leadership *leadership,
-                         const struct pipeline_view *read)
+/* Adds a publisher of a page. The catalog is newer than the view: meanwhile the publisher may have
+ * been paused, changed or deleted. `next` and the open messages, which only the view has, cannot
+ * have changed, since nothing is granted yet. An outage, however, belongs to the target of that
+ * time: therefore the pipeline begins with the old options and is then updated. */
+static void add_pipeline(struct leadership *leadership, const struct pipeline_view *read)
 {
     const struct publisher *old = &read->publisher;
-    const struct catalog_publisher *known =
-        catalog_publisher(leadership->catalog, old->id);
+    const struct catalog_publisher *known = catalog_publisher(leadership->catalog, old->id);
     if (known == NULL)
         return;
     const struct publisher *new = &known->publisher;
@@ -178,15 +165,12 @@ static void add_pipeline(struct leadership *leadership,
         view.publisher.options = old->options;
     scheduler_add_publisher(leadership->scheduler, &view);
     if (changed)
-        scheduler_update(leadership->scheduler, old->id, &new->options,
-                         new->updated_ms);
+        scheduler_update(leadership->scheduler, old->id, &new->options, new->updated_ms);
 }
 
-void leadership_add_new(struct leadership *leadership,
-                        const struct catalog_publisher *known)
+void leadership_add_new(struct leadership *leadership, const struct catalog_publisher *known)
 {
-    struct pipeline_view view = {.publisher = known->publisher,
-                                 .next = known->start};
+    struct pipeline_view view = {.publisher = known->publisher, .next = known->start};
     scheduler_add_publisher(leadership->scheduler, &view);
 }
 
@@ -194,8 +178,7 @@ static void finish_loading(struct leadership *leadership)
 {
     const struct catalog_publisher *known;
     struct pipeline_statistics ignored;
-    for (uint32_t id = 0;
-         (known = catalog_next_publisher(leadership->catalog, &id)) != NULL;) {
+    for (uint32_t id = 0; (known = catalog_next_publisher(leadership->catalog, &id)) != NULL;) {
         if (!scheduler_statistics_of(leadership->scheduler, id, 0, &ignored))
             leadership_add_new(leadership, known);
     }
@@ -205,10 +188,8 @@ static void finish_loading(struct leadership *leadership)
         scheduler_decided(leadership->scheduler, 0, leadership->decided_ms);
 }
 
-/* Adds the publishers of a page, and reads the next one, or the same again
- * after an error. */
-static void page_done(struct leadership *leadership,
-                      const struct delivery_read *read, int code)
+/* Adds the publishers of a page, and reads the next one, or the same again after an error. */
+static void page_done(struct leadership *leadership, const struct delivery_read *read, int code)
 {
     uint32_t count = code == 0 ? read->view_count : 0;
     if (leadership->phase != PHASE_LOADING)
@@ -218,29 +199,23 @@ static void page_done(struct leadership *leadership,
     if (code == 0 && count < PAGE)
         finish_loading(leadership);
     else
-        read_publishers(leadership, count > 0
-                                        ? read->views[count - 1].publisher.id
-                                        : read->from);
+        read_publishers(leadership, count > 0 ? read->views[count - 1].publisher.id : read->from);
 }
 
 /* ---- Results ---- */
 
 void leadership_proposal_applied(struct leadership *leadership, uint64_t token,
-                                 const struct command_result *result,
-                                 uint64_t now_ms)
+                                 const struct command_result *result, uint64_t now_ms)
 {
     if (!is_own_token(token)) {
         if (leadership->scheduler != NULL)
-            scheduler_proposal_applied(leadership->scheduler, token, result,
-                                       now_ms);
-    } else if (token == leadership->epoch &&
-               leadership->phase == PHASE_TAKEOVER) {
+            scheduler_proposal_applied(leadership->scheduler, token, result, now_ms);
+    } else if (token == leadership->epoch && leadership->phase == PHASE_TAKEOVER) {
         begin_loading(leadership);
     }
 }
 
-void leadership_read_done(struct leadership *leadership,
-                          const struct delivery_read *read, int code,
+void leadership_read_done(struct leadership *leadership, const struct delivery_read *read, int code,
                           uint64_t now_ms)
 {
     if (read->epoch != leadership->epoch || leadership->scheduler == NULL)
@@ -251,11 +226,10 @@ void leadership_read_done(struct leadership *leadership,
         scheduler_read_done(leadership->scheduler, read, code, now_ms);
 }
 
-/* Results of an earlier epoch are dropped: its deliveries are in doubt, and the
- * token may name another one by now. */
+/* Results of an earlier epoch are dropped: its deliveries are in doubt, and the token may name
+ * another one by now. */
 enum failure_event leadership_report(struct leadership *leadership,
-                                     const struct target_result *result,
-                                     uint64_t now_ms)
+                                     const struct target_result *result, uint64_t now_ms)
 {
     if (result->epoch != leadership->epoch || leadership->scheduler == NULL)
         return FAILURE_NOT_LOGGED;
@@ -302,28 +276,23 @@ bool leadership_trusts_clock(const struct leadership *leadership)
 bool leadership_is_drained(const struct leadership *leadership)
 {
     return leadership->restrictions.draining &&
-           (leadership->scheduler == NULL ||
-            scheduler_is_drained(leadership->scheduler));
+           (leadership->scheduler == NULL || scheduler_is_drained(leadership->scheduler));
 }
 
 /* ---- Figures ---- */
 
-bool leadership_activity(const struct leadership *leadership,
-                         uint32_t publisher_id, uint64_t now_ms,
-                         struct pipeline_statistics *ret_statistics)
+bool leadership_activity(const struct leadership *leadership, uint32_t publisher_id,
+                         uint64_t now_ms, struct pipeline_statistics *ret_statistics)
 {
     return leadership->scheduler != NULL &&
-           scheduler_statistics_of(leadership->scheduler, publisher_id, now_ms,
-                                   ret_statistics);
+           scheduler_statistics_of(leadership->scheduler, publisher_id, now_ms, ret_statistics);
 }
 
-struct scheduler_statistics
-leadership_statistics(const struct leadership *leadership)
+struct scheduler_statistics leadership_statistics(const struct leadership *leadership)
 {
     struct scheduler_statistics sum = leadership->before;
     if (leadership->scheduler != NULL) {
-        struct scheduler_statistics now =
-            scheduler_statistics(leadership->scheduler);
+        struct scheduler_statistics now = scheduler_statistics(leadership->scheduler);
         sum.sends_in_flight = now.sends_in_flight;
         sum.cached_bytes = now.cached_bytes;
         sum.succeeded += now.succeeded;

@@ -1,12 +1,11 @@
-/* leadership.h - delivery on a node while it leads; without I/O, driven by
- * events and given times.
+/* leadership.h - delivery on a node while it leads; without I/O, driven by events and given times.
  *
  *   elected --> TAKEOVER proposed --> applied: open deliveries are in doubt
  *          --> pipelines read from the store, page by page --> scheduler runs
  *
- * Each leadership has a number, its epoch. Results of reads and requests from
- * an earlier epoch are dropped. Nothing is sent before all pipelines are
- * loaded, nor while the lease does not hold (leadership_may_send()).
+ * Each leadership has a number, its epoch. Results of reads and requests from an earlier epoch are
+ * dropped. Nothing is sent before all pipelines are loaded, nor while the lease does not hold
+ * (leadership_may_send()).
  *
  * Times are wall-clock milliseconds, as in the log.
  * Thread: the loop. */
@@ -36,39 +35,33 @@ void leadership_deposed(struct leadership *leadership);
 /* ---- Results of the port ---- */
 
 void leadership_proposal_applied(struct leadership *leadership, uint64_t token,
-                                 const struct command_result *result,
-                                 uint64_t now_ms);
-void leadership_read_done(struct leadership *leadership,
-                          const struct delivery_read *read, int code,
+                                 const struct command_result *result, uint64_t now_ms);
+void leadership_read_done(struct leadership *leadership, const struct delivery_read *read, int code,
                           uint64_t now_ms);
 /* Takes the result of a request, and returns what to log about the target. */
 enum failure_event leadership_report(struct leadership *leadership,
-                                     const struct target_result *result,
-                                     uint64_t now_ms);
+                                     const struct target_result *result, uint64_t now_ms);
 
 /* ---- The log ---- */
 
-/* A command with messages was proposed, and no other command in flight allots
- * ids. Proposes the messages' grants right behind it, as far as possible. */
-void leadership_grant_early(struct leadership *leadership,
-                            const struct command *command);
+/* A command with messages was proposed, and no other command in flight allots ids. Proposes the
+ * messages' grants right behind it, as far as possible. */
+void leadership_grant_early(struct leadership *leadership, const struct command *command);
 /* Takes an applied command, after the catalog has applied it. */
-void leadership_apply(struct leadership *leadership,
-                      const struct applied *applied);
+void leadership_apply(struct leadership *leadership, const struct applied *applied);
 
 /* Lets pipelines act. Call it once a turn of the loop. */
 void leadership_run(struct leadership *leadership, uint64_t now_ms);
 
-/* Returns whether this node may send requests of this epoch now; epoch 0 stands for
- * any epoch and publisher. A process that stood still may have been deposed, or lead
- * again after others have delivered, and the publisher may have been deleted. */
+/* Returns whether this node may send requests of this epoch now; epoch 0 stands for any epoch and
+ * publisher. A process that stood still may have been deposed, or lead again after others have
+ * delivered, and the publisher may have been deleted. */
 bool leadership_may_send(const struct leadership *leadership, uint32_t epoch,
                          uint32_t publisher_id);
-/* Returns whether this request may go out. Call it immediately before its first byte
- * does, which may be long after send(): also what holds a publisher back must hold
- * then (pipeline_admit()). */
-bool leadership_admit(struct leadership *leadership, uint32_t epoch,
-                      uint32_t publisher_id, uint64_t token, uint64_t now_ms);
+/* Returns whether this request may go out. Call it immediately before its first byte does, which
+ * may be long after send(): also what holds a publisher back must hold then (pipeline_admit()). */
+bool leadership_admit(struct leadership *leadership, uint32_t epoch, uint32_t publisher_id,
+                      uint64_t token, uint64_t now_ms);
 /* Returns whether all pipelines are loaded. */
 bool leadership_is_running(const struct leadership *leadership);
 
@@ -79,17 +72,15 @@ void leadership_resume(struct leadership *leadership, uint64_t now_ms);
 /* Returns whether it drains, and nothing is open any more. */
 bool leadership_is_drained(const struct leadership *leadership);
 
-/* Sets whether this node's clock agrees with those of the other voters, which
- * is the default. Without it nothing is released and nothing expires. */
+/* Sets whether this node's clock agrees with those of the other voters, which is the default.
+ * Without it nothing is released and nothing expires. */
 void leadership_trust_clock(struct leadership *leadership, bool trusted);
 bool leadership_trusts_clock(const struct leadership *leadership);
 
 /* Returns false if this node does not deliver to the publisher now. */
-bool leadership_activity(const struct leadership *leadership,
-                         uint32_t publisher_id, uint64_t now_ms,
-                         struct pipeline_statistics *ret_statistics);
+bool leadership_activity(const struct leadership *leadership, uint32_t publisher_id,
+                         uint64_t now_ms, struct pipeline_statistics *ret_statistics);
 /* Returns the sums over all epochs. */
-struct scheduler_statistics
-leadership_statistics(const struct leadership *leadership);
+struct scheduler_statistics leadership_statistics(const struct leadership *leadership);
 
 #endif

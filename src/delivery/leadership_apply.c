@@ -1,15 +1,12 @@
-/* Passes commands to the scheduler: new messages as early as they are proposed
- * if their ids are certain, everything else when it is applied. The current
- * time is that of the command, which this node proposed; the log's clock may be
- * ahead of it. */
+/* Passes commands to the scheduler: new messages as early as they are proposed if their ids are
+ * certain, everything else when it is applied. The current time is that of the command, which this
+ * node proposed; the log's clock may be ahead of it. */
 #include "leadership_internal.h"
 
 #include "base/bounds.h"
 
-/* Stops at a scheduled message: only applying it shows whether it gets a
- * position at once. */
-void leadership_grant_early(struct leadership *leadership,
-                            const struct command *command)
+/* Stops at a scheduled message: only applying it shows whether it gets a position at once. */
+void leadership_grant_early(struct leadership *leadership, const struct command *command)
 {
     struct message messages[BOUND_EARLY_GRANT_MESSAGES];
     struct slice records;
@@ -27,30 +24,24 @@ void leadership_grant_early(struct leadership *leadership,
         certain++;
     }
     if (certain > 0)
-        scheduler_grant_early(leadership->scheduler, messages, certain,
-                              command->time_ms);
+        scheduler_grant_early(leadership->scheduler, messages, certain, command->time_ms);
 }
 
-/* A message's position is its id, unless it is scheduled for later: then it has
- * no position yet. */
-static void apply_messages(struct leadership *leadership,
-                           const struct applied *applied)
+/* A message's position is its id, unless it is scheduled for later: then it has no position yet. */
+static void apply_messages(struct leadership *leadership, const struct applied *applied)
 {
     for (uint32_t i = 0; i < applied->messages.count; i++) {
         const struct message *message = &applied->messages.all[i];
         if (message_is_later(message))
-            scheduler_scheduled(leadership->scheduler, message->topic_id,
-                                message->schedule_ms);
+            scheduler_scheduled(leadership->scheduler, message->topic_id, message->schedule_ms);
         else
-            scheduler_published(leadership->scheduler, message->topic_id,
-                                message->id, message);
+            scheduler_published(leadership->scheduler, message->topic_id, message->id, message);
     }
 }
 
-/* While pages are read, new and deleted publishers are left to finish_loading()
- * and add_pipeline(), which look at the catalog. */
-static void apply_publisher(struct leadership *leadership,
-                            const struct applied *applied)
+/* While pages are read, new and deleted publishers are left to finish_loading() and add_pipeline(),
+ * which look at the catalog. */
+static void apply_publisher(struct leadership *leadership, const struct applied *applied)
 {
     const struct catalog *catalog = leadership->catalog;
     uint32_t id;
@@ -61,19 +52,17 @@ static void apply_publisher(struct leadership *leadership,
             leadership_add_new(leadership, catalog_publisher(catalog, id));
         break;
     case COMMAND_PUBLISHER_DELETE:
-        scheduler_remove_publisher(leadership->scheduler,
-                                   applied->publisher_delete);
+        scheduler_remove_publisher(leadership->scheduler, applied->publisher_delete);
         break;
     case COMMAND_PUBLISHER_PAUSE:
-        scheduler_pause(leadership->scheduler, applied->pause.publisher_id,
-                        applied->pause.paused, applied->time_ms);
+        scheduler_pause(leadership->scheduler, applied->pause.publisher_id, applied->pause.paused,
+                        applied->time_ms);
         break;
     case COMMAND_PUBLISHER_UPDATE:
         /* The catalog has the options as stored. */
         id = applied->publisher_update.publisher_id;
         scheduler_update(leadership->scheduler, id,
-                         &catalog_publisher(catalog, id)->publisher.options,
-                         applied->time_ms);
+                         &catalog_publisher(catalog, id)->publisher.options, applied->time_ms);
         break;
     default:
         break;
@@ -83,12 +72,11 @@ static void apply_publisher(struct leadership *leadership,
 static void add_topic(struct leadership *leadership, uint32_t id)
 {
     const struct topic *topic = catalog_topic(leadership->catalog, id);
-    scheduler_add_topic(leadership->scheduler, id, topic->options.name,
-                        topic->last_position);
+    scheduler_add_topic(leadership->scheduler, id, topic->options.name, topic->last_position);
 }
 
-/* Returns whose deliveries a decision or a replay's step has changed; 0: those
- * of all publishers of the topic. */
+/* Returns whose deliveries a decision or a replay's step has changed; 0: those of all publishers of
+ * the topic. */
 static uint32_t changed_publisher(const struct applied *applied)
 {
     switch (applied->type) {
@@ -102,28 +90,23 @@ static uint32_t changed_publisher(const struct applied *applied)
     }
 }
 
-static void apply_decision(struct leadership *leadership,
-                           const struct applied *applied)
+static void apply_decision(struct leadership *leadership, const struct applied *applied)
 {
     const struct command_result *result = applied->result;
     uint32_t publisher_id = changed_publisher(applied);
     if (result->count == 0)
         return; /* Nothing has changed. */
     if (applied->type == COMMAND_DISCARD && result->position != 0)
-        scheduler_released(leadership->scheduler, result->topic_id,
-                           result->position);
+        scheduler_released(leadership->scheduler, result->topic_id, result->position);
     if (leadership->phase == PHASE_LOADING)
         leadership->decided_ms = applied->time_ms;
     if (publisher_id != 0)
-        scheduler_decided(leadership->scheduler, publisher_id,
-                          applied->time_ms);
+        scheduler_decided(leadership->scheduler, publisher_id, applied->time_ms);
     else
-        scheduler_decided_topic(leadership->scheduler, result->topic_id,
-                                applied->time_ms);
+        scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
 }
 
-void leadership_apply(struct leadership *leadership,
-                      const struct applied *applied)
+void leadership_apply(struct leadership *leadership, const struct applied *applied)
 {
     const struct command_result *result = applied->result;
     if (leadership->scheduler == NULL)
@@ -147,8 +130,7 @@ void leadership_apply(struct leadership *leadership,
         add_topic(leadership, (uint32_t)result->id);
         break;
     case COMMAND_TOPIC_DELETE:
-        scheduler_remove_topic(leadership->scheduler,
-                               applied->topic_delete.topic_id);
+        scheduler_remove_topic(leadership->scheduler, applied->topic_delete.topic_id);
         break;
     case COMMAND_RETRY:
     case COMMAND_DISCARD:

@@ -2,9 +2,8 @@
 
 #include <assert.h>
 
-int leadership_transfer_begin(struct leadership_transfer *transfer,
-                              struct leadership *leadership, uint32_t successor,
-                              bool stay, uint64_t until_ms)
+int leadership_transfer_begin(struct leadership_transfer *transfer, struct leadership *leadership,
+                              uint32_t successor, bool stay, uint64_t until_ms)
 {
     if (transfer->state != TRANSFER_IDLE && stay)
         return ERR_BUSY;
@@ -21,8 +20,7 @@ int leadership_transfer_begin(struct leadership_transfer *transfer,
 }
 
 bool leadership_transfer_is_due(struct leadership_transfer *transfer,
-                                const struct leadership *leadership,
-                                uint64_t now_ms)
+                                const struct leadership *leadership, uint64_t now_ms)
 {
     if (transfer->state != TRANSFER_DRAINING)
         return false;
@@ -33,8 +31,8 @@ bool leadership_transfer_is_due(struct leadership_transfer *transfer,
     return true;
 }
 
-void leadership_transfer_end(struct leadership_transfer *transfer,
-                             struct leadership *leadership, uint64_t wall_ms)
+void leadership_transfer_end(struct leadership_transfer *transfer, struct leadership *leadership,
+                             uint64_t wall_ms)
 {
     assert(transfer->state == TRANSFER_ASKING);
     transfer->state = TRANSFER_IDLE;

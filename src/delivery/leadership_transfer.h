@@ -1,13 +1,13 @@
-/* leadership_transfer.h - hands leadership to another node without deliveries
- * in doubt; without I/O.
+/* leadership_transfer.h - hands leadership to another node without deliveries in doubt; without
+ * I/O.
  *
  *   IDLE --begin--> DRAINING --nothing is open, or the time is over--> ASKING
  *    ^                                                                   |
  *    +------ end: another node leads, or deliveries continue here -------+
  *
- * While DRAINING, nothing is granted; deliveries in flight end and their
- * outcomes reach the log. Only then is the successor asked to lead, so that it
- * finds nothing open, and nothing is sent twice.
+ * While DRAINING, nothing is granted; deliveries in flight end and their outcomes reach the log.
+ * Only then is the successor asked to lead, so that it finds nothing open, and nothing is sent
+ * twice.
  *
  * Times come from a monotonic clock.
  * Thread: the loop. */
@@ -25,18 +25,16 @@ struct leadership_transfer {
     uint64_t until_ms;  /* End of DRAINING at the latest. */
 };
 
-/* Begins to drain. Returns ERR_BUSY if a transfer is running, unless this node
- * shuts down (`stay` is false): that replaces the earlier transfer. */
-int leadership_transfer_begin(struct leadership_transfer *transfer,
-                              struct leadership *leadership, uint32_t successor,
-                              bool stay, uint64_t until_ms);
-/* Returns true once, when the caller must ask the successor to lead. Then it
- * must call leadership_transfer_end(). Poll it while DRAINING. */
+/* Begins to drain. Returns ERR_BUSY if a transfer is running, unless this node shuts down (`stay`
+ * is false): that replaces the earlier transfer. */
+int leadership_transfer_begin(struct leadership_transfer *transfer, struct leadership *leadership,
+                              uint32_t successor, bool stay, uint64_t until_ms);
+/* Returns true once, when the caller must ask the successor to lead. Then it must call
+ * leadership_transfer_end(). Poll it while DRAINING. */
 bool leadership_transfer_is_due(struct leadership_transfer *transfer,
-                                const struct leadership *leadership,
-                                uint64_t now_ms);
+                                const struct leadership *leadership, uint64_t now_ms);
 /* Another node leads, or none could be asked, or none has taken over. */
-void leadership_transfer_end(struct leadership_transfer *transfer,
-                             struct leadership *leadership, uint64_t wall_ms);
+void leadership_transfer_end(struct leadership_transfer *transfer, struct leadership *leadership,
+                             uint64_t wall_ms);
 
 #endif

@@ -43,8 +43,7 @@ void message_cache_add(struct message_cache *cache, struct cached_topic *topic,
 {
     if (topic->count == topic->capacity)
         grow(topic);
-    assert(topic->count == 0 ||
-           at(topic, topic->count - 1)->position < shared->position);
+    assert(topic->count == 0 || at(topic, topic->count - 1)->position < shared->position);
     topic->ring[(topic->first + topic->count) & (topic->capacity - 1)] = shared;
     topic->count++;
     shared->cached_by = topic;
@@ -68,8 +67,7 @@ bool message_cache_covers(const struct cached_topic *topic, uint64_t from)
 }
 
 uint32_t message_cache_find(const struct cached_topic *topic, uint64_t from,
-                            struct shared_message **ret_messages,
-                            uint32_t count_max)
+                            struct shared_message **ret_messages, uint32_t count_max)
 {
     uint32_t low = 0;
     uint32_t high = topic->count;

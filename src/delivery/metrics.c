@@ -2,8 +2,8 @@
 
 enum { WINDOW_MS = 5000 };
 
-const uint32_t metrics_bounds_ms[METRICS_BUCKETS] = {
-    1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10000, 60000, 600000};
+const uint32_t metrics_bounds_ms[METRICS_BUCKETS] = {1,   2,   5,    10,   25,    50,    100,
+                                                     250, 500, 1000, 2500, 10000, 60000, 600000};
 
 void histogram_add(struct histogram *histogram, uint64_t ms)
 {
@@ -28,16 +28,14 @@ void delivery_rate_add(struct delivery_rate *rate, uint64_t now_ms)
     rate->count++;
 }
 
-double delivery_rate_per_second(const struct delivery_rate *rate,
-                                uint64_t now_ms)
+double delivery_rate_per_second(const struct delivery_rate *rate, uint64_t now_ms)
 {
     uint64_t passed_ms = now_ms - rate->began_ms;
     if (passed_ms >= 2 * WINDOW_MS)
         return 0;
     uint64_t left_ms = WINDOW_MS - passed_ms % WINDOW_MS;
     double share = (double)left_ms / WINDOW_MS; /* Of the window before. */
-    double count = passed_ms < WINDOW_MS
-                       ? rate->count_before * share + rate->count
-                       : rate->count * share;
+    double count =
+        passed_ms < WINDOW_MS ? rate->count_before * share + rate->count : rate->count * share;
     return count * 1000 / WINDOW_MS;
 }

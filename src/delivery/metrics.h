@@ -7,8 +7,7 @@
 
 enum { METRICS_BUCKETS = 14, METRICS_CLASSES = ATTEMPT_EXPIRED + 1 };
 
-/* Upper bounds in milliseconds. Higher values appear only in the sum and the
- * count. */
+/* Upper bounds in milliseconds. Higher values appear only in the sum and the count. */
 extern const uint32_t metrics_bounds_ms[METRICS_BUCKETS];
 
 struct histogram {
@@ -24,14 +23,13 @@ struct delivery_metrics {
     uint64_t doubtful;           /* Requests marked as maybe duplicate. */
     uint64_t circuits;           /* Number of times that the circuit opened. */
     struct histogram delivery;   /* From a request to its response. */
-    struct histogram end_to_end; /* From acceptance (or the scheduled time) to
-                                  * success. */
+    struct histogram end_to_end; /* From acceptance (or the scheduled time) to success. */
 };
 
 void histogram_add(struct histogram *histogram, uint64_t ms);
 
-/* Deliveries over the last seconds: a sliding window, estimated from two fixed
- * ones. Zero-initialised: none. */
+/* Deliveries over the last seconds: a sliding window, estimated from two fixed ones.
+ * Zero-initialised: none. */
 struct delivery_rate {
     uint64_t began_ms; /* Of the current window. */
     uint32_t count;
@@ -39,7 +37,6 @@ struct delivery_rate {
 };
 
 void delivery_rate_add(struct delivery_rate *rate, uint64_t now_ms);
-double delivery_rate_per_second(const struct delivery_rate *rate,
-                                uint64_t now_ms);
+double delivery_rate_per_second(const struct delivery_rate *rate, uint64_t now_ms);
 
 #endif

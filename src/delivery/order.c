@@ -79,10 +79,8 @@ static void enlist(struct order *order, struct order_key *entry)
                     order->list_count * sizeof *order->list);
             order->list_first = 0;
         } else {
-            order->list_capacity =
-                order->list_capacity == 0 ? 16 : order->list_capacity * 2;
-            order->list = memory_resize(order->list, order->list_capacity *
-                                                         sizeof *order->list);
+            order->list_capacity = order->list_capacity == 0 ? 16 : order->list_capacity * 2;
+            order->list = memory_resize(order->list, order->list_capacity * sizeof *order->list);
         }
     }
     order->list[order->list_first + order->list_count++] = entry->key;
@@ -95,15 +93,15 @@ static bool may_unpark(const struct order *order, const struct order_key *entry)
            !order_key_is_blocked(order, entry);
 }
 
-/* Forgets a key that became free, or lists one whose parked messages can go.
- * Call it after counts went down. */
+/* Forgets a key that became free, or lists one whose parked messages can go. Call it after counts
+ * went down. */
 static void update(struct order *order, uint64_t key)
 {
     struct order_key *entry = order_find(order, key);
     if (entry == NULL)
         return;
-    if (entry->open == 0 && entry->waits == 0 && entry->stuck == 0 &&
-        entry->parked == 0 && !entry->unparking)
+    if (entry->open == 0 && entry->waits == 0 && entry->stuck == 0 && entry->parked == 0 &&
+        !entry->unparking)
         forget(order, entry);
     else if (may_unpark(order, entry))
         enlist(order, entry);
@@ -203,8 +201,8 @@ void order_parked(struct order *order, uint64_t key, uint64_t position)
 bool order_key_is_held(const struct order *order, uint64_t key)
 {
     const struct order_key *entry = order_find(order, key);
-    return entry != NULL && (entry->parked > 0 || entry->unparking ||
-                             order_key_is_blocked(order, entry));
+    return entry != NULL &&
+           (entry->parked > 0 || entry->unparking || order_key_is_blocked(order, entry));
 }
 
 /* ---- Loading ---- */

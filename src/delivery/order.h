@@ -1,12 +1,10 @@
-/* order.h - the ordering of one publisher's messages: which keys are held, and
- * whether the order as a whole is.
+/* order.h - the ordering of one publisher's messages: which keys are held, and whether the order as
+ * a whole is.
  *
- * Under ORDERING_KEY at most one message of a key is open or waits for its
- * retry. The others of that key are *parked* in the store, which keeps one
- * record for each such key and none for each message. This table has the keys
- * that are not free: with a message that is open, waits, is stuck (ambiguous)
- * or parked. It is loaded at takeover and then updated with each grant and
- * outcome.
+ * Under ORDERING_KEY at most one message of a key is open or waits for its retry. The others of
+ * that key are *parked* in the store, which keeps one record for each such key and none for each
+ * message. This table has the keys that are not free: with a message that is open, waits, is stuck
+ * (ambiguous) or parked. It is loaded at takeover and then updated with each grant and outcome.
  *
  * Thread: the loop; no I/O. */
 #ifndef POSTOFFICE_DELIVERY_ORDER_H
@@ -28,7 +26,7 @@ struct order_key {
 
 /* Zero-initialised: empty. */
 struct order {
-    bool stuck_blocks; /* Stuck messages hold their keys (POISON_BLOCK). */
+    bool stuck_blocks;       /* Stuck messages hold their keys (POISON_BLOCK). */
     struct order_key *table; /* Open addressing, linear. */
     uint32_t capacity;       /* A power of two, or 0. */
     uint32_t count;
@@ -43,13 +41,11 @@ struct order {
     uint64_t parked;
 };
 
-/* Returns the key's entry, or NULL if the key is free. It is valid until the
- * next call of a function that changes the order. */
+/* Returns the key's entry, or NULL if the key is free. It is valid until the next call of a
+ * function that changes the order. */
 struct order_key *order_find(const struct order *order, uint64_t key);
-/* Returns whether one of the key's messages waits for a retry or a user, which
- * may take long. */
-static inline bool order_key_is_blocked(const struct order *order,
-                                        const struct order_key *entry)
+/* Returns whether one of the key's messages waits for a retry or a user, which may take long. */
+static inline bool order_key_is_blocked(const struct order *order, const struct order_key *entry)
 {
     return entry->waits > 0 || (order->stuck_blocks && entry->stuck > 0);
 }
@@ -66,13 +62,11 @@ void order_parked(struct order *order, uint64_t key, uint64_t position);
 /* Returns whether the key's parked, waiting or stuck messages must go first. */
 bool order_key_is_held(const struct order *order, uint64_t key);
 
-/* Returns the next free key with parked messages, or NULL, and marks it as
- * unparking. */
+/* Returns the next free key with parked messages, or NULL, and marks it as unparking. */
 struct order_key *order_unpark_begin(struct order *order);
 /* The first `count` parked messages of the key were opened or counted. */
 void order_unparked(struct order *order, uint64_t key, uint32_t count);
-/* The key is not unparking any more. It is listed again if messages are
- * left. */
+/* The key is not unparking any more. It is listed again if messages are left. */
 void order_unpark_end(struct order *order, uint64_t key);
 
 /* Forgets everything but open messages. */

@@ -4,8 +4,7 @@
 
 #include <stdlib.h>
 
-void parked_cache_add(struct parked_cache *cache,
-                      const struct prefetched *message)
+void parked_cache_add(struct parked_cache *cache, const struct prefetched *message)
 {
     size_t size = message->shared->size;
     if (cache->count == BOUND_PARKED_CACHE_MESSAGES ||
@@ -13,16 +12,15 @@ void parked_cache_add(struct parked_cache *cache,
         return;
     if (cache->count == cache->capacity) {
         cache->capacity = cache->capacity == 0 ? 16 : cache->capacity * 2;
-        cache->array =
-            memory_resize(cache->array, cache->capacity * sizeof *cache->array);
+        cache->array = memory_resize(cache->array, cache->capacity * sizeof *cache->array);
     }
     shared_message_ref(message->shared);
     cache->array[cache->count++] = *message;
     cache->bytes += size;
 }
 
-bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from,
-                       uint64_t count, struct prefetch_queue *queue)
+bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from, uint64_t count,
+                       struct prefetch_queue *queue)
 {
     uint32_t left = 0;
     uint64_t found = 0;

@@ -1,8 +1,8 @@
-/* parked_cache.h - parked messages of one publisher that are still in memory,
- * so that they need not be read back when their key is free again.
+/* parked_cache.h - parked messages of one publisher that are still in memory, so that they need not
+ * be read back when their key is free again.
  *
- * All parked messages are in the store. The cache is bounded, and messages that
- * do not fit are read from there.
+ * All parked messages are in the store. The cache is bounded, and messages that do not fit are read
+ * from there.
  * Thread: the loop; no I/O. */
 #ifndef POSTOFFICE_DELIVERY_PARKED_CACHE_H
 #define POSTOFFICE_DELIVERY_PARKED_CACHE_H
@@ -19,13 +19,11 @@ struct parked_cache {
 };
 
 /* Adds a message and takes a reference of its own, if there is room. */
-void parked_cache_add(struct parked_cache *cache,
-                      const struct prefetched *message);
-/* Removes all messages of a key. Appends those at or behind `from` to the queue
- * and returns true if there are `count`, the number that is parked; returns
- * false if some are missing. */
-bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from,
-                       uint64_t count, struct prefetch_queue *queue);
+void parked_cache_add(struct parked_cache *cache, const struct prefetched *message);
+/* Removes all messages of a key. Appends those at or behind `from` to the queue and returns true if
+ * there are `count`, the number that is parked; returns false if some are missing. */
+bool parked_cache_take(struct parked_cache *cache, uint64_t key, uint64_t from, uint64_t count,
+                       struct prefetch_queue *queue);
 void parked_cache_empty(struct parked_cache *cache);
 
 #endif

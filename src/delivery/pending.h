@@ -1,10 +1,9 @@
-/* pending.h - a read or a proposal of which at most one is in flight, and whose
- * result may become stale before it arrives.
+/* pending.h - a read or a proposal of which at most one is in flight, and whose result may become
+ * stale before it arrives.
  *
  *     IDLE --begin--> ACTIVE --invalidate--> STALE
  *      ^                |                      |
- *      +- finish: true -+--- finish: false ----+
- */
+ *      +- finish: true -+--- finish: false ----+ */
 #ifndef POSTOFFICE_DELIVERY_PENDING_H
 #define POSTOFFICE_DELIVERY_PENDING_H
 

@@ -2,8 +2,7 @@
 
 #include <stdlib.h>
 
-static void set_options(struct pipeline *pipeline,
-                        const struct publisher_options *options)
+static void set_options(struct pipeline *pipeline, const struct publisher_options *options)
 {
     struct arena texts = {0};
     struct filter_error error;
@@ -15,8 +14,8 @@ static void set_options(struct pipeline *pipeline,
     pipeline->order.stuck_blocks = options->on_poison == POISON_BLOCK;
     filter_unref(pipeline->filter);
     pipeline->filter = NULL;
-    /* It was checked before it was stored. If a newer version accepted one that
-     * this version does not know, all messages pass, so that none is lost. */
+    /* It was checked before it was stored. If a newer version accepted one that this version does
+     * not know, all messages pass, so that none is lost. */
     if (options->filter.length > 0)
         filter_compile(pipeline->options.filter, &pipeline->filter, &error);
 }
@@ -28,8 +27,7 @@ static void limit_rate(struct pipeline *pipeline, uint64_t now_ms)
     bucket_limit(&pipeline->wire, rate, now_ms);
 }
 
-static void set_counts(struct pipeline *pipeline,
-                       const struct pipeline_view *view)
+static void set_counts(struct pipeline *pipeline, const struct pipeline_view *view)
 {
     struct order *order = &pipeline->order;
     order_reset(order);
@@ -43,19 +41,16 @@ static void set_counts(struct pipeline *pipeline,
     pending_invalidate(&pipeline->reload.keys);
 }
 
-struct slot *pipeline_take_slot(struct pipeline *pipeline,
-                                enum slot_state state, uint64_t position)
+struct slot *pipeline_take_slot(struct pipeline *pipeline, enum slot_state state, uint64_t position)
 {
     if (pipeline->metrics == NULL)
         pipeline->metrics = memory_new_zeroed(1, sizeof *pipeline->metrics);
     return slots_take(&pipeline->slots, state, position);
 }
 
-static void load_open(struct pipeline *pipeline,
-                      const struct open_position *open)
+static void load_open(struct pipeline *pipeline, const struct open_position *open)
 {
-    struct slot *slot =
-        pipeline_take_slot(pipeline, SLOT_LOADING, open->position);
+    struct slot *slot = pipeline_take_slot(pipeline, SLOT_LOADING, open->position);
     slot->attempt = open->attempt;
     slot->doubt = open->doubt;
     slot->ordered = open->ordered;
@@ -64,14 +59,13 @@ static void load_open(struct pipeline *pipeline,
         order_opened(&pipeline->order, open->key, 0);
 }
 
-/* Takes a slot's place in the order from the store: the message may have been
- * proposed under another ordering than it was granted under. */
-static void reload_open(struct pipeline *pipeline,
-                        const struct open_position *open, uint64_t now_ms)
+/* Takes a slot's place in the order from the store: the message may have been proposed under
+ * another ordering than it was granted under. */
+static void reload_open(struct pipeline *pipeline, const struct open_position *open,
+                        uint64_t now_ms)
 {
     struct slot *slot = slots_at(&pipeline->slots, open->position);
-    if (slot == NULL ||
-        (slot->ordered == open->ordered && slot->key == open->key))
+    if (slot == NULL || (slot->ordered == open->ordered && slot->key == open->key))
         return;
     if (slot->ordered)
         order_ended(&pipeline->order, slot->key);
@@ -81,8 +75,8 @@ static void reload_open(struct pipeline *pipeline,
         order_opened(&pipeline->order, slot->key, now_ms);
 }
 
-void pipeline_take_counts(struct pipeline *pipeline, int code,
-                          const struct pipeline_view *view, uint64_t now_ms)
+void pipeline_take_counts(struct pipeline *pipeline, int code, const struct pipeline_view *view,
+                          uint64_t now_ms)
 {
     bool current = pending_finish(&pipeline->reload.counts);
     if (code != 0) {
@@ -147,8 +141,7 @@ uint32_t pipeline_id(const struct pipeline *pipeline)
     return pipeline->id;
 }
 
-const struct publisher_options *
-pipeline_options(const struct pipeline *pipeline)
+const struct publisher_options *pipeline_options(const struct pipeline *pipeline)
 {
     return &pipeline->options;
 }
@@ -187,8 +180,7 @@ void pipeline_recount(struct pipeline *pipeline)
 void pipeline_distrust_memory(struct pipeline *pipeline)
 {
     pipeline->feed.stored_upto = pipeline->feed.last_position;
-    if (pipeline->options.ordering != ORDERING_NONE ||
-        pipeline->order.parked > 0)
+    if (pipeline->options.ordering != ORDERING_NONE || pipeline->order.parked > 0)
         pipeline_recount(pipeline);
 }
 
@@ -205,11 +197,9 @@ void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms)
     if (retries->due.count == 0)
         return;
     pipeline_due_at(pipeline, now_ms);
-    /* Goes back to where they were read, unless a newer update begins
-     * earlier. */
+    /* Goes back to where they were read, unless a newer update begins earlier. */
     if (retries->replan.read_ms != 0 &&
-        (retries->replan.from_ms == 0 ||
-         retries->replan.read_ms < retries->replan.from_ms))
+        (retries->replan.from_ms == 0 || retries->replan.read_ms < retries->replan.from_ms))
         retries->replan.from_ms = retries->replan.read_ms;
     prefetch_queue_empty(&retries->due);
 }
@@ -222,8 +212,8 @@ void pipeline_published(struct pipeline *pipeline, uint64_t last_position)
         pipeline->feed.last_position = last_position;
 }
 
-void pipeline_grant_early(struct pipeline *pipeline,
-                          const struct prefetched *messages, uint32_t count)
+void pipeline_grant_early(struct pipeline *pipeline, const struct prefetched *messages,
+                          uint32_t count)
 {
     struct feed *feed = &pipeline->feed;
     if (pending_in_flight(&feed->grant) || feed->ahead.count > 0 ||
@@ -234,8 +224,7 @@ void pipeline_grant_early(struct pipeline *pipeline,
     feed->early = true;
 }
 
-/* Tries waiting messages now, once, and then plans them under the new
- * options. */
+/* Tries waiting messages now, once, and then plans them under the new options. */
 static void replan(struct pipeline *pipeline, uint64_t now_ms)
 {
     breaker_probe_now(&pipeline->breaker, now_ms);
@@ -257,16 +246,16 @@ static bool expires_earlier(const struct publisher_options *old,
 {
     uint32_t seconds = new->expire_after_seconds;
     return new->max_attempts < old->max_attempts ||
-           (seconds != 0 && (old->expire_after_seconds == 0 ||
-                             seconds < old->expire_after_seconds));
+           (seconds != 0 &&
+            (old->expire_after_seconds == 0 || seconds < old->expire_after_seconds));
 }
 
 static void set_target(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct slot *slot;
     uint32_t at = 0;
-    /* Applying the update has closed the circuit in the log, but a command
-     * about the old target may have followed it. */
+    /* Applying the update has closed the circuit in the log, but a command about the old target may
+     * have followed it. */
     breaker_close(&pipeline->breaker, now_ms);
     pipeline->throttle.until_ms = 0;
     pipeline->throttle.changed = true;
@@ -274,18 +263,16 @@ static void set_target(struct pipeline *pipeline, uint64_t now_ms)
         slot->old_target = true;
 }
 
-void pipeline_update(struct pipeline *pipeline,
-                     const struct publisher_options *options, uint64_t now_ms)
+void pipeline_update(struct pipeline *pipeline, const struct publisher_options *options,
+                     uint64_t now_ms)
 {
     const struct publisher_options *old = &pipeline->options;
     bool new_target = !slice_equal(old->target, options->target);
     bool new_ordering = old->ordering != options->ordering;
-    bool new_plans =
-        new_target ||
-        publisher_options_differ(old, options, OPTION_CREDENTIAL) ||
-        old->retry_seconds != options->retry_seconds ||
-        old->retry_seconds_max != options->retry_seconds_max ||
-        expires_earlier(old, options);
+    bool new_plans = new_target || publisher_options_differ(old, options, OPTION_CREDENTIAL) ||
+                     old->retry_seconds != options->retry_seconds ||
+                     old->retry_seconds_max != options->retry_seconds_max ||
+                     expires_earlier(old, options);
     set_options(pipeline, options);
     limit_rate(pipeline, now_ms);
     unpark_stop(pipeline);
@@ -322,8 +309,7 @@ void pipeline_probe(struct pipeline *pipeline, uint64_t now_ms)
         replan(pipeline, now_ms); /* Otherwise no message may be due. */
 }
 
-void pipeline_restrict(struct pipeline *pipeline,
-                       const struct restrictions *restrictions)
+void pipeline_restrict(struct pipeline *pipeline, const struct restrictions *restrictions)
 {
     pipeline->restrictions = restrictions;
 }
@@ -336,8 +322,8 @@ void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max)
 /* ---- Sending ---- */
 
 enum {
-    /* A request that goes out so soon counts as sent when it was dispatched: the
-     * event loop needs some time for a turn. */
+    /* A request that goes out so soon counts as sent when it was dispatched: the event loop needs
+     * some time for a turn. */
     AT_ONCE_MS = 10,
     /* Receivers refuse signatures that are five minutes old. */
     REQUEST_MS_MAX = 60 * 1000,
@@ -345,8 +331,7 @@ enum {
 
 static bool is_held(const struct pipeline *pipeline, uint64_t now_ms)
 {
-    return pipeline->run == PIPELINE_PAUSED ||
-           pipeline->restrictions->draining ||
+    return pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining ||
            pipeline->throttle.until_ms > now_ms;
 }
 
@@ -355,14 +340,12 @@ bool pipeline_has_ready(const struct pipeline *pipeline)
     return pipeline->slots.by_state[SLOT_READY] > 0;
 }
 
-bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
-                       struct delivery_send *ret_send)
+bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
 {
     struct slots *slots = &pipeline->slots;
     if (is_held(pipeline, now_ms) || !pipeline_has_ready(pipeline))
         return false;
-    if (pipeline_window_now(pipeline, now_ms) <=
-            slots->by_state[SLOT_SENDING] ||
+    if (pipeline_window_now(pipeline, now_ms) <= slots->by_state[SLOT_SENDING] ||
         !bucket_take(&pipeline->bucket, now_ms))
         return false;
     uint32_t at = 0;
@@ -388,8 +371,7 @@ bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 {
     const struct slot *slot = slots_of_token(&pipeline->slots, token);
     if (slot == NULL || slot->state != SLOT_SENDING ||
-        slot->options_version != pipeline->options_version ||
-        is_held(pipeline, now_ms) ||
+        slot->options_version != pipeline->options_version || is_held(pipeline, now_ms) ||
         pipeline_has_expired(pipeline, slot, now_ms))
         return false;
     uint64_t began_ms = slot->dispatched_ms;
@@ -402,10 +384,9 @@ bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 
 bool pipeline_is_drained(const struct pipeline *pipeline)
 {
-    return pipeline->restrictions->draining &&
-           !pending_in_flight(&pipeline->feed.grant) &&
-           !pending_in_flight(&pipeline->retries.intent) &&
-           pipeline->parked.count == 0 && pipeline->slots.used == 0;
+    return pipeline->restrictions->draining && !pending_in_flight(&pipeline->feed.grant) &&
+           !pending_in_flight(&pipeline->retries.intent) && pipeline->parked.count == 0 &&
+           pipeline->slots.used == 0;
 }
 
 bool pipeline_in_outage(const struct pipeline *pipeline)
@@ -419,16 +400,14 @@ bool pipeline_waits_for_messages(const struct pipeline *pipeline)
     return !pending_in_flight(&feed->read) && feed->from > feed->last_position;
 }
 
-uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline,
-                                   uint64_t now_ms)
+uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline, uint64_t now_ms)
 {
     struct bucket bucket = pipeline->bucket;
     uint64_t token_ms = bucket_next_ms(&bucket, now_ms);
     return token_ms > now_ms ? token_ms : 0;
 }
 
-struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline,
-                                               uint64_t now_ms)
+struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, uint64_t now_ms)
 {
     static const struct delivery_metrics none;
     struct pipeline_statistics statistics = {
@@ -442,7 +421,6 @@ struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline,
     if (pipeline->throttle.until_ms > now_ms)
         statistics.throttled_until_ms = pipeline->throttle.until_ms;
     if (pipeline->slots.by_state[SLOT_READY] > 0)
-        statistics.limited_until_ms =
-            pipeline_limited_until_ms(pipeline, now_ms);
+        statistics.limited_until_ms = pipeline_limited_until_ms(pipeline, now_ms);
     return statistics;
 }

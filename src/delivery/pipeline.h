@@ -1,9 +1,8 @@
-/* pipeline.h - the deliveries of one publisher: decides what to do next,
- * without I/O, driven by events and the given time.
+/* pipeline.h - the deliveries of one publisher: decides what to do next, without I/O, driven by
+ * events and the given time.
  *
- * A message is sent only after its grant was committed. So after a crash of the
- * leader, the messages in doubt are those that were granted and have no
- * outcome. An open message has a slot:
+ * A message is sent only after its grant was committed. So after a crash of the leader, the
+ * messages in doubt are those that were granted and have no outcome. An open message has a slot:
  *
  *   new message --grant---+
  *   due retry ---intent---+--> PROPOSED --applied--> READY --> SENDING
@@ -13,17 +12,16 @@
  *                                                                  | outcome
  *                                     free <---applied---- SETTLING
  *
- * A slot counts against max_in_flight until its outcome is proposed. The
- * outcome is in the log before any grant that takes its place, so that never
- * more than max_in_flight messages are open in the log.
+ * A slot counts against max_in_flight until its outcome is proposed. The outcome is in the log
+ * before any grant that takes its place, so that never more than max_in_flight messages are open in
+ * the log.
  *
- * Messages are held back by small modules of their own: an outage (breaker.h),
- * the rate limit (bucket.h), the order (order.h), and by Retry-After, which
- * holds the whole publisher. A publisher that is held back has no messages in
- * memory and none open.
+ * Messages are held back by small modules of their own: an outage (breaker.h), the rate limit
+ * (bucket.h), the order (order.h), and by Retry-After, which holds the whole publisher. A publisher
+ * that is held back has no messages in memory and none open.
  *
- * Use: report events, then call pipeline_step() and carry out the effects in
- * their order. pipeline_internal.h describes the state.
+ * Use: report events, then call pipeline_step() and carry out the effects in their order.
+ * pipeline_internal.h describes the state.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_PIPELINE_H
 #define POSTOFFICE_DELIVERY_PIPELINE_H
@@ -49,8 +47,8 @@ enum pipeline_command {
     PIPELINE_UNANSWERED, /* Its result does not matter. */
 };
 
-/* Parked messages of a key, from a position on. Key 0 stands for the key with
- * the first parked message. */
+/* Parked messages of a key, from a position on. Key 0 stands for the key with the first parked
+ * message. */
 struct parked_read {
     uint64_t key;
     uint64_t from;
@@ -58,12 +56,11 @@ struct parked_read {
 };
 enum { PIPELINE_KEYS_PAGE = 256 };
 
-/* Everything to do after a step, in this order. Arrays belong to the pipeline
- * and are valid until its next call. A count of 0 means nothing. */
+/* Everything to do after a step, in this order. Arrays belong to the pipeline and are valid until
+ * its next call. A count of 0 means nothing. */
 struct pipeline_effects {
-    /* Commands to propose. Each one is answered by pipeline_applied() with its
-     * batch number: one may be refused and another of the same step
-     * accepted. */
+    /* Commands to propose. Each one is answered by pipeline_applied() with its batch number: one
+     * may be refused and another of the same step accepted. */
     struct outcome *outcomes;
     uint32_t outcome_count;
     uint64_t *withdraw;
@@ -81,8 +78,8 @@ struct pipeline_effects {
     uint32_t withdraw_batch;
     uint32_t intent_batch;
     uint32_t grant_batch;
-    /* Reads to start, at most one of each kind at a time. Each one is answered
-     * by the function pipeline_take_*() of that name. */
+    /* Reads to start, at most one of each kind at a time. Each one is answered by the function
+     * pipeline_take_*() of that name. */
     bool read_feed;
     uint64_t feed_from;
     uint32_t feed_count;
@@ -97,13 +94,13 @@ struct pipeline_effects {
     uint64_t keys_after;
     struct parked_read *parked_reads;
     uint32_t parked_read_count;
-    /* When to step again if no event comes before; 0: never. A rate limit may ask for
-     * an earlier step: pipeline_limited_until_ms(). */
+    /* When to step again if no event comes before; 0: never. A rate limit may ask for an earlier
+     * step: pipeline_limited_until_ms(). */
     uint64_t wake_ms;
 };
 
-/* Reasons to hold all publishers back. The leadership owns the only copy; the
- * scheduler and the pipelines read it. */
+/* Reasons to hold all publishers back. The leadership owns the only copy; the scheduler and the
+ * pipelines read it. */
 struct restrictions {
     bool draining;    /* Grant nothing and take back what was not sent: this
                        * node is about to give up leadership. */
@@ -111,81 +108,69 @@ struct restrictions {
                        * from those of the other voters. */
 };
 
-/* Begins with the state of the view, which is copied. Messages that are open
- * there are read and sent again, marked if they are in doubt. `seed` is for
- * jitter. */
+/* Begins with the state of the view, which is copied. Messages that are open there are read and
+ * sent again, marked if they are in doubt. `seed` is for jitter. */
 struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed);
 void pipeline_free(struct pipeline *pipeline); /* NULL is fine. */
 /* Sets the restrictions, borrowed; a new pipeline has none. */
-void pipeline_restrict(struct pipeline *pipeline,
-                       const struct restrictions *restrictions);
-/* Allows at most so many requests in flight, and opens no more messages than they take;
- * UINT32_MAX: the whole window. */
+void pipeline_restrict(struct pipeline *pipeline, const struct restrictions *restrictions);
+/* Allows at most so many requests in flight, and opens no more messages than they take; UINT32_MAX:
+ * the whole window. */
 void pipeline_limit(struct pipeline *pipeline, uint32_t requests_max);
 
 uint32_t pipeline_id(const struct pipeline *pipeline);
-const struct publisher_options *
-pipeline_options(const struct pipeline *pipeline);
-/* Returns NULL if all messages pass. Valid until the options change; take a
- * reference to keep it. */
+const struct publisher_options *pipeline_options(const struct pipeline *pipeline);
+/* Returns NULL if all messages pass. Valid until the options change; take a reference to keep
+ * it. */
 struct filter *pipeline_filter(const struct pipeline *pipeline);
-/* Returns a number that changes with the options. Report reads of messages that
- * began under other options as ERR_STALE. */
+/* Returns a number that changes with the options. Report reads of messages that began under other
+ * options as ERR_STALE. */
 uint32_t pipeline_options_version(const struct pipeline *pipeline);
 
 /* ---- Events ---- */
 
 /* The topic has messages up to this position. */
 void pipeline_published(struct pipeline *pipeline, uint64_t last_position);
-/* Messages behind the last position were proposed, and will be stored with
- * these positions or not at all. The next step may grant them behind that
- * command, in the same entry. Messages that it does not grant wait until they
- * are published. Borrows them. */
-void pipeline_grant_early(struct pipeline *pipeline,
-                          const struct prefetched *messages, uint32_t count);
-/* Sets new options, which are copied. They apply to waiting messages as
- * well. */
-void pipeline_update(struct pipeline *pipeline,
-                     const struct publisher_options *options, uint64_t now_ms);
-/* Pauses or resumes the publisher. While it is paused nothing is granted, and
- * messages that were not sent are taken back; requests in flight may end. */
+/* Messages behind the last position were proposed, and will be stored with these positions or not
+ * at all. The next step may grant them behind that command, in the same entry. Messages that it
+ * does not grant wait until they are published. Borrows them. */
+void pipeline_grant_early(struct pipeline *pipeline, const struct prefetched *messages,
+                          uint32_t count);
+/* Sets new options, which are copied. They apply to waiting messages as well. */
+void pipeline_update(struct pipeline *pipeline, const struct publisher_options *options,
+                     uint64_t now_ms);
+/* Pauses or resumes the publisher. While it is paused nothing is granted, and messages that were
+ * not sent are taken back; requests in flight may end. */
 void pipeline_pause(struct pipeline *pipeline, bool paused);
-/* Sends the next probe of an outage now, for a user who wants to know whether the
- * target is back. If it is, all waiting messages are tried. */
+/* Sends the next probe of an outage now, for a user who wants to know whether the target is back.
+ * If it is, all waiting messages are tried. */
 void pipeline_probe(struct pipeline *pipeline, uint64_t now_ms);
-/* A user retried, discarded or replayed messages of this publisher. Their state
- * in memory may be wrong. */
+/* A user retried, discarded or replayed messages of this publisher. Their state in memory may be
+ * wrong. */
 void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms);
-/* The clock was set back by so much that waiting for a planned time would take
- * too long: retries, probes and the end of Retry-After are due now. */
+/* The clock was set back by so much that waiting for a planned time would take too long: retries,
+ * probes and the end of Retry-After are due now. */
 void pipeline_clock_went_back(struct pipeline *pipeline, uint64_t now_ms);
 
-/* A proposed command was applied, or refused (code != 0). `count` is the number
- * of messages that it changed. */
-void pipeline_applied(struct pipeline *pipeline, enum pipeline_command command,
-                      uint32_t batch, int code, uint32_t count,
-                      uint64_t now_ms);
+/* A proposed command was applied, or refused (code != 0). `count` is the number of messages that it
+ * changed. */
+void pipeline_applied(struct pipeline *pipeline, enum pipeline_command command, uint32_t batch,
+                      int code, uint32_t count, uint64_t now_ms);
 
-/* Results of reads. A failed read (code != 0) is repeated a second later.
- * Messages are borrowed. */
-void pipeline_take_feed(struct pipeline *pipeline, int code,
-                        const struct prefetched *messages, uint32_t count,
-                        uint64_t now_ms);
-void pipeline_take_due(struct pipeline *pipeline, int code,
-                       const struct prefetched *messages, uint32_t count,
-                       uint64_t next_due_ms, uint64_t now_ms);
-void pipeline_take_open(struct pipeline *pipeline, int code,
-                        const struct prefetched *messages, uint32_t count,
-                        uint64_t now_ms);
-void pipeline_take_counts(struct pipeline *pipeline, int code,
-                          const struct pipeline_view *view, uint64_t now_ms);
-void pipeline_take_keys(struct pipeline *pipeline, int code,
-                        const struct blocked_key *keys, uint32_t count,
-                        uint64_t now_ms);
+/* Results of reads. A failed read (code != 0) is repeated a second later. Messages are borrowed. */
+void pipeline_take_feed(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                        uint32_t count, uint64_t now_ms);
+void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                       uint32_t count, uint64_t next_due_ms, uint64_t now_ms);
+void pipeline_take_open(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                        uint32_t count, uint64_t now_ms);
+void pipeline_take_counts(struct pipeline *pipeline, int code, const struct pipeline_view *view,
+                          uint64_t now_ms);
+void pipeline_take_keys(struct pipeline *pipeline, int code, const struct blocked_key *keys,
+                        uint32_t count, uint64_t now_ms);
 /* `asked` is the key of the parked_read, `found` that of the messages. */
-void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked,
-                          uint64_t found, const struct prefetched *messages,
-                          uint32_t count, uint64_t now_ms);
+void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked, uint64_t found,
+                          const struct prefetched *messages, uint32_t count, uint64_t now_ms);
 
 /* ---- Acting ---- */
 
@@ -193,21 +178,18 @@ void pipeline_step(struct pipeline *pipeline, uint64_t now_ms,
                    struct pipeline_effects *ret_effects);
 /* Returns whether a message may be sent, as soon as nothing holds it back. */
 bool pipeline_has_ready(const struct pipeline *pipeline);
-/* Fills in the next message to send, save for the epoch and the topic's name;
- * the caller must send it now. Returns false if there is none. A token is never
- * used twice. */
-bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
-                       struct delivery_send *ret_send);
-/* Returns whether a request may go out at this moment, and takes its place in the rate
- * limit. It was dispatched some time ago, for example because it needed a connection.
- * Since then the publisher may have been held back or changed, and the message may
- * have expired. One that is refused must be reported as TARGET_NOT_SENT. */
+/* Fills in the next message to send, save for the epoch and the topic's name; the caller must send
+ * it now. Returns false if there is none. A token is never used twice. */
+bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send);
+/* Returns whether a request may go out at this moment, and takes its place in the rate limit. It
+ * was dispatched some time ago, for example because it needed a connection. Since then the
+ * publisher may have been held back or changed, and the message may have expired. One that is
+ * refused must be reported as TARGET_NOT_SENT. */
 bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
-/* Takes the result of a request, and copies the response. Returns false if the
- * message must be sent again under the same grant, so that the delivery has no
- * result yet. */
-bool pipeline_report(struct pipeline *pipeline,
-                     const struct target_result *result, uint64_t now_ms);
+/* Takes the result of a request, and copies the response. Returns false if the message must be sent
+ * again under the same grant, so that the delivery has no result yet. */
+bool pipeline_report(struct pipeline *pipeline, const struct target_result *result,
+                     uint64_t now_ms);
 
 /* ---- State ---- */
 
@@ -219,20 +201,18 @@ bool pipeline_in_outage(const struct pipeline *pipeline);
 bool pipeline_waits_for_messages(const struct pipeline *pipeline);
 
 /* Returns when the rate limit allows the next request; 0: now. */
-uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline,
-                                   uint64_t now_ms);
+uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline, uint64_t now_ms);
 
 struct pipeline_statistics {
     uint32_t in_flight; /* Requests. */
     uint32_t slots;
-    uint64_t next_attempt_ms; /* First due retry; 0: none. */
-    double rate_per_second;   /* Delivered, over the last seconds. */
-    struct circuit circuit;   /* Borrowed, like metrics, until the next call. */
+    uint64_t next_attempt_ms;    /* First due retry; 0: none. */
+    double rate_per_second;      /* Delivered, over the last seconds. */
+    struct circuit circuit;      /* Borrowed, like metrics, until the next call. */
     uint64_t throttled_until_ms; /* By Retry-After; 0: not. */
     uint64_t limited_until_ms;   /* By the rate limit; 0: not. */
     const struct delivery_metrics *metrics;
 };
-struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline,
-                                               uint64_t now_ms);
+struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, uint64_t now_ms);
 
 #endif

@@ -1,13 +1,12 @@
-/* Results of proposed commands: accepted, the messages are sent; refused, their
- * slots are freed and the messages are read again. */
+/* Results of proposed commands: accepted, the messages are sent; refused, their slots are freed and
+ * the messages are read again. */
 #include "pipeline_internal.h"
 
 #include "base/error.h"
 
-/* Moves the proposed slots of a batch. If only some of its messages were opened
- * (not `all`), the store knows which: they are read. */
-static void proposal_applied(struct pipeline *pipeline, uint32_t batch,
-                             bool accepted, bool all)
+/* Moves the proposed slots of a batch. If only some of its messages were opened (not `all`), the
+ * store knows which: they are read. */
+static void proposal_applied(struct pipeline *pipeline, uint32_t batch, bool accepted, bool all)
 {
     struct slots *slots = &pipeline->slots;
     struct slot *slot;
@@ -25,10 +24,9 @@ static void proposal_applied(struct pipeline *pipeline, uint32_t batch,
     }
 }
 
-/* Notes the retries of a batch only now: from here on a read finds them, while
- * one that began earlier may have missed them. */
-static void batch_settled(struct pipeline *pipeline, uint32_t batch,
-                          uint64_t now_ms)
+/* Notes the retries of a batch only now: from here on a read finds them, while one that began
+ * earlier may have missed them. */
+static void batch_settled(struct pipeline *pipeline, uint32_t batch, uint64_t now_ms)
 {
     struct slot *slot;
     uint32_t at = 0;
@@ -43,8 +41,7 @@ static void batch_settled(struct pipeline *pipeline, uint32_t batch,
     }
 }
 
-static void grant_applied(struct pipeline *pipeline, uint32_t batch, int code,
-                          uint64_t now_ms)
+static void grant_applied(struct pipeline *pipeline, uint32_t batch, int code, uint64_t now_ms)
 {
     struct feed *feed = &pipeline->feed;
     bool current = feed->grant.state == PENDING_ACTIVE;
@@ -64,8 +61,8 @@ static void grant_applied(struct pipeline *pipeline, uint32_t batch, int code,
         pipeline_restart_feed(pipeline);
 }
 
-static void intent_applied(struct pipeline *pipeline, uint32_t batch, int code,
-                           uint32_t count, uint64_t now_ms)
+static void intent_applied(struct pipeline *pipeline, uint32_t batch, int code, uint32_t count,
+                           uint64_t now_ms)
 {
     bool current = pending_finish(&pipeline->retries.intent);
     proposal_applied(pipeline, batch, code == 0,
@@ -79,8 +76,8 @@ static void intent_applied(struct pipeline *pipeline, uint32_t batch, int code,
         pipeline_recount(pipeline);
 }
 
-void pipeline_applied(struct pipeline *pipeline, enum pipeline_command command,
-                      uint32_t batch, int code, uint32_t count, uint64_t now_ms)
+void pipeline_applied(struct pipeline *pipeline, enum pipeline_command command, uint32_t batch,
+                      int code, uint32_t count, uint64_t now_ms)
 {
     switch (command) {
     case PIPELINE_GRANT:

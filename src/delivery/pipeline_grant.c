@@ -1,12 +1,12 @@
-/* Grants of new messages. In the order of their positions, messages are opened,
- * parked if their key is held, or only counted if the filter excludes them. The
- * first one that must wait ends the grant. */
+/* Grants of new messages. In the order of their positions, messages are opened, parked if their key
+ * is held, or only counted if the filter excludes them. The first one that must wait ends the
+ * grant. */
 #include "pipeline_internal.h"
 
 enum {
     EXAMINED_MAX = 65536, /* Positions covered by one grant. */
-    /* A new message waits so long for a request with its key. After that it is
-     * parked, even if no message behind it could go yet. */
+    /* A new message waits so long for a request with its key. After that it is parked, even if no
+     * message behind it could go yet. */
     KEY_WAIT_MS = 10,
 };
 
@@ -18,10 +18,9 @@ static void reserve_parked(struct pipeline *pipeline)
         return;
     pipeline->memory.parked_capacity = most;
     pipeline->memory.parked =
-        memory_resize(pipeline->memory.parked,
-                      (size_t)most * 2 * sizeof *pipeline->memory.parked);
-    pipeline->memory.discarded = memory_resize(
-        pipeline->memory.discarded, most * sizeof *pipeline->memory.discarded);
+        memory_resize(pipeline->memory.parked, (size_t)most * 2 * sizeof *pipeline->memory.parked);
+    pipeline->memory.discarded =
+        memory_resize(pipeline->memory.discarded, most * sizeof *pipeline->memory.discarded);
 }
 
 /* The arrays of a grant, which the command only lets us read. */
@@ -41,8 +40,7 @@ enum verdict {
     WAIT_FOR_KEY, /* Or park, if that lets other messages go. */
 };
 
-static enum verdict judge_by_key(const struct pipeline *pipeline,
-                                 const struct prefetched *message,
+static enum verdict judge_by_key(const struct pipeline *pipeline, const struct prefetched *message,
                                  uint64_t now_ms)
 {
     const struct order_key *entry = order_find(&pipeline->order, message->key);
@@ -53,8 +51,8 @@ static enum verdict judge_by_key(const struct pipeline *pipeline,
     return entry->opened_ms + KEY_WAIT_MS <= now_ms ? PARK : WAIT_FOR_KEY;
 }
 
-static enum verdict judge(const struct pipeline *pipeline,
-                          const struct prefetched *message, uint64_t now_ms)
+static enum verdict judge(const struct pipeline *pipeline, const struct prefetched *message,
+                          uint64_t now_ms)
 {
     enum ordering ordering = pipeline->options.ordering;
     if (message->shared == NULL)
@@ -63,13 +61,11 @@ static enum verdict judge(const struct pipeline *pipeline,
         return judge_by_key(pipeline, message, now_ms);
     if (message->unwanted)
         return COUNT;
-    return ordering == ORDERING_STRICT && pipeline_strict_waits(pipeline)
-               ? WAIT
-               : OPEN;
+    return ordering == ORDERING_STRICT && pipeline_strict_waits(pipeline) ? WAIT : OPEN;
 }
 
-/* Returns whether a message behind the first one could be opened now. *found_at
- * caches its position over several calls. */
+/* Returns whether a message behind the first one could be opened now. *found_at caches its position
+ * over several calls. */
 static bool others_may_go(const struct pipeline *pipeline, uint64_t *found_at)
 {
     const struct prefetch_queue *ahead = &pipeline->feed.ahead;
@@ -86,9 +82,8 @@ static bool others_may_go(const struct pipeline *pipeline, uint64_t *found_at)
     return false;
 }
 
-static void open_message(struct pipeline *pipeline, struct draft *draft,
-                         struct prefetched *message, uint32_t batch,
-                         uint64_t now_ms)
+static void open_message(struct pipeline *pipeline, struct draft *draft, struct prefetched *message,
+                         uint32_t batch, uint64_t now_ms)
 {
     struct command_grant *grant = draft->grant;
     draft->open[grant->open_count] = message->position;
@@ -107,8 +102,8 @@ static void park_message(struct pipeline *pipeline, struct draft *draft,
 }
 
 /* Takes messages from memory until one must wait. */
-static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most,
-                 uint32_t batch, uint64_t now_ms)
+static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most, uint32_t batch,
+                 uint64_t now_ms)
 {
     struct command_grant *grant = draft->grant;
     struct prefetch_queue *ahead = &pipeline->feed.ahead;
@@ -121,8 +116,7 @@ static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most,
             verdict = PARK;
         if (verdict == WAIT_FOR_KEY)
             pipeline->key_wait_until_ms =
-                order_find(&pipeline->order, next->key)->opened_ms +
-                KEY_WAIT_MS;
+                order_find(&pipeline->order, next->key)->opened_ms + KEY_WAIT_MS;
         if (verdict == WAIT || verdict == WAIT_FOR_KEY ||
             (verdict == OPEN && grant->open_count == most))
             return;
@@ -130,8 +124,7 @@ static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most,
         grant->examined += message.examined;
         grant->upto = message.position;
         if (message.discarded)
-            pipeline->memory.discarded[grant->discarded_count++] =
-                message.position;
+            pipeline->memory.discarded[grant->discarded_count++] = message.position;
         if (verdict == OPEN) {
             open_message(pipeline, draft, &message, batch, now_ms);
             continue;
@@ -146,27 +139,24 @@ void pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                     struct pipeline_effects *effects)
 {
     struct feed *feed = &pipeline->feed;
-    if (feed->grant_waits || feed->ahead.count == 0 ||
-        unpark_comes_first(pipeline))
+    if (feed->grant_waits || feed->ahead.count == 0 || unpark_comes_first(pipeline))
         return;
     reserve_parked(pipeline);
     bool keys = pipeline->options.ordering == ORDERING_KEY;
     uint64_t *parked = pipeline->memory.parked;
     struct command_grant *grant = &effects->grant;
-    struct draft draft = {
-        .grant = grant,
-        .open = pipeline_positions(pipeline, POSITIONS_GRANT),
-        .open_keys = pipeline_positions(pipeline, POSITIONS_KEYS),
-        .parked = parked,
-        .parked_keys = parked + pipeline->memory.parked_capacity};
-    *grant = (struct command_grant){
-        .publisher_id = pipeline->id,
-        .from = feed->grants > 0 ? feed->grant_upto + 1 : feed->next,
-        .open = draft.open,
-        .open_keys = keys ? draft.open_keys : NULL,
-        .parked = draft.parked,
-        .parked_keys = draft.parked_keys,
-        .discarded = pipeline->memory.discarded};
+    struct draft draft = {.grant = grant,
+                          .open = pipeline_positions(pipeline, POSITIONS_GRANT),
+                          .open_keys = pipeline_positions(pipeline, POSITIONS_KEYS),
+                          .parked = parked,
+                          .parked_keys = parked + pipeline->memory.parked_capacity};
+    *grant = (struct command_grant){.publisher_id = pipeline->id,
+                                    .from = feed->grants > 0 ? feed->grant_upto + 1 : feed->next,
+                                    .open = draft.open,
+                                    .open_keys = keys ? draft.open_keys : NULL,
+                                    .parked = draft.parked,
+                                    .parked_keys = draft.parked_keys,
+                                    .discarded = pipeline->memory.discarded};
     fill(pipeline, &draft, most, effects->grant_batch, now_ms);
     if (grant->examined == 0)
         return;

@@ -8,8 +8,8 @@
  *   pipeline_applied.c  results of proposed commands
  *   pipeline_result.c   results of requests
  *
- * A message is in one of these places. Everything in memory but the slots can
- * be dropped at any time and read again:
+ * A message is in one of these places. Everything in memory but the slots can be dropped at any
+ * time and read again:
  *
  *   new:     topic --feed.read--> feed.ahead ----feed.grant----+
  *   retry:   store --retries.read--> retries.due --intent------+--> slots
@@ -25,8 +25,7 @@
  *   reload    state to read from the       set by changes and refused commands,
  *             store before anything else   cleared by _read.c
  *   breaker, bucket, throttle, probes      _result.c; they hold messages back
- *   run, options                           the user, through pipeline.c
- */
+ *   run, options                           the user, through pipeline.c */
 #ifndef POSTOFFICE_DELIVERY_PIPELINE_INTERNAL_H
 #define POSTOFFICE_DELIVERY_PIPELINE_INTERNAL_H
 
@@ -51,8 +50,7 @@ enum {
  *
  *     granted | grants in flight | in `ahead` | to be read | not published
  *             next               |            from         last_position + 1
- *                                grant_upto + 1
- */
+ *                                grant_upto + 1 */
 struct feed {
     uint64_t next;          /* First position that is not granted in the log. */
     uint64_t grant_upto;    /* Last position of the last grant in flight. */
@@ -78,13 +76,12 @@ struct retries {
     struct pending read;   /* Stale: a user has decided something since. */
     struct pending intent; /* Stale: so that its messages must be read again. */
     uint32_t intent_count;
-    /* After an update, messages that were planned under the old options are
-     * tried now, each once. They are read in the order of their due times. */
+    /* After an update, messages that were planned under the old options are tried now, each once.
+     * They are read in the order of their due times. */
     struct {
         uint64_t since_ms; /* Excludes those tried later; 0: not begun. */
         uint64_t from_ms;  /* Due time of the next one; 0: all are done. */
-        uint64_t read_ms;  /* from_ms of the last read; 0: it was for messages
-                            * that are due. */
+        uint64_t read_ms;  /* from_ms of the last read; 0: it was for messages that are due. */
     } replan;
 };
 
@@ -142,15 +139,14 @@ struct pipeline {
         struct pending open; /* Messages of SLOT_LOADING. */
         struct pending counts;
         struct pending keys;
-        bool needs_counts; /* Read once no command that changes them is in
-                            * flight. */
+        bool needs_counts; /* Read once no command that changes them is in flight. */
         bool needs_keys;
         uint64_t keys_after; /* Last key that was read. */
     } reload;
 
     struct breaker breaker;
-    /* The rate limit, when requests are dispatched and when they go out. Those that
-     * wait in between may become ready all at once. */
+    /* The rate limit, when requests are dispatched and when they go out. Those that wait in between
+     * may become ready all at once. */
     struct bucket bucket;
     struct bucket wire;
     struct {
@@ -189,31 +185,27 @@ static inline uint32_t pipeline_batch(struct pipeline *pipeline)
     return batch;
 }
 
-/* Returns how many messages may be open. Pub/Sub takes many in a request, of
- * which max_in_flight may be under way. */
+/* Returns how many messages may be open. Pub/Sub takes many in a request, of which max_in_flight
+ * may be under way. */
 static inline uint32_t pipeline_window(const struct pipeline *pipeline)
 {
     const struct publisher_options *options = &pipeline->options;
     uint64_t messages = options->max_in_flight;
     if (options->type == PUBLISHER_PUBSUB)
         messages *= options->chunk_size;
-    return messages < BOUND_OPEN_POSITIONS ? (uint32_t)messages
-                                           : BOUND_OPEN_POSITIONS;
+    return messages < BOUND_OPEN_POSITIONS ? (uint32_t)messages : BOUND_OPEN_POSITIONS;
 }
 
-static inline struct breaker_options
-pipeline_breaker_options(const struct pipeline *pipeline)
+static inline struct breaker_options pipeline_breaker_options(const struct pipeline *pipeline)
 {
-    return (struct breaker_options){
-        .retry_seconds = pipeline->options.retry_seconds,
-        .retry_seconds_max = pipeline->options.retry_seconds_max,
-        .max_in_flight = pipeline_window(pipeline)};
+    return (struct breaker_options){.retry_seconds = pipeline->options.retry_seconds,
+                                    .retry_seconds_max = pipeline->options.retry_seconds_max,
+                                    .max_in_flight = pipeline_window(pipeline)};
 }
 
-/* Returns how many messages may be in flight now: what the circuit and
- * pipeline_limit() allow of the window. */
-static inline uint32_t pipeline_window_now(const struct pipeline *pipeline,
-                                           uint64_t now_ms)
+/* Returns how many messages may be in flight now: what the circuit and pipeline_limit() allow of
+ * the window. */
+static inline uint32_t pipeline_window_now(const struct pipeline *pipeline, uint64_t now_ms)
 {
     struct breaker_options options = pipeline_breaker_options(pipeline);
     uint32_t window = breaker_window(&pipeline->breaker, &options, now_ms);
@@ -227,8 +219,7 @@ static inline uint32_t pipeline_window_now(const struct pipeline *pipeline,
 static inline bool pipeline_strict_waits(const struct pipeline *pipeline)
 {
     const struct order *order = &pipeline->order;
-    return order->open > 0 || order->waits > 0 ||
-           (order->stuck > 0 && order->stuck_blocks);
+    return order->open > 0 || order->waits > 0 || (order->stuck > 0 && order->stuck_blocks);
 }
 
 /* Reads and proposes nothing for a moment, after an error. */
@@ -240,15 +231,14 @@ static inline void pipeline_back_off(struct pipeline *pipeline, uint64_t now_ms)
 /* ---- pipeline.c ---- */
 
 /* As slots_take(). */
-struct slot *pipeline_take_slot(struct pipeline *pipeline,
-                                enum slot_state state, uint64_t position);
-/* Drops the new messages in memory, or does so after the grant in flight: they
- * were selected by old options, or the store knows better. */
+struct slot *pipeline_take_slot(struct pipeline *pipeline, enum slot_state state,
+                                uint64_t position);
+/* Drops the new messages in memory, or does so after the grant in flight: they were selected by old
+ * options, or the store knows better. */
 void pipeline_restart_feed(struct pipeline *pipeline);
 /* Has the order's counts read again. */
 void pipeline_recount(struct pipeline *pipeline);
-/* A user's decision made the state in memory wrong: reads messages and counts
- * from the store. */
+/* A user's decision made the state in memory wrong: reads messages and counts from the store. */
 void pipeline_distrust_memory(struct pipeline *pipeline);
 /* A message waits for a retry at this time. */
 void pipeline_due_at(struct pipeline *pipeline, uint64_t due_ms);
@@ -257,10 +247,10 @@ void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms);
 
 /* ---- pipeline_step.c ---- */
 
-/* Takes a slot for a message that was never tried, and its reference. From now
- * on the message counts in the order. */
-void pipeline_open(struct pipeline *pipeline, struct prefetched *message,
-                   uint32_t batch, uint64_t now_ms);
+/* Takes a slot for a message that was never tried, and its reference. From now on the message
+ * counts in the order. */
+void pipeline_open(struct pipeline *pipeline, struct prefetched *message, uint32_t batch,
+                   uint64_t now_ms);
 /* Returns the memory for positions of one kind. */
 enum positions {
     POSITIONS_WITHDRAW,
@@ -274,13 +264,13 @@ uint64_t *pipeline_positions(struct pipeline *pipeline, enum positions kind);
 /* ---- pipeline_result.c ---- */
 
 /* Returns whether the message is too old to be sent. */
-bool pipeline_has_expired(const struct pipeline *pipeline,
-                          const struct slot *slot, uint64_t now_ms);
-/* Gives an outcome to ready messages that must not be sent any more: they have
- * expired, or are in doubt under AT_MOST_ONCE. */
+bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *slot,
+                          uint64_t now_ms);
+/* Gives an outcome to ready messages that must not be sent any more: they have expired, or are in
+ * doubt under AT_MOST_ONCE. */
 void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms);
-/* Gives an outcome to messages that were to be sent again at once, because the
- * publisher is held back: they are due when it is not. */
+/* Gives an outcome to messages that were to be sent again at once, because the publisher is held
+ * back: they are due when it is not. */
 void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms);
 
 /* ---- pipeline_grant.c ---- */
@@ -291,10 +281,8 @@ void pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
 
 /* ---- pipeline_read.c ---- */
 
-/* Reads state that must be known before anything is granted. Returns false if
- * there is none. */
-bool pipeline_reload(struct pipeline *pipeline,
-                     struct pipeline_effects *effects);
+/* Reads state that must be known before anything is granted. Returns false if there is none. */
+bool pipeline_reload(struct pipeline *pipeline, struct pipeline_effects *effects);
 /* Reads new messages, and at most `most` due retries. */
 void pipeline_read(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                    struct pipeline_effects *effects);
@@ -306,8 +294,7 @@ bool unpark_comes_first(const struct pipeline *pipeline);
 /* Opens at most `most` parked messages. */
 void unpark_step(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                  struct pipeline_effects *effects);
-void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code,
-                    uint64_t now_ms);
+void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code, uint64_t now_ms);
 /* Drops parked messages in memory, except keys with a command in flight. */
 void unpark_stop(struct pipeline *pipeline);
 void unpark_close(struct pipeline *pipeline);

@@ -1,26 +1,22 @@
-/* Reads of a pipeline: state that must be known before it goes on, new
- * messages, and retries that are due. */
+/* Reads of a pipeline: state that must be known before it goes on, new messages, and retries that
+ * are due. */
 #include "pipeline_internal.h"
 
 #include "base/bounds.h"
 #include "base/error.h"
 
-/* Messages to read ahead, at least. With 32, a hundred publishers with a backlog use
- * a fifth more CPU time. */
+/* Messages to read ahead, at least. With 32, a hundred publishers with a backlog use a fifth more
+ * CPU time. */
 enum { AHEAD_MIN = 64 };
 
 /* ---- State that must be known ---- */
 
 /* Reads the counts when no command is in flight that would change them. */
-static void read_counts(struct pipeline *pipeline,
-                        struct pipeline_effects *effects)
+static void read_counts(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
     const uint32_t *by_state = pipeline->slots.by_state;
-    if (pending_in_flight(&pipeline->feed.grant) ||
-        pending_in_flight(&pipeline->retries.intent) ||
-        by_state[SLOT_PROPOSED] + by_state[SLOT_SETTLING] +
-                by_state[SLOT_ANSWERED] >
-            0)
+    if (pending_in_flight(&pipeline->feed.grant) || pending_in_flight(&pipeline->retries.intent) ||
+        by_state[SLOT_PROPOSED] + by_state[SLOT_SETTLING] + by_state[SLOT_ANSWERED] > 0)
         return;
     unpark_stop(pipeline);
     if (pipeline->parked.count > 0)
@@ -30,8 +26,7 @@ static void read_counts(struct pipeline *pipeline,
     effects->read_counts = true;
 }
 
-bool pipeline_reload(struct pipeline *pipeline,
-                     struct pipeline_effects *effects)
+bool pipeline_reload(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
     if (pipeline->slots.by_state[SLOT_LOADING] > 0) {
         if (!pending_in_flight(&pipeline->reload.open)) {
@@ -54,8 +49,8 @@ bool pipeline_reload(struct pipeline *pipeline,
     return true;
 }
 
-/* Frees slots whose messages are not open in the store: a user's decision has
- * settled them meanwhile. */
+/* Frees slots whose messages are not open in the store: a user's decision has settled them
+ * meanwhile. */
 static void release_loading(struct pipeline *pipeline)
 {
     struct slot *slot;
@@ -67,9 +62,8 @@ static void release_loading(struct pipeline *pipeline)
     }
 }
 
-void pipeline_take_open(struct pipeline *pipeline, int code,
-                        const struct prefetched *messages, uint32_t count,
-                        uint64_t now_ms)
+void pipeline_take_open(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                        uint32_t count, uint64_t now_ms)
 {
     if (!pending_finish(&pipeline->reload.open))
         return; /* Messages were opened since. */
@@ -92,9 +86,8 @@ void pipeline_take_open(struct pipeline *pipeline, int code,
     release_loading(pipeline);
 }
 
-void pipeline_take_keys(struct pipeline *pipeline, int code,
-                        const struct blocked_key *keys, uint32_t count,
-                        uint64_t now_ms)
+void pipeline_take_keys(struct pipeline *pipeline, int code, const struct blocked_key *keys,
+                        uint32_t count, uint64_t now_ms)
 {
     if (!pending_finish(&pipeline->reload.keys))
         return;
@@ -111,13 +104,11 @@ void pipeline_take_keys(struct pipeline *pipeline, int code,
 
 /* ---- New messages ---- */
 
-static void read_feed(struct pipeline *pipeline, uint32_t want,
-                      struct pipeline_effects *effects)
+static void read_feed(struct pipeline *pipeline, uint32_t want, struct pipeline_effects *effects)
 {
     struct feed *feed = &pipeline->feed;
     if (pending_in_flight(&feed->read) || feed->ahead.count >= (want + 1) / 2 ||
-        feed->ahead.bytes >= BOUND_AHEAD_BYTES ||
-        feed->from > feed->last_position)
+        feed->ahead.bytes >= BOUND_AHEAD_BYTES || feed->from > feed->last_position)
         return;
     pending_begin(&feed->read);
     feed->read_last = feed->last_position;
@@ -125,14 +116,13 @@ static void read_feed(struct pipeline *pipeline, uint32_t want,
     effects->feed_from = feed->from;
     effects->feed_count = want - feed->ahead.count;
     effects->feed_stored = feed->from <= feed->stored_upto;
-    /* The last commit has most of a backlog. Using it saves the store a commit
-     * for each read, and saves new commands the wait for that. */
+    /* The last commit has most of a backlog. Using it saves the store a commit for each read, and
+     * saves new commands the wait for that. */
     effects->feed_committed = !effects->feed_stored && !feed->needs_new_commit;
 }
 
-void pipeline_take_feed(struct pipeline *pipeline, int code,
-                        const struct prefetched *messages, uint32_t count,
-                        uint64_t now_ms)
+void pipeline_take_feed(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                        uint32_t count, uint64_t now_ms)
 {
     struct feed *feed = &pipeline->feed;
     bool current = pending_finish(&feed->read);
@@ -164,9 +154,8 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
 {
     struct retries *retries = &pipeline->retries;
     bool due = retries->first_due_ms != 0 && retries->first_due_ms <= now_ms;
-    if (pending_in_flight(&retries->read) ||
-        pending_in_flight(&retries->intent) || retries->due.count > 0 ||
-        most == 0 || (!due && retries->replan.from_ms == 0))
+    if (pending_in_flight(&retries->read) || pending_in_flight(&retries->intent) ||
+        retries->due.count > 0 || most == 0 || (!due && retries->replan.from_ms == 0))
         return;
     pending_begin(&retries->read);
     effects->read_due = true;
@@ -186,9 +175,8 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                                       .now_ms = now_ms};
 }
 
-void pipeline_take_due(struct pipeline *pipeline, int code,
-                       const struct prefetched *messages, uint32_t count,
-                       uint64_t next_due_ms, uint64_t now_ms)
+void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetched *messages,
+                       uint32_t count, uint64_t next_due_ms, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
     if (!pending_finish(&retries->read))
@@ -204,8 +192,7 @@ void pipeline_take_due(struct pipeline *pipeline, int code,
     }
     if (next_due_ms != 0)
         pipeline_due_at(pipeline, next_due_ms);
-    if (retries->replan.read_ms != 0 &&
-        retries->replan.from_ms == retries->replan.read_ms)
+    if (retries->replan.read_ms != 0 && retries->replan.from_ms == retries->replan.read_ms)
         retries->replan.from_ms = next_due_ms;
 }
 

@@ -1,5 +1,4 @@
-/* Results of requests: what is logged about the message, and what they say
- * about the target.
+/* Results of requests: what is logged about the message, and what they say about the target.
  *
  *   2xx                             delivered
  *   429 or 503 with Retry-After     held; uses no attempt, ten times in a row
@@ -21,9 +20,8 @@
  *                                   attempts are used, unless the message
  *                                   blocks an order
  *
- * The result of a request to a replaced target counts only for the message,
- * which is then retried at once. A kept connection that breaks is no failure of
- * the target either. */
+ * The result of a request to a replaced target counts only for the message, which is then retried
+ * at once. A kept connection that breaks is no failure of the target either. */
 #include "pipeline_internal.h"
 
 #include "backoff.h"
@@ -34,10 +32,9 @@
 
 enum { HOLDS_MAX = 10 }; /* Retry-After answers in a row without an attempt. */
 
-/* Returns the time at which the message expires, or UINT64_MAX. Messages that a
- * user has retried or replayed do not expire. */
-static uint64_t expires_ms(const struct pipeline *pipeline,
-                           const struct slot *slot)
+/* Returns the time at which the message expires, or UINT64_MAX. Messages that a user has retried or
+ * replayed do not expire. */
+static uint64_t expires_ms(const struct pipeline *pipeline, const struct slot *slot)
 {
     uint32_t seconds = pipeline->options.expire_after_seconds;
     if (seconds == 0 || slot->replay_id != 0 || slot->budget_from > 0)
@@ -46,17 +43,15 @@ static uint64_t expires_ms(const struct pipeline *pipeline,
 }
 
 /* With a wrong clock nothing expires. */
-bool pipeline_has_expired(const struct pipeline *pipeline,
-                          const struct slot *slot, uint64_t now_ms)
+bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
-    return !pipeline->restrictions->clock_wrong &&
-           expires_ms(pipeline, slot) <= now_ms;
+    return !pipeline->restrictions->clock_wrong && expires_ms(pipeline, slot) <= now_ms;
 }
 
 /* ---- The outcome of an attempt ---- */
 
-static void delivered(struct pipeline *pipeline, const struct slot *slot,
-                      struct outcome *outcome, uint64_t now_ms)
+static void delivered(struct pipeline *pipeline, const struct slot *slot, struct outcome *outcome,
+                      uint64_t now_ms)
 {
     struct breaker_options options = pipeline_breaker_options(pipeline);
     uint64_t since_ms = message_since_ms(&slot->shared->message);
@@ -64,8 +59,7 @@ static void delivered(struct pipeline *pipeline, const struct slot *slot,
     if (!slot->old_target)
         breaker_succeeded(&pipeline->breaker, &options, now_ms);
     if (slot->replay_id == 0)
-        histogram_add(&pipeline->metrics->end_to_end,
-                      now_ms > since_ms ? now_ms - since_ms : 0);
+        histogram_add(&pipeline->metrics->end_to_end, now_ms > since_ms ? now_ms - since_ms : 0);
     delivery_rate_add(&pipeline->rate, now_ms);
 }
 
@@ -82,8 +76,8 @@ static void blame_target(struct pipeline *pipeline, const struct slot *slot,
                          const struct attempt *attempt, uint64_t now_ms)
 {
     struct breaker_options options = pipeline_breaker_options(pipeline);
-    if (breaker_failed(&pipeline->breaker, &options, slot->position, attempt,
-                       slot->probe, random_next(&pipeline->random), now_ms)) {
+    if (breaker_failed(&pipeline->breaker, &options, slot->position, attempt, slot->probe,
+                       random_next(&pipeline->random), now_ms)) {
         pipeline->metrics->circuits++;
         pipeline->probes.new_count = 0;
         pipeline->probes.new_next = false;
@@ -92,61 +86,51 @@ static void blame_target(struct pipeline *pipeline, const struct slot *slot,
         pipeline->run = PIPELINE_GONE;
 }
 
-/* Returns when to retry: after the backoff, or when the message expires. With a
- * wrong clock nothing expires, and the message would be retried over and
- * over. */
-static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot,
-                         uint32_t attempts, uint64_t now_ms)
+/* Returns when to retry: after the backoff, or when the message expires. With a wrong clock nothing
+ * expires, and the message would be retried over and over. */
+static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, uint32_t attempts,
+                         uint64_t now_ms)
 {
     uint64_t next_ms =
-        now_ms + backoff_ms(pipeline->options.retry_seconds,
-                            pipeline->options.retry_seconds_max, attempts,
-                            random_next(&pipeline->random));
-    uint64_t latest_ms = pipeline->restrictions->clock_wrong
-                             ? UINT64_MAX
-                             : expires_ms(pipeline, slot);
+        now_ms + backoff_ms(pipeline->options.retry_seconds, pipeline->options.retry_seconds_max,
+                            attempts, random_next(&pipeline->random));
+    uint64_t latest_ms =
+        pipeline->restrictions->clock_wrong ? UINT64_MAX : expires_ms(pipeline, slot);
     return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
-static void failed(struct pipeline *pipeline, const struct slot *slot,
-                   struct outcome *outcome, bool stale_connection,
-                   enum target_fault fault, uint64_t now_ms)
+static void failed(struct pipeline *pipeline, const struct slot *slot, struct outcome *outcome,
+                   bool stale_connection, enum target_fault fault, uint64_t now_ms)
 {
     const struct attempt *attempt = &outcome->attempt;
     uint32_t attempts = budget_used(attempt->number, slot->budget_from);
     bool was_open = breaker_is_open(&pipeline->breaker);
     if (!slot->old_target && !stale_connection && fault != FAULT_OF_MESSAGE)
         blame_target(pipeline, slot, attempt, now_ms);
-    if (pipeline->options.guarantee == AT_MOST_ONCE &&
-        attempt_may_have_arrived(attempt)) {
+    if (pipeline->options.guarantee == AT_MOST_ONCE && attempt_may_have_arrived(attempt)) {
         outcome->state = DELIVERY_AMBIGUOUS;
         return;
     }
     outcome->state = DELIVERY_RETRYING;
     outcome->next_attempt_ms = retry_ms(pipeline, slot, attempts, now_ms);
-    outcome->uncounted =
-        (attempt->status == 0 && (was_open || slot->old_target)) ||
-        stale_connection || fault == FAULT_OF_TARGET;
+    outcome->uncounted = (attempt->status == 0 && (was_open || slot->old_target)) ||
+                         stale_connection || fault == FAULT_OF_TARGET;
     if (slot->old_target || stale_connection)
         outcome->next_attempt_ms = now_ms;
     else if (outcome->uncounted && breaker_is_open(&pipeline->breaker))
         outcome->next_attempt_ms = pipeline->breaker.circuit.next_probe_ms;
-    bool last =
-        attempts >= pipeline->options.max_attempts || fault == FAULT_OF_MESSAGE;
-    if (!outcome->uncounted && last &&
-        !(slot->ordered && pipeline->order.stuck_blocks))
+    bool last = attempts >= pipeline->options.max_attempts || fault == FAULT_OF_MESSAGE;
+    if (!outcome->uncounted && last && !(slot->ordered && pipeline->order.stuck_blocks))
         outcome->state = DELIVERY_DEAD;
 }
 
 /* Decides the outcome of the slot's attempt. */
-static void decide(struct pipeline *pipeline, struct slot *slot,
-                   uint64_t hold_until_ms, bool stale_connection,
-                   enum target_fault fault, uint64_t now_ms)
+static void decide(struct pipeline *pipeline, struct slot *slot, uint64_t hold_until_ms,
+                   bool stale_connection, enum target_fault fault, uint64_t now_ms)
 {
     struct outcome *outcome = &slot->outcome;
     bool held = hold_until_ms > now_ms;
-    *outcome = (struct outcome){.position = slot->position,
-                                .attempt = outcome->attempt};
+    *outcome = (struct outcome){.position = slot->position, .attempt = outcome->attempt};
     if (held && !slot->old_target)
         hold_publisher(pipeline, hold_until_ms);
     if (outcome->attempt.class == ATTEMPT_OK) {
@@ -184,11 +168,10 @@ static void copy_texts(struct slot *slot)
     attempt->headers = slice_of(slot->texts + response, headers);
 }
 
-/* A stale connection counts as a failure the second time in a row, so that no
- * receiver can make us send forever. The first time, the message is sent again
- * under its grant: a next leader would find it open. */
-bool pipeline_report(struct pipeline *pipeline,
-                     const struct target_result *result, uint64_t now_ms)
+/* A stale connection counts as a failure the second time in a row, so that no receiver can make us
+ * send forever. The first time, the message is sent again under its grant: a next leader would find
+ * it open. */
+bool pipeline_report(struct pipeline *pipeline, const struct target_result *result, uint64_t now_ms)
 {
     const struct attempt *attempt = result->attempt;
     struct slot *slot = slots_of_token(&pipeline->slots, result->token);
@@ -216,9 +199,7 @@ bool pipeline_report(struct pipeline *pipeline,
         pipeline->metrics->outcomes[attempt->class]++;
     histogram_add(&pipeline->metrics->delivery, attempt->duration_ms);
     uint64_t latest_ms = now_ms + THROTTLE_MS_MAX;
-    decide(pipeline, slot,
-           result->hold_until_ms < latest_ms ? result->hold_until_ms
-                                             : latest_ms,
+    decide(pipeline, slot, result->hold_until_ms < latest_ms ? result->hold_until_ms : latest_ms,
            stale, result->fault, now_ms);
     return true;
 }
@@ -238,30 +219,26 @@ void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms)
     }
 }
 
-static void settle(struct pipeline *pipeline, struct slot *slot,
-                   enum delivery_state state, enum attempt_class class,
-                   const char *words, uint64_t now_ms)
+static void settle(struct pipeline *pipeline, struct slot *slot, enum delivery_state state,
+                   enum attempt_class class, const char *words, uint64_t now_ms)
 {
-    slot->outcome =
-        (struct outcome){.position = slot->position,
-                         .state = state,
-                         .attempt = {.number = slot->attempt,
-                                     .class = class,
-                                     .started_ms = now_ms,
-                                     .maybe_duplicate = slot->doubt,
-                                     .response = slice_text(words)}};
+    slot->outcome = (struct outcome){.position = slot->position,
+                                     .state = state,
+                                     .attempt = {.number = slot->attempt,
+                                                 .class = class,
+                                                 .started_ms = now_ms,
+                                                 .maybe_duplicate = slot->doubt,
+                                                 .response = slice_text(words)}};
     copy_texts(slot);
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
     pipeline->metrics->dead += state == DELIVERY_DEAD;
     pipeline->metrics->ambiguous += state == DELIVERY_AMBIGUOUS;
 }
 
-static void expire(struct pipeline *pipeline, struct slot *slot,
-                   uint64_t now_ms)
+static void expire(struct pipeline *pipeline, struct slot *slot, uint64_t now_ms)
 {
     char words[96];
-    snprintf(words, sizeof words,
-             "not delivered within %u seconds: expire_after_seconds",
+    snprintf(words, sizeof words, "not delivered within %u seconds: expire_after_seconds",
              pipeline->options.expire_after_seconds);
     settle(pipeline, slot, DELIVERY_DEAD, ATTEMPT_EXPIRED, words, now_ms);
     pipeline->metrics->outcomes[ATTEMPT_EXPIRED]++;
@@ -271,17 +248,13 @@ void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct slot *slot;
     uint32_t at = 0;
-    if (pipeline->options.expire_after_seconds == 0 &&
-        pipeline->options.guarantee != AT_MOST_ONCE)
+    if (pipeline->options.expire_after_seconds == 0 && pipeline->options.guarantee != AT_MOST_ONCE)
         return;
     while ((slot = slots_next(&pipeline->slots, SLOT_READY, &at)) != NULL) {
         /* It may have arrived before AT_MOST_ONCE was set. */
         if (pipeline->options.guarantee == AT_MOST_ONCE && slot->undecided)
-            settle(
-                pipeline, slot, DELIVERY_AMBIGUOUS, ATTEMPT_PROTOCOL,
-                "not sent again: it was in doubt when at_most_once was asked "
-                "for",
-                now_ms);
+            settle(pipeline, slot, DELIVERY_AMBIGUOUS, ATTEMPT_PROTOCOL,
+                   "not sent again: it was in doubt when at_most_once was asked for", now_ms);
         else if (pipeline_has_expired(pipeline, slot, now_ms))
             expire(pipeline, slot, now_ms);
     }

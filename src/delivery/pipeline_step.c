@@ -1,6 +1,5 @@
-/* One step of a pipeline: returns everything to do now. The order of the
- * effects matters: an outcome must be in the log before the grant that takes
- * its place. */
+/* One step of a pipeline: returns everything to do now. The order of the effects matters: an
+ * outcome must be in the log before the grant that takes its place. */
 #include "pipeline_internal.h"
 
 #include "backoff.h"
@@ -8,12 +7,11 @@
 
 enum {
     OUTCOMES_MAX = 512, /* In one command. */
-    /* Under a rate limit, a tenth of a second's messages are granted ahead:
-     * messages that are granted but not sent would be in doubt after a
-     * crash. */
+    /* Under a rate limit, a tenth of a second's messages are granted ahead: messages that are
+     * granted but not sent would be in doubt after a crash. */
     RATE_AHEAD = 10,
-    /* Messages never tried that are used as probes in one outage, unless there
-     * are no others: each leaves a record in the store. */
+    /* Messages never tried that are used as probes in one outage, unless there are no others: each
+     * leaves a record in the store. */
     NEW_PROBES_MAX = 64,
 };
 
@@ -36,8 +34,8 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     return left < limit ? left : limit;
 }
 
-/* Returns until when nothing may be sent, because of an outage or Retry-After;
- * 0 if something may. */
+/* Returns until when nothing may be sent, because of an outage or Retry-After; 0 if something
+ * may. */
 static uint64_t held_until_ms(struct pipeline *pipeline, uint64_t now_ms)
 {
     uint64_t probe_ms = breaker_wake_ms(&pipeline->breaker, now_ms);
@@ -57,17 +55,16 @@ static void reserve_positions(struct pipeline *pipeline)
     if (most <= pipeline->memory.positions_capacity)
         return;
     pipeline->memory.positions_capacity = most;
-    pipeline->memory.positions = memory_resize(
-        pipeline->memory.positions,
-        (size_t)most * POSITIONS_KINDS * sizeof *pipeline->memory.positions);
+    pipeline->memory.positions =
+        memory_resize(pipeline->memory.positions,
+                      (size_t)most * POSITIONS_KINDS * sizeof *pipeline->memory.positions);
 }
 
 uint64_t *pipeline_positions(struct pipeline *pipeline, enum positions kind)
 {
     if (pipeline->memory.positions == NULL)
         reserve_positions(pipeline);
-    return pipeline->memory.positions +
-           kind * pipeline->memory.positions_capacity;
+    return pipeline->memory.positions + kind * pipeline->memory.positions_capacity;
 }
 
 static void reserve_outcomes(struct pipeline *pipeline)
@@ -78,8 +75,8 @@ static void reserve_outcomes(struct pipeline *pipeline)
     if (most <= pipeline->memory.outcomes_capacity)
         return;
     pipeline->memory.outcomes_capacity = most;
-    pipeline->memory.outcomes = memory_resize(
-        pipeline->memory.outcomes, most * sizeof *pipeline->memory.outcomes);
+    pipeline->memory.outcomes =
+        memory_resize(pipeline->memory.outcomes, most * sizeof *pipeline->memory.outcomes);
 }
 
 /* ---- Messages that are not open any more ---- */
@@ -97,21 +94,20 @@ static void leave_order(struct pipeline *pipeline, const struct slot *slot,
     order_ended(&pipeline->order, slot->key);
 }
 
-/* Returns whether new messages, and the outcomes whose place they take, wait for the
- * grant in flight, which makes fewer log entries. They do not wait if the target has
- * answered everything, and would have nothing to do meanwhile. */
+/* Returns whether new messages, and the outcomes whose place they take, wait for the grant in
+ * flight, which makes fewer log entries. They do not wait if the target has answered everything,
+ * and would have nothing to do meanwhile. */
 static bool grant_waits(const struct pipeline *pipeline)
 {
     const struct feed *feed = &pipeline->feed;
     const uint32_t *by_state = pipeline->slots.by_state;
-    bool is_idle = by_state[SLOT_ANSWERED] > 0 &&
-                   by_state[SLOT_SENDING] + by_state[SLOT_READY] == 0;
-    return feed->grants > 0 && (!is_idle || feed->grants == GRANTS_MAX ||
-                                feed->grant.state == PENDING_STALE);
+    bool is_idle =
+        by_state[SLOT_ANSWERED] > 0 && by_state[SLOT_SENDING] + by_state[SLOT_READY] == 0;
+    return feed->grants > 0 &&
+           (!is_idle || feed->grants == GRANTS_MAX || feed->grant.state == PENDING_STALE);
 }
 
-static void propose_outcomes(struct pipeline *pipeline,
-                             struct pipeline_effects *effects)
+static void propose_outcomes(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
     struct slot *slot;
     uint32_t at = 0;
@@ -144,10 +140,9 @@ static void withdraw(struct pipeline *pipeline, enum slot_state state,
     }
 }
 
-/* Takes back all messages that were granted and not sent. An earlier leader may
- * have sent some of them: the store remembers that they are in doubt. */
-static void withdraw_unsent(struct pipeline *pipeline,
-                            struct pipeline_effects *effects)
+/* Takes back all messages that were granted and not sent. An earlier leader may have sent some of
+ * them: the store remembers that they are in doubt. */
+static void withdraw_unsent(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
     effects->withdraw = pipeline_positions(pipeline, POSITIONS_WITHDRAW);
     withdraw(pipeline, SLOT_READY, effects);
@@ -155,15 +150,14 @@ static void withdraw_unsent(struct pipeline *pipeline,
 }
 
 /* Logs what the next leader must know about the target. */
-static void log_target(struct pipeline *pipeline,
-                       struct pipeline_effects *effects)
+static void log_target(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
     if (breaker_take_change(&pipeline->breaker) || pipeline->throttle.changed) {
         pipeline->throttle.changed = false;
-        pipeline->memory.circuit = (struct command_circuit){
-            .publisher_id = pipeline->id,
-            .circuit = pipeline->breaker.circuit,
-            .throttled_until_ms = pipeline->throttle.until_ms};
+        pipeline->memory.circuit =
+            (struct command_circuit){.publisher_id = pipeline->id,
+                                     .circuit = pipeline->breaker.circuit,
+                                     .throttled_until_ms = pipeline->throttle.until_ms};
         effects->circuit = &pipeline->memory.circuit;
     }
     if (pipeline->run == PIPELINE_GONE)
@@ -172,11 +166,10 @@ static void log_target(struct pipeline *pipeline,
 
 /* ---- Messages to open ---- */
 
-static struct slot *take_slot(struct pipeline *pipeline,
-                              const struct prefetched *message, uint32_t batch)
+static struct slot *take_slot(struct pipeline *pipeline, const struct prefetched *message,
+                              uint32_t batch)
 {
-    struct slot *slot =
-        pipeline_take_slot(pipeline, SLOT_PROPOSED, message->position);
+    struct slot *slot = pipeline_take_slot(pipeline, SLOT_PROPOSED, message->position);
     slot->shared = message->shared;
     slot->attempt = message->attempts + 1;
     slot->budget_from = message->budget_from;
@@ -190,20 +183,19 @@ static struct slot *take_slot(struct pipeline *pipeline,
     return slot;
 }
 
-void pipeline_open(struct pipeline *pipeline, struct prefetched *message,
-                   uint32_t batch, uint64_t now_ms)
+void pipeline_open(struct pipeline *pipeline, struct prefetched *message, uint32_t batch,
+                   uint64_t now_ms)
 {
-    message->ordered =
-        pipeline->options.ordering == ORDERING_STRICT ||
-        (pipeline->options.ordering == ORDERING_KEY && message->key != 0);
+    message->ordered = pipeline->options.ordering == ORDERING_STRICT ||
+                       (pipeline->options.ordering == ORDERING_KEY && message->key != 0);
     struct slot *slot = take_slot(pipeline, message, batch);
     if (slot->ordered)
         order_opened(&pipeline->order, slot->key, now_ms);
 }
 
 /* Proposes at most `most` due retries. Returns how many. */
-static uint32_t propose_due(struct pipeline *pipeline, uint32_t most,
-                            uint64_t now_ms, struct pipeline_effects *effects)
+static uint32_t propose_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                            struct pipeline_effects *effects)
 {
     struct retries *retries = &pipeline->retries;
     uint32_t count = retries->due.count < most ? retries->due.count : most;
@@ -212,8 +204,7 @@ static uint32_t propose_due(struct pipeline *pipeline, uint32_t most,
     effects->intent = pipeline_positions(pipeline, POSITIONS_INTENT);
     for (uint32_t i = 0; i < count; i++) {
         struct prefetched message = prefetch_queue_pop(&retries->due);
-        struct slot *slot =
-            take_slot(pipeline, &message, effects->intent_batch);
+        struct slot *slot = take_slot(pipeline, &message, effects->intent_batch);
         effects->intent[i] = slot->position;
         if (!slot->ordered)
             continue;
@@ -242,19 +233,17 @@ static bool new_may_come(const struct pipeline *pipeline)
 {
     const struct feed *feed = &pipeline->feed;
     const struct retries *retries = &pipeline->retries;
-    bool no_retries = retries->due.count == 0 &&
-                      !pending_in_flight(&retries->read) &&
-                      retries->first_due_ms == 0;
+    bool no_retries =
+        retries->due.count == 0 && !pending_in_flight(&retries->read) && retries->first_due_ms == 0;
     return (feed->ahead.count > 0 || pending_in_flight(&feed->read) ||
             feed->from <= feed->last_position) &&
            (pipeline->probes.new_count < NEW_PROBES_MAX || no_retries) &&
            !unpark_comes_first(pipeline);
 }
 
-/* Opens one message during an outage: alternately a retry and a message that
- * was never tried, so that a message that cannot be delivered does not prolong
- * the outage. If there is neither, a parked message is the probe: those in
- * front of it may have been settled without being sent. */
+/* Opens one message during an outage: alternately a retry and a message that was never tried, so
+ * that a message that cannot be delivered does not prolong the outage. If there is neither, a
+ * parked message is the probe: those in front of it may have been settled without being sent. */
 static void probe(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                   struct pipeline_effects *effects)
 {
@@ -285,8 +274,7 @@ static void drop_messages(struct pipeline *pipeline, uint64_t now_ms)
         pipeline_restart_feed(pipeline);
 }
 
-static void wake_at(struct pipeline_effects *effects, uint64_t at_ms,
-                    uint64_t now_ms)
+static void wake_at(struct pipeline_effects *effects, uint64_t at_ms, uint64_t now_ms)
 {
     if (at_ms > now_ms && (effects->wake_ms == 0 || at_ms < effects->wake_ms))
         effects->wake_ms = at_ms;
@@ -312,14 +300,13 @@ static void open_messages(struct pipeline *pipeline, uint64_t now_ms,
     wake_at(effects, pipeline->key_wait_until_ms, now_ms);
 }
 
-/* Drops plans for later than any wait can last: a clock that was set back since
- * has made them, and they would hold the publisher until it has caught up. */
+/* Drops plans for later than any wait can last: a clock that was set back since has made them, and
+ * they would hold the publisher until it has caught up. */
 static void drop_far_plans(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct retries *retries = &pipeline->retries;
     uint64_t throttle_ms = now_ms + THROTTLE_MS_MAX;
-    uint64_t retry_ms =
-        now_ms + backoff_ms_max(pipeline->options.retry_seconds_max);
+    uint64_t retry_ms = now_ms + backoff_ms_max(pipeline->options.retry_seconds_max);
     if (retry_ms < throttle_ms)
         retry_ms = throttle_ms;
     if (pipeline->backoff_until_ms > now_ms + ERROR_BACKOFF_MS)
@@ -337,8 +324,7 @@ static void drop_far_plans(struct pipeline *pipeline, uint64_t now_ms)
     }
 }
 
-static void step(struct pipeline *pipeline, uint64_t now_ms,
-                 struct pipeline_effects *effects)
+static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects)
 {
     if (pending_in_flight(&pipeline->reload.counts))
         return; /* The counts must not change while they are read. */
@@ -346,8 +332,7 @@ static void step(struct pipeline *pipeline, uint64_t now_ms,
     pipeline_settle_unsent(pipeline, now_ms);
     pipeline->feed.grant_waits = grant_waits(pipeline);
     uint64_t until_ms = held_until_ms(pipeline, now_ms);
-    bool stopped =
-        pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining;
+    bool stopped = pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining;
     bool held = stopped || until_ms > 0;
     if (held)
         pipeline_settle_repeats(pipeline, now_ms);
@@ -364,8 +349,7 @@ static void step(struct pipeline *pipeline, uint64_t now_ms,
     }
 }
 
-/* Drops early messages that were not granted: they are read again once they are
- * published. */
+/* Drops early messages that were not granted: they are read again once they are published. */
 static void drop_early(struct feed *feed)
 {
     feed->early = false;
@@ -374,14 +358,12 @@ static void drop_early(struct feed *feed)
         feed->from = feed->grant_upto + 1;
 }
 
-void pipeline_step(struct pipeline *pipeline, uint64_t now_ms,
-                   struct pipeline_effects *ret_effects)
+void pipeline_step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *ret_effects)
 {
-    *ret_effects =
-        (struct pipeline_effects){.outcome_batch = pipeline_batch(pipeline),
-                                  .withdraw_batch = pipeline_batch(pipeline),
-                                  .intent_batch = pipeline_batch(pipeline),
-                                  .grant_batch = pipeline_batch(pipeline)};
+    *ret_effects = (struct pipeline_effects){.outcome_batch = pipeline_batch(pipeline),
+                                             .withdraw_batch = pipeline_batch(pipeline),
+                                             .intent_batch = pipeline_batch(pipeline),
+                                             .grant_batch = pipeline_batch(pipeline)};
     /* An idle publisher has none, and it must not move during a step. */
     if (pipeline->memory.positions != NULL)
         reserve_positions(pipeline);

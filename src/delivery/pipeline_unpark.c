@@ -1,14 +1,13 @@
-/* Parked messages are sent when their key is free again, in the order of their
- * positions:
+/* Parked messages are sent when their key is free again, in the order of their positions:
  *
  *     key is free --> READING --> READY --unpark--> PROPOSED --> first one open
  *                                   ^                                 |
  *                                   +------------ delivered ----------+
  *
- * Under ORDERING_KEY several keys are unparked at once, each with one open
- * message. After a change to another ordering, messages that are still parked
- * go before all new ones, in the order of the keys' first positions: as many as
- * may be in flight with ORDERING_NONE, one at a time with ORDERING_STRICT. */
+ * Under ORDERING_KEY several keys are unparked at once, each with one open message. After a change
+ * to another ordering, messages that are still parked go before all new ones, in the order of the
+ * keys' first positions: as many as may be in flight with ORDERING_NONE, one at a time with
+ * ORDERING_STRICT. */
 #include "pipeline_internal.h"
 
 #include <stdlib.h>
@@ -30,10 +29,8 @@ bool unpark_comes_first(const struct pipeline *pipeline)
 
 /* ---- Keys ---- */
 
-/* Returns the first key in use from index *at on and sets *at behind it, or
- * returns NULL. */
-static struct parked_key *next_key(const struct pipeline *pipeline,
-                                   uint32_t *at)
+/* Returns the first key in use from index *at on and sets *at behind it, or returns NULL. */
+static struct parked_key *next_key(const struct pipeline *pipeline, uint32_t *at)
 {
     while (pipeline->parked.work != NULL && *at < PARKED_KEYS) {
         struct parked_key *key = pipeline->parked.work->keys[(*at)++];
@@ -69,8 +66,7 @@ static void end(struct pipeline *pipeline, struct parked_key *key)
 }
 
 /* Messages are missing, or a command was refused: the counts are wrong. */
-static void end_after_error(struct pipeline *pipeline, struct parked_key *key,
-                            uint64_t now_ms)
+static void end_after_error(struct pipeline *pipeline, struct parked_key *key, uint64_t now_ms)
 {
     end(pipeline, key);
     pipeline_recount(pipeline);
@@ -89,22 +85,18 @@ static void begin_all(struct pipeline *pipeline)
 
 /* ---- Steps ---- */
 
-static bool may_open(const struct pipeline *pipeline,
-                     const struct parked_key *key)
+static bool may_open(const struct pipeline *pipeline, const struct parked_key *key)
 {
     const struct order *order = &pipeline->order;
     if (by_key(pipeline)) {
         const struct order_key *entry = order_find(order, key->key);
-        return entry != NULL && entry->open == 0 &&
-               !order_key_is_blocked(order, entry);
+        return entry != NULL && entry->open == 0 && !order_key_is_blocked(order, entry);
     }
     return !strictly(pipeline) || !pipeline_strict_waits(pipeline);
 }
 
-/* Returns whether the key must wait for a retry or a user. Another one gets its
- * place. */
-static bool is_blocked(const struct pipeline *pipeline,
-                       const struct parked_key *key)
+/* Returns whether the key must wait for a retry or a user. Another one gets its place. */
+static bool is_blocked(const struct pipeline *pipeline, const struct parked_key *key)
 {
     const struct order_key *entry = order_find(&pipeline->order, key->key);
     return by_key(pipeline) && key->state == PARKED_KEY_READY &&
@@ -116,27 +108,24 @@ static void read_messages(struct pipeline *pipeline, struct parked_key *key,
 {
     key->state = PARKED_KEY_READING;
     effects->parked_reads = pipeline->parked.work->parked_reads;
-    effects->parked_reads[effects->parked_read_count++] = (struct parked_read){
-        .key = key->key, .from = key->from, .count = PARKED_READ};
+    effects->parked_reads[effects->parked_read_count++] =
+        (struct parked_read){.key = key->key, .from = key->from, .count = PARKED_READ};
 }
 
-/* Opens messages as far as the order allows, and counts those that the filter
- * excludes. Under ORDERING_STRICT a command covers one position, because the
- * next one may belong to another key. */
-static void propose(struct pipeline *pipeline, struct parked_key *key,
-                    uint32_t room, uint64_t now_ms,
-                    struct pipeline_effects *effects)
+/* Opens messages as far as the order allows, and counts those that the filter excludes. Under
+ * ORDERING_STRICT a command covers one position, because the next one may belong to another key. */
+static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t room,
+                    uint64_t now_ms, struct pipeline_effects *effects)
 {
     struct prefetch_queue *messages = &key->messages;
     uint32_t most = pipeline->options.ordering == ORDERING_NONE ? room : 1;
     uint32_t batch = pipeline_batch(pipeline);
     uint32_t i = effects->unpark_count++;
     struct command_unpark *unpark = &pipeline->parked.work->unparks[i];
-    *unpark = (struct command_unpark){
-        .publisher_id = pipeline->id,
-        .key = key->key,
-        .from = prefetch_queue_at(messages, 0)->position,
-        .open = key->open};
+    *unpark = (struct command_unpark){.publisher_id = pipeline->id,
+                                      .key = key->key,
+                                      .from = prefetch_queue_at(messages, 0)->position,
+                                      .open = key->open};
     while (messages->count > 0 && unpark->open_count < most &&
            !(strictly(pipeline) && unpark->examined > 0)) {
         struct prefetched message = prefetch_queue_pop(messages);
@@ -162,14 +151,13 @@ static bool take_cached(struct pipeline *pipeline, struct parked_key *key)
 {
     const struct order_key *entry = order_find(&pipeline->order, key->key);
     return by_key(pipeline) && entry != NULL &&
-           parked_cache_take(&pipeline->parked.cache, key->key, key->from,
-                             entry->parked, &key->messages);
+           parked_cache_take(&pipeline->parked.cache, key->key, key->from, entry->parked,
+                             &key->messages);
 }
 
 /* Returns how many messages may still be opened. */
-static uint32_t step_key(struct pipeline *pipeline, struct parked_key *key,
-                         uint32_t room, uint64_t now_ms,
-                         struct pipeline_effects *effects)
+static uint32_t step_key(struct pipeline *pipeline, struct parked_key *key, uint32_t room,
+                         uint64_t now_ms, struct pipeline_effects *effects)
 {
     if (key->state != PARKED_KEY_READY || room == 0 || !may_open(pipeline, key))
         return room;
@@ -200,8 +188,7 @@ void unpark_step(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
 
 /* ---- Results ---- */
 
-void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code,
-                    uint64_t now_ms)
+void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code, uint64_t now_ms)
 {
     struct order *order = &pipeline->order;
     struct parked_key *key;
@@ -216,15 +203,13 @@ void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code,
         order_unparked(order, key->key, key->examined);
         const struct order_key *entry = order_find(order, key->key);
         if ((entry != NULL && entry->parked == 0) ||
-            (!by_key(pipeline) &&
-             (key->messages.count == 0 || strictly(pipeline))))
+            (!by_key(pipeline) && (key->messages.count == 0 || strictly(pipeline))))
             end(pipeline, key);
     }
 }
 
-void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked,
-                          uint64_t found, const struct prefetched *messages,
-                          uint32_t count, uint64_t now_ms)
+void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked, uint64_t found,
+                          const struct prefetched *messages, uint32_t count, uint64_t now_ms)
 {
     uint32_t at = 0;
     struct parked_key *key;

@@ -1,8 +1,8 @@
 /* port.h - the I/O that delivery needs. The leader's dispatcher implements it
  * (src/leader/dispatcher.h); in tests it is a simulation.
  *
- * Each result is reported as an event of the leadership (leadership.h), never
- * before the call has returned. Arguments are copied.
+ * Each result is reported as an event of the leadership (leadership.h), never before the call has
+ * returned. Arguments are copied.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_PORT_H
 #define POSTOFFICE_DELIVERY_PORT_H
@@ -21,8 +21,8 @@ struct delivery_port {
     /* Must see everything applied so far, unless the read is `committed`. */
     void (*read)(void *context, const struct delivery_read *read);
     void (*send)(void *context, const struct delivery_send *send);
-    /* Takes back those requests of a publisher, or of all if it is 0, that have not gone
-     * out. They are reported before this returns. */
+    /* Takes back those requests of a publisher, or of all if it is 0, that have not gone out. They
+     * are reported before this returns. */
     void (*recall)(void *context, uint32_t publisher_id);
     /* Ends the requests of a publisher, or of all if it is 0. Nothing is reported. */
     void (*cancel)(void *context, uint32_t publisher_id);

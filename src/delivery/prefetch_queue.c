@@ -16,23 +16,19 @@ static void make_room(struct prefetch_queue *queue)
     if (queue->first + queue->count < queue->capacity)
         return;
     if (queue->first > 0) {
-        memmove(queue->array, queue->array + queue->first,
-                queue->count * sizeof *queue->array);
+        memmove(queue->array, queue->array + queue->first, queue->count * sizeof *queue->array);
         queue->first = 0;
     }
     if (queue->count == queue->capacity) {
         queue->capacity = queue->capacity == 0 ? 4 : queue->capacity * 2;
-        queue->array =
-            memory_resize(queue->array, queue->capacity * sizeof *queue->array);
+        queue->array = memory_resize(queue->array, queue->capacity * sizeof *queue->array);
     }
 }
 
-void prefetch_queue_push(struct prefetch_queue *queue,
-                         const struct prefetched *message)
+void prefetch_queue_push(struct prefetch_queue *queue, const struct prefetched *message)
 {
     if (queue->count > 0 && is_range(message)) {
-        struct prefetched *last =
-            &queue->array[queue->first + queue->count - 1];
+        struct prefetched *last = &queue->array[queue->first + queue->count - 1];
         if (is_range(last)) {
             last->position = message->position;
             last->examined += message->examined;

@@ -1,14 +1,13 @@
-/* prefetch_queue.h - messages of one publisher that were read before there is
- * a slot for them, oldest first.
+/* prefetch_queue.h - messages of one publisher that were read before there is a slot for them,
+ * oldest first.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_PREFETCH_QUEUE_H
 #define POSTOFFICE_DELIVERY_PREFETCH_QUEUE_H
 
 #include "shared_message.h"
 
-/* A message for one publisher. Without `shared` it stands for positions that
- * are only counted: a range that the filter excludes, or one message that was
- * discarded before its turn. */
+/* A message for one publisher. Without `shared` it stands for positions that are only counted: a
+ * range that the filter excludes, or one message that was discarded before its turn. */
 struct prefetched {
     struct shared_message *shared;
     uint64_t position;    /* Of a range: its last one. */
@@ -35,14 +34,12 @@ struct prefetch_queue {
 };
 
 /* Appends a message and takes a reference of its own. Joins adjacent ranges. */
-void prefetch_queue_push(struct prefetch_queue *queue,
-                         const struct prefetched *message);
-/* Removes the oldest message; the caller gets the reference. Expects a queue
- * that is not empty. */
+void prefetch_queue_push(struct prefetch_queue *queue, const struct prefetched *message);
+/* Removes the oldest message; the caller gets the reference. Expects a queue that is not empty. */
 struct prefetched prefetch_queue_pop(struct prefetch_queue *queue);
 /* Returns the i-th oldest message, borrowed. */
-static inline const struct prefetched *
-prefetch_queue_at(const struct prefetch_queue *queue, uint32_t i)
+static inline const struct prefetched *prefetch_queue_at(const struct prefetch_queue *queue,
+                                                         uint32_t i)
 {
     return &queue->array[queue->first + i];
 }

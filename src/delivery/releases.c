@@ -23,15 +23,13 @@ static struct release *get_or_make(struct releases *releases, uint32_t topic_id)
     return release;
 }
 
-void releases_scheduled(struct releases *releases, uint32_t topic_id,
-                        uint64_t due_ms)
+void releases_scheduled(struct releases *releases, uint32_t topic_id, uint64_t due_ms)
 {
     struct release *release = get_or_make(releases, topic_id);
     if (release->busy) {
         if (release->scheduled_ms == 0 || due_ms < release->scheduled_ms)
             release->scheduled_ms = due_ms;
-    } else if (!timer_is_set(&release->timer) ||
-               due_ms < release->timer.at_ms) {
+    } else if (!timer_is_set(&release->timer) || due_ms < release->timer.at_ms) {
         timer_heap_set(&releases->timers, &release->timer, due_ms);
     }
 }
@@ -47,10 +45,9 @@ uint32_t releases_take(struct releases *releases, uint64_t now_ms)
     return release->topic_id;
 }
 
-/* The read may or may not include messages that were scheduled meanwhile: the
- * earlier time counts. */
-void releases_known(struct releases *releases, uint32_t topic_id,
-                    uint64_t due_ms)
+/* The read may or may not include messages that were scheduled meanwhile: the earlier time
+ * counts. */
+void releases_known(struct releases *releases, uint32_t topic_id, uint64_t due_ms)
 {
     struct release *release = table_get(&releases->topics, topic_id);
     if (release == NULL || !release->busy)
@@ -80,8 +77,7 @@ uint64_t releases_first_ms(const struct releases *releases)
 void releases_close(struct releases *releases)
 {
     struct release *release;
-    for (uint32_t id = 0;
-         (release = table_next(&releases->topics, &id)) != NULL;)
+    for (uint32_t id = 0; (release = table_next(&releases->topics, &id)) != NULL;)
         free(release);
     table_close(&releases->topics);
     timer_heap_close(&releases->timers);

@@ -11,11 +11,11 @@ enum {
     CLOCK_BACK_MS = 1000, /* A smaller step back is soon made up for. */
     /* After a larger step back, retries and probes are made at once. */
     CLOCK_FAR_BACK_MS = 60 * 1000,
-    /* Counts against a turn's bytes for each request, besides its message: to
-     * make one takes a tenth of a millisecond. */
+    /* Counts against a turn's bytes for each request, besides its message: to make one takes a
+     * tenth of a millisecond. */
     REQUEST_BYTES = 16 * 1024,
-    /* The same for the first requests of a cautious publisher. Each needs a new connection, which is
-     * made after the turn, where the turn's clock does not see it. */
+    /* The same for the first requests of a cautious publisher. Each needs a new connection, which
+     * is made after the turn, where the turn's clock does not see it. */
     CONNECTION_BYTES = 256 * 1024,
     /* The same for each publisher that is offered an early grant. */
     EARLY_BYTES = 4 * 1024,
@@ -25,20 +25,17 @@ enum {
 
 /* ---- Queues ---- */
 
-void scheduler_queue_step(struct scheduler *scheduler,
-                          struct delivery_publisher *publisher)
+void scheduler_queue_step(struct scheduler *scheduler, struct delivery_publisher *publisher)
 {
     fifo_push(&scheduler->to_step, &publisher->to_step);
 }
 
-static void wake_readers(struct scheduler *scheduler,
-                         struct delivery_topic *topic)
+static void wake_readers(struct scheduler *scheduler, struct delivery_topic *topic)
 {
     struct fifo_entry *entry;
     while ((entry = fifo_pop(&topic->waits_for_messages)) != NULL)
-        scheduler_queue_step(
-            scheduler,
-            container_of(entry, struct delivery_publisher, waits_for_messages));
+        scheduler_queue_step(scheduler,
+                             container_of(entry, struct delivery_publisher, waits_for_messages));
 }
 
 /* ---- Life ---- */
@@ -75,8 +72,8 @@ void scheduler_end_early_grant(struct scheduler *scheduler)
     early_grant_end(&scheduler->early);
 }
 
-void scheduler_published(struct scheduler *scheduler, uint32_t topic_id,
-                         uint64_t position, const struct message *message)
+void scheduler_published(struct scheduler *scheduler, uint32_t topic_id, uint64_t position,
+                         const struct message *message)
 {
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     if (topic == NULL)
@@ -93,8 +90,7 @@ void scheduler_published(struct scheduler *scheduler, uint32_t topic_id,
     wake_readers(scheduler, topic);
 }
 
-void scheduler_released(struct scheduler *scheduler, uint32_t topic_id,
-                        uint64_t last_position)
+void scheduler_released(struct scheduler *scheduler, uint32_t topic_id, uint64_t last_position)
 {
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     if (topic == NULL)
@@ -107,15 +103,13 @@ void scheduler_released(struct scheduler *scheduler, uint32_t topic_id,
 /* ---- Results ---- */
 
 /* Returns a proposal's token: publisher, command (4 bits), batch (28 bits). */
-static uint64_t proposal_token(uint32_t publisher_id,
-                               enum pipeline_command command, uint32_t batch)
+static uint64_t proposal_token(uint32_t publisher_id, enum pipeline_command command, uint32_t batch)
 {
     return (uint64_t)publisher_id << 32 | (uint64_t)command << 28 | batch;
 }
 
 void scheduler_proposal_applied(struct scheduler *scheduler, uint64_t token,
-                                const struct command_result *result,
-                                uint64_t now_ms)
+                                const struct command_result *result, uint64_t now_ms)
 {
     if (token >> 32 == RELEASE_TOKENS) {
         schedules_release_decided(scheduler, (uint32_t)token);
@@ -125,39 +119,31 @@ void scheduler_proposal_applied(struct scheduler *scheduler, uint64_t token,
         table_get(&scheduler->publishers, (uint32_t)(token >> 32));
     if (publisher == NULL)
         return;
-    pipeline_applied(publisher->pipeline,
-                     (enum pipeline_command)((token >> 28) & 15u),
-                     (uint32_t)token % PIPELINE_BATCHES, result->code,
-                     result->count, now_ms);
+    pipeline_applied(publisher->pipeline, (enum pipeline_command)((token >> 28) & 15u),
+                     (uint32_t)token % PIPELINE_BATCHES, result->code, result->count, now_ms);
     scheduler_queue_step(scheduler, publisher);
 }
 
-bool scheduler_admit(struct scheduler *scheduler, uint32_t publisher_id,
-                     uint64_t token, uint64_t now_ms)
+bool scheduler_admit(struct scheduler *scheduler, uint32_t publisher_id, uint64_t token,
+                     uint64_t now_ms)
 {
-    const struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
-    return publisher != NULL &&
-           pipeline_admit(publisher->pipeline, token, now_ms);
+    const struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
+    return publisher != NULL && pipeline_admit(publisher->pipeline, token, now_ms);
 }
 
-enum failure_event scheduler_report(struct scheduler *scheduler,
-                                    const struct target_result *result,
+enum failure_event scheduler_report(struct scheduler *scheduler, const struct target_result *result,
                                     uint64_t now_ms)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, result->publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, result->publisher_id);
     const struct attempt *attempt = result->attempt;
     bool sent = result->end != TARGET_NOT_SENT;
     bool final = sent;
     if (publisher != NULL) {
         assert(publisher->sends > 0);
         if (sent)
-            scheduler_note_result(scheduler, publisher,
-                                  !breaker_is_outage(attempt->class), now_ms);
+            scheduler_note_result(scheduler, publisher, !breaker_is_outage(attempt->class), now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - 1,
-                                 sent ? !breaker_is_outage(attempt->class)
-                                      : publisher->responsive);
+                                 sent ? !breaker_is_outage(attempt->class) : publisher->responsive);
         final = pipeline_report(publisher->pipeline, result, now_ms);
         scheduler_wake_senders(scheduler);
         scheduler_queue_step(scheduler, publisher);
@@ -166,86 +152,67 @@ enum failure_event scheduler_report(struct scheduler *scheduler,
         return FAILURE_NOT_LOGGED;
     scheduler->statistics.succeeded += attempt->class == ATTEMPT_OK;
     scheduler->statistics.failed += attempt->class != ATTEMPT_OK;
-    return publisher == NULL
-               ? FAILURE_NOT_LOGGED
-               : failure_log_note(&publisher->failure_log, attempt, now_ms);
+    return publisher == NULL ? FAILURE_NOT_LOGGED
+                             : failure_log_note(&publisher->failure_log, attempt, now_ms);
 }
 
 /* ---- Proposing ---- */
 
-static void propose(struct scheduler *scheduler,
-                    struct delivery_publisher *publisher,
+static void propose(struct scheduler *scheduler, struct delivery_publisher *publisher,
                     enum pipeline_command command, uint32_t batch)
 {
-    scheduler->port.propose(
-        scheduler->port.context, encoder_slice(&scheduler->command),
-        proposal_token(pipeline_id(publisher->pipeline), command, batch));
+    scheduler->port.propose(scheduler->port.context, encoder_slice(&scheduler->command),
+                            proposal_token(pipeline_id(publisher->pipeline), command, batch));
     scheduler->command.length = 0;
 }
 
-static void propose_positions(struct scheduler *scheduler,
-                              struct delivery_publisher *publisher,
-                              enum command_type type,
-                              enum pipeline_command command, uint32_t batch,
-                              const uint64_t *positions, uint32_t count,
-                              uint64_t now_ms)
+static void propose_positions(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                              enum command_type type, enum pipeline_command command, uint32_t batch,
+                              const uint64_t *positions, uint32_t count, uint64_t now_ms)
 {
     if (count == 0)
         return;
-    struct command_positions body = {.publisher_id =
-                                         pipeline_id(publisher->pipeline),
-                                     .count = count,
-                                     .positions = positions};
+    struct command_positions body = {
+        .publisher_id = pipeline_id(publisher->pipeline), .count = count, .positions = positions};
     command_positions_encode(&scheduler->command, type, now_ms, &body);
     propose(scheduler, publisher, command, batch);
 }
 
-static void propose_unanswered(struct scheduler *scheduler,
-                               struct delivery_publisher *publisher,
-                               const struct pipeline_effects *effects,
-                               uint64_t now_ms)
+static void propose_unanswered(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                               const struct pipeline_effects *effects, uint64_t now_ms)
 {
     if (effects->circuit != NULL) {
         command_circuit_encode(&scheduler->command, now_ms, effects->circuit);
         propose(scheduler, publisher, PIPELINE_UNANSWERED, 0);
     }
     if (effects->pause_reason != NULL) {
-        struct command_pause pause = {
-            .publisher_id = pipeline_id(publisher->pipeline),
-            .paused = true,
-            .reason = slice_text(effects->pause_reason)};
+        struct command_pause pause = {.publisher_id = pipeline_id(publisher->pipeline),
+                                      .paused = true,
+                                      .reason = slice_text(effects->pause_reason)};
         command_pause_encode(&scheduler->command, now_ms, &pause);
         propose(scheduler, publisher, PIPELINE_UNANSWERED, 0);
     }
 }
 
-static void propose_all(struct scheduler *scheduler,
-                        struct delivery_publisher *publisher,
+static void propose_all(struct scheduler *scheduler, struct delivery_publisher *publisher,
                         const struct pipeline_effects *effects, uint64_t now_ms)
 {
     uint32_t id = pipeline_id(publisher->pipeline);
     if (effects->outcome_count > 0) {
-        struct command_outcomes body = {.publisher_id = id,
-                                        .count = effects->outcome_count,
-                                        .outcomes = effects->outcomes};
+        struct command_outcomes body = {
+            .publisher_id = id, .count = effects->outcome_count, .outcomes = effects->outcomes};
         for (uint32_t i = 0; i < body.count; i++)
-            scheduler->statistics.dead +=
-                body.outcomes[i].state == DELIVERY_DEAD;
+            scheduler->statistics.dead += body.outcomes[i].state == DELIVERY_DEAD;
         command_outcomes_encode(&scheduler->command, now_ms, &body);
-        propose(scheduler, publisher, PIPELINE_OUTCOMES,
-                effects->outcome_batch);
+        propose(scheduler, publisher, PIPELINE_OUTCOMES, effects->outcome_batch);
     }
     propose_positions(scheduler, publisher, COMMAND_WITHDRAW, PIPELINE_WITHDRAW,
-                      effects->withdraw_batch, effects->withdraw,
-                      effects->withdraw_count, now_ms);
-    propose_positions(scheduler, publisher, COMMAND_INTENT, PIPELINE_INTENT,
-                      effects->intent_batch, effects->intent,
-                      effects->intent_count, now_ms);
+                      effects->withdraw_batch, effects->withdraw, effects->withdraw_count, now_ms);
+    propose_positions(scheduler, publisher, COMMAND_INTENT, PIPELINE_INTENT, effects->intent_batch,
+                      effects->intent, effects->intent_count, now_ms);
     for (uint32_t i = 0; i < effects->unpark_count; i++) {
-        command_unpark_encode(&scheduler->command, now_ms,
-                              &effects->unparks[i]);
-        propose(scheduler, publisher, PIPELINE_UNPARK,
-                effects->unpark_batches[i]);
+        command_unpark_encode(&scheduler->command, now_ms, &effects->unparks[i]);
+        propose(scheduler, publisher, PIPELINE_UNPARK, effects->unpark_batches[i]);
     }
     if (effects->grant.examined > 0) {
         command_grant_encode(&scheduler->command, now_ms, &effects->grant);
@@ -256,9 +223,8 @@ static void propose_all(struct scheduler *scheduler,
 
 /* ---- Sending ---- */
 
-static void send_all(struct scheduler *scheduler,
-                     struct delivery_publisher *publisher, bool cautious,
-                     uint64_t now_ms)
+static void send_all(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                     bool cautious, uint64_t now_ms)
 {
     struct delivery_send send;
     if (scheduler->turn_bytes >= BOUND_TURN_BYTES) {
@@ -266,8 +232,7 @@ static void send_all(struct scheduler *scheduler,
         return;
     }
     bool woken = scheduler_take_turn(scheduler, publisher);
-    while (pipeline_has_ready(publisher->pipeline) &&
-           scheduler_may_send(scheduler, publisher) &&
+    while (pipeline_has_ready(publisher->pipeline) && scheduler_may_send(scheduler, publisher) &&
            pipeline_dispatch(publisher->pipeline, now_ms, &send)) {
         send.epoch = scheduler->options.epoch;
         send.topic = publisher->topic->name;
@@ -275,8 +240,7 @@ static void send_all(struct scheduler *scheduler,
         scheduler_note_request(publisher, now_ms);
         if (cautious && publisher->sends < SCHEDULER_FIRST_REQUESTS)
             scheduler->turn_bytes += CONNECTION_BYTES;
-        scheduler_count_requests(scheduler, publisher, publisher->sends + 1,
-                                 publisher->responsive);
+        scheduler_count_requests(scheduler, publisher, publisher->sends + 1, publisher->responsive);
         scheduler->turn_bytes += REQUEST_BYTES + send.shared->size;
         scheduler->port.send(scheduler->port.context, &send);
         if (scheduler->turn_bytes >= BOUND_TURN_BYTES) {
@@ -296,8 +260,7 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-static void step(struct scheduler *scheduler,
-                 struct delivery_publisher *publisher, uint64_t now_ms)
+static void step(struct scheduler *scheduler, struct delivery_publisher *publisher, uint64_t now_ms)
 {
     struct pipeline *pipeline = publisher->pipeline;
     struct pipeline_effects effects;
@@ -312,30 +275,24 @@ static void step(struct scheduler *scheduler,
     } while (again);
     scheduler_update_readers(publisher);
     if (!publisher->paused && pipeline_waits_for_messages(pipeline))
-        fifo_push(&publisher->topic->waits_for_messages,
-                  &publisher->waits_for_messages);
+        fifo_push(&publisher->topic->waits_for_messages, &publisher->waits_for_messages);
     send_all(scheduler, publisher, most != UINT32_MAX, now_ms);
     /* What was sent has used up the rate limit until then. */
-    uint64_t wake_ms =
-        sooner(effects.wake_ms, pipeline_limited_until_ms(pipeline, now_ms));
+    uint64_t wake_ms = sooner(effects.wake_ms, pipeline_limited_until_ms(pipeline, now_ms));
     timer_heap_set(&scheduler->timers, &publisher->timer,
                    sooner(wake_ms, scheduler_caution_ends_ms(publisher, most)));
 }
 
-/* The grants must follow the messages without another command in between: if
- * the messages were refused, that command's messages would get their ids. */
-void scheduler_grant_early(struct scheduler *scheduler,
-                           const struct message *messages, uint32_t count,
-                           uint64_t now_ms)
+/* The grants must follow the messages without another command in between: if the messages were
+ * refused, that command's messages would get their ids. */
+void scheduler_grant_early(struct scheduler *scheduler, const struct message *messages,
+                           uint32_t count, uint64_t now_ms)
 {
-    struct delivery_topic *topic =
-        table_get(&scheduler->topics, messages[0].topic_id);
-    if (topic == NULL || TAILQ_EMPTY(&topic->waits_for_messages) ||
-        !scheduler_is_ready(scheduler))
+    struct delivery_topic *topic = table_get(&scheduler->topics, messages[0].topic_id);
+    if (topic == NULL || TAILQ_EMPTY(&topic->waits_for_messages) || !scheduler_is_ready(scheduler))
         return; /* No publisher could get a grant now. */
     for (uint32_t i = 0; i < count; i++) {
-        struct shared_message *shared =
-            shared_message_new(messages[i].id, &messages[i]);
+        struct shared_message *shared = shared_message_new(messages[i].id, &messages[i]);
         if (shared == NULL)
             break;
         early_grant_add(&scheduler->early, shared);
@@ -360,13 +317,12 @@ void scheduler_grant_early(struct scheduler *scheduler,
 /* Sets the port's timer after each run: it may have expired a moment early. */
 static void set_wake(struct scheduler *scheduler)
 {
-    scheduler->port.wake(scheduler->port.context,
-                         sooner(timer_heap_first_ms(&scheduler->timers),
-                                schedules_wake_ms(scheduler)));
+    scheduler->port.wake(scheduler->port.context, sooner(timer_heap_first_ms(&scheduler->timers),
+                                                         schedules_wake_ms(scheduler)));
 }
 
-/* Steps all pipelines after the clock was set back: otherwise those that wait
- * for a time would wait until the clock has caught up. */
+/* Steps all pipelines after the clock was set back: otherwise those that wait for a time would wait
+ * until the clock has caught up. */
 static void check_clock(struct scheduler *scheduler, uint64_t now_ms)
 {
     struct delivery_publisher *publisher;
@@ -376,8 +332,7 @@ static void check_clock(struct scheduler *scheduler, uint64_t now_ms)
         return;
     scheduler->schedules_ms = 0;
     scheduler->failures_ms = 0;
-    for (uint32_t id = 0;
-         (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
+    for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
         publisher->turn_ms = publisher->asked_ms = 0;
         if (now_ms + CLOCK_FAR_BACK_MS < last_ms)
             pipeline_clock_went_back(publisher->pipeline, now_ms);
@@ -391,29 +346,25 @@ void scheduler_run(struct scheduler *scheduler, uint64_t now_ms)
     check_clock(scheduler, now_ms);
     while ((timer = timer_heap_take(&scheduler->timers, now_ms)) != NULL) {
         if (timer != &scheduler->retry)
-            scheduler_queue_step(
-                scheduler,
-                container_of(timer, struct delivery_publisher, timer));
+            scheduler_queue_step(scheduler, container_of(timer, struct delivery_publisher, timer));
     }
     schedules_run(scheduler, now_ms);
     const struct delivery_port *port = &scheduler->port;
     uint64_t until_us = port->clock_us(port->context) + TURN_US;
     bool behind = false;
     while (!TAILQ_EMPTY(&scheduler->to_step)) {
-        behind = scheduler->turn_bytes >= BOUND_TURN_BYTES ||
-                 port->clock_us(port->context) >= until_us;
+        behind =
+            scheduler->turn_bytes >= BOUND_TURN_BYTES || port->clock_us(port->context) >= until_us;
         if (behind) {
             timer_heap_set(&scheduler->timers, &scheduler->retry, now_ms + 1);
             break;
         }
         if (!scheduler_is_ready(scheduler)) {
-            timer_heap_set(&scheduler->timers, &scheduler->retry,
-                           now_ms + SCHEDULER_NOT_READY_MS);
+            timer_heap_set(&scheduler->timers, &scheduler->retry, now_ms + SCHEDULER_NOT_READY_MS);
             break;
         }
         step(scheduler,
-             container_of(fifo_pop(&scheduler->to_step),
-                          struct delivery_publisher, to_step),
+             container_of(fifo_pop(&scheduler->to_step), struct delivery_publisher, to_step),
              now_ms);
     }
     scheduler->behind = behind;
@@ -426,16 +377,14 @@ void scheduler_restricted(struct scheduler *scheduler)
     struct delivery_publisher *publisher;
     if (scheduler->options.restrictions->draining)
         scheduler->port.recall(scheduler->port.context, 0);
-    for (uint32_t id = 0;
-         (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
+    for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
         scheduler_queue_step(scheduler, publisher);
 }
 
 bool scheduler_is_drained(const struct scheduler *scheduler)
 {
     struct delivery_publisher *publisher;
-    for (uint32_t id = 0;
-         (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
+    for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
         if (!pipeline_is_drained(publisher->pipeline))
             return false;
     }
@@ -444,20 +393,17 @@ bool scheduler_is_drained(const struct scheduler *scheduler)
 
 /* ---- Figures ---- */
 
-bool scheduler_statistics_of(const struct scheduler *scheduler,
-                             uint32_t publisher_id, uint64_t now_ms,
-                             struct pipeline_statistics *ret_statistics)
+bool scheduler_statistics_of(const struct scheduler *scheduler, uint32_t publisher_id,
+                             uint64_t now_ms, struct pipeline_statistics *ret_statistics)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
     if (publisher == NULL)
         return false;
     *ret_statistics = pipeline_statistics(publisher->pipeline, now_ms);
     return true;
 }
 
-struct scheduler_statistics
-scheduler_statistics(const struct scheduler *scheduler)
+struct scheduler_statistics scheduler_statistics(const struct scheduler *scheduler)
 {
     struct scheduler_statistics statistics = scheduler->statistics;
     statistics.sends_in_flight = scheduler->sends;

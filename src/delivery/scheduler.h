@@ -1,10 +1,8 @@
-/* scheduler.h - all pipelines of the leader: decides which one acts next, and
- * shares the limits on requests and on time between them. Without I/O, driven
- * by events and the given time.
+/* scheduler.h - all pipelines of the leader: decides which one acts next, and shares the limits on
+ * requests and on time between them. Without I/O, driven by events and the given time.
  *
- * A scheduler lives from the moment at which the takeover was applied until
- * this node is deposed. It reads, proposes and sends through the leadership's
- * port.
+ * A scheduler lives from the moment at which the takeover was applied until this node is deposed.
+ * It reads, proposes and sends through the leadership's port.
  *
  * Times are wall-clock milliseconds, as in the log.
  * Thread: the loop. */
@@ -31,17 +29,14 @@ void scheduler_free(struct scheduler *scheduler); /* NULL is fine. */
 /* ---- Changes of topics and publishers ---- */
 
 /* Expects a topic before its publishers. Copies the name. */
-void scheduler_add_topic(struct scheduler *scheduler, uint32_t id,
-                         struct slice name, uint64_t last_position);
+void scheduler_add_topic(struct scheduler *scheduler, uint32_t id, struct slice name,
+                         uint64_t last_position);
 void scheduler_remove_topic(struct scheduler *scheduler, uint32_t topic_id);
-void scheduler_add_publisher(struct scheduler *scheduler,
-                             const struct pipeline_view *view);
-void scheduler_remove_publisher(struct scheduler *scheduler,
-                                uint32_t publisher_id);
-/* Pauses or resumes a publisher. Resuming also ends the wait for the next probe
- * of an outage. */
-void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id,
-                     bool paused, uint64_t now_ms);
+void scheduler_add_publisher(struct scheduler *scheduler, const struct pipeline_view *view);
+void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id);
+/* Pauses or resumes a publisher. Resuming also ends the wait for the next probe of an outage. */
+void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id, bool paused,
+                     uint64_t now_ms);
 /* Sets new options, which are copied. */
 void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
                       const struct publisher_options *options, uint64_t now_ms);
@@ -49,45 +44,35 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
 /* ---- Changes of messages ---- */
 
 /* A message got its position. Expects them in order. */
-void scheduler_published(struct scheduler *scheduler, uint32_t topic_id,
-                         uint64_t position, const struct message *message);
-/* Messages of one topic, at most BOUND_EARLY_GRANT_MESSAGES, were proposed.
- * They will get their ids as positions, or none of them will be stored
- * (early_grant.h). Proposes their grants, as far as possible, before it
- * returns. */
-void scheduler_grant_early(struct scheduler *scheduler,
-                           const struct message *messages, uint32_t count,
-                           uint64_t now_ms);
+void scheduler_published(struct scheduler *scheduler, uint32_t topic_id, uint64_t position,
+                         const struct message *message);
+/* Messages of one topic, at most BOUND_EARLY_GRANT_MESSAGES, were proposed. They will get their ids
+ * as positions, or none of them will be stored (early_grant.h). Proposes their grants, as far as
+ * possible, before it returns. */
+void scheduler_grant_early(struct scheduler *scheduler, const struct message *messages,
+                           uint32_t count, uint64_t now_ms);
 /* Their command was applied or refused; scheduler_published() came before. */
 void scheduler_end_early_grant(struct scheduler *scheduler);
 /* A scheduled message was stored; it has no position yet. */
-void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id,
-                         uint64_t due_ms);
-/* Scheduled messages of the topic got positions, up to this one. They are read
- * from the store. */
-void scheduler_released(struct scheduler *scheduler, uint32_t topic_id,
-                        uint64_t last_position);
+void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms);
+/* Scheduled messages of the topic got positions, up to this one. They are read from the store. */
+void scheduler_released(struct scheduler *scheduler, uint32_t topic_id, uint64_t last_position);
 /* A user retried or discarded messages of this publisher; 0: of all. */
-void scheduler_decided(struct scheduler *scheduler, uint32_t publisher_id,
-                       uint64_t now_ms);
+void scheduler_decided(struct scheduler *scheduler, uint32_t publisher_id, uint64_t now_ms);
 /* The same for all publishers of a topic. */
-void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id,
-                             uint64_t now_ms);
+void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms);
 
 /* ---- Results of the port ---- */
 
 void scheduler_proposal_applied(struct scheduler *scheduler, uint64_t token,
-                                const struct command_result *result,
-                                uint64_t now_ms);
-void scheduler_read_done(struct scheduler *scheduler,
-                         const struct delivery_read *read, int code,
+                                const struct command_result *result, uint64_t now_ms);
+void scheduler_read_done(struct scheduler *scheduler, const struct delivery_read *read, int code,
                          uint64_t now_ms);
 /* Returns whether a request may go out at this moment: pipeline_admit(). */
-bool scheduler_admit(struct scheduler *scheduler, uint32_t publisher_id,
-                     uint64_t token, uint64_t now_ms);
+bool scheduler_admit(struct scheduler *scheduler, uint32_t publisher_id, uint64_t token,
+                     uint64_t now_ms);
 /* Takes the result of a request, and returns what to log about the target. */
-enum failure_event scheduler_report(struct scheduler *scheduler,
-                                    const struct target_result *result,
+enum failure_event scheduler_report(struct scheduler *scheduler, const struct target_result *result,
                                     uint64_t now_ms);
 
 /* Lets pipelines act. Call it after events. */
@@ -98,9 +83,8 @@ void scheduler_restricted(struct scheduler *scheduler);
 bool scheduler_is_drained(const struct scheduler *scheduler);
 
 /* Returns false if there is no such publisher. */
-bool scheduler_statistics_of(const struct scheduler *scheduler,
-                             uint32_t publisher_id, uint64_t now_ms,
-                             struct pipeline_statistics *ret_statistics);
+bool scheduler_statistics_of(const struct scheduler *scheduler, uint32_t publisher_id,
+                             uint64_t now_ms, struct pipeline_statistics *ret_statistics);
 
 struct scheduler_statistics {
     uint64_t sends_in_flight;
@@ -110,7 +94,6 @@ struct scheduler_statistics {
     uint64_t doubtful; /* Requests marked as maybe duplicate. */
     uint64_t cached_bytes;
 };
-struct scheduler_statistics
-scheduler_statistics(const struct scheduler *scheduler);
+struct scheduler_statistics scheduler_statistics(const struct scheduler *scheduler);
 
 #endif

@@ -1,14 +1,14 @@
 /* How many requests a publisher may begin with, while its target may be down.
  *
- * A request that fails costs a new connection and a record in the store. When thousands
- * of targets go down at once, their whole windows would keep the node busy for many
- * seconds. So a publisher without a recent answer begins with a request or two, and the
- * publishers whose targets gave no answer take turns at a fixed rate. */
+ * A request that fails costs a new connection and a record in the store. When thousands of targets
+ * go down at once, their whole windows would keep the node busy for many seconds. So a publisher
+ * without a recent answer begins with a request or two, and the publishers whose targets gave no
+ * answer take turns at a fixed rate. */
 #include "scheduler_internal.h"
 
 enum {
-    /* A target that refuses does so sooner. After this time the rest of the window
-     * follows, so that a slow answer holds up no other message. */
+    /* A target that refuses does so sooner. After this time the rest of the window follows, so that
+     * a slow answer holds up no other message. */
     REFUSAL_MS = 250,
     /* While the scheduler is behind, an older answer proves nothing. */
     RECENT_MS = 1000,
@@ -18,16 +18,14 @@ enum {
     FAILURES_BURST_MS = 500,
 };
 
-void scheduler_note_request(struct delivery_publisher *publisher,
-                            uint64_t now_ms)
+void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_ms)
 {
     if (publisher->sends == 0)
         publisher->asked_ms = now_ms;
 }
 
-void scheduler_note_result(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher, bool answered,
-                           uint64_t now_ms)
+void scheduler_note_result(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                           bool answered, uint64_t now_ms)
 {
     publisher->asked_ms = now_ms;
     publisher->turn_ms = 0;
@@ -42,16 +40,13 @@ void scheduler_note_result(struct scheduler *scheduler,
 }
 
 uint32_t scheduler_requests_max(const struct scheduler *scheduler,
-                                const struct delivery_publisher *publisher,
-                                uint64_t now_ms)
+                                const struct delivery_publisher *publisher, uint64_t now_ms)
 {
     if (now_ms < publisher->turn_ms)
         return 0;
-    bool is_trusted =
-        publisher->responsive &&
-        (!scheduler->behind || now_ms < publisher->answered_ms + RECENT_MS);
-    bool is_slow =
-        publisher->sends > 0 && now_ms >= publisher->asked_ms + REFUSAL_MS;
+    bool is_trusted = publisher->responsive &&
+                      (!scheduler->behind || now_ms < publisher->answered_ms + RECENT_MS);
+    bool is_slow = publisher->sends > 0 && now_ms >= publisher->asked_ms + REFUSAL_MS;
     if (is_trusted || is_slow)
         return UINT32_MAX;
     bool has_failed = publisher->turn_ms != 0;
@@ -63,7 +58,6 @@ uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
 {
     if (requests_max == 0)
         return publisher->turn_ms;
-    return requests_max != UINT32_MAX && publisher->sends > 0
-               ? publisher->asked_ms + REFUSAL_MS
-               : 0;
+    return requests_max != UINT32_MAX && publisher->sends > 0 ? publisher->asked_ms + REFUSAL_MS
+                                                              : 0;
 }

@@ -1,8 +1,7 @@
-/* scheduler_internal.h - shared by the files of the scheduler: scheduler.c
- * (results of the port, and which pipeline acts next), scheduler_publishers.c
- * (topics and publishers), scheduler_share.c (who may send), scheduler_caution.c (how
- * many requests a publisher begins with), scheduler_reads.c (reads for pipelines)
- * and scheduler_release.c (scheduled messages). */
+/* scheduler_internal.h - shared by the files of the scheduler: scheduler.c (results of the port,
+ * and which pipeline acts next), scheduler_publishers.c (topics and publishers), scheduler_share.c
+ * (who may send), scheduler_caution.c (how many requests a publisher begins with),
+ * scheduler_reads.c (reads for pipelines) and scheduler_release.c (scheduled messages). */
 #ifndef POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 #define POSTOFFICE_DELIVERY_SCHEDULER_INTERNAL_H
 
@@ -14,8 +13,7 @@
 #include "releases.h"
 #include "scheduler.h"
 
-/* Stands for the publisher's id in the token of a release; the topic's id
- * follows. */
+/* Stands for the publisher's id in the token of a release; the topic's id follows. */
 #define RELEASE_TOKENS UINT32_MAX
 
 /* Pause after the port was not ready. */
@@ -26,9 +24,9 @@ enum { SCHEDULER_FIRST_REQUESTS = 2 };
 
 /* What a publisher waits for, in the order in which waiting publishers are served. */
 enum request_kind {
-    REQUEST_TRIAL, /* The only one of an unresponsive publisher. */
-    REQUEST_SHARE, /* One within the equal share of a responsive publisher. */
-    REQUEST_MORE,  /* One above it. */
+    REQUEST_TRIAL,      /* The only one of an unresponsive publisher. */
+    REQUEST_SHARE,      /* One within the equal share of a responsive publisher. */
+    REQUEST_MORE,       /* One above it. */
     REQUEST_TRIAL_MORE, /* Not the only one of an unresponsive publisher. */
     REQUEST_KINDS
 };
@@ -50,15 +48,15 @@ struct delivery_publisher {
     struct timer timer;
     struct failure_log failure_log;
     bool paused;
-    bool reads;      /* Neither paused nor in an outage: needs new messages. */
-    bool responsive; /* The target answered the last request. */
-    bool woken;      /* A request is kept for it until its next turn. */
-    uint32_t sends;  /* In flight. */
+    bool reads;           /* Neither paused nor in an outage: needs new messages. */
+    bool responsive;      /* The target answered the last request. */
+    bool woken;           /* A request is kept for it until its next turn. */
+    uint32_t sends;       /* In flight. */
     uint64_t answered_ms; /* When its target last answered. */
     uint64_t asked_ms;    /* Since when it has waited for a result. */
     uint64_t turn_ms;     /* It got no answer, and sends nothing until then. */
-    /* Its places in queues. In `waits_to_send` it stands while it has a message
-     * to send and all requests are in use. */
+    /* Its places in queues. In `waits_to_send` it stands while it has a message to send and all
+     * requests are in use. */
     struct fifo_entry to_step;
     struct fifo_entry waits_for_messages;
     struct fifo_entry waits_to_send;
@@ -84,12 +82,12 @@ struct scheduler {
     uint64_t run_ms;          /* Time of the last scheduler_run(). */
     /* Size of requests made and payloads filtered in this turn of the loop. */
     size_t turn_bytes;
-    bool behind; /* The last turn ended before all publishers had acted. */
+    bool behind;          /* The last turn ended before all publishers had acted. */
     uint64_t failures_ms; /* The last `turn_ms` that was given out. */
     uint32_t sends;       /* In flight. */
-    uint32_t trials; /* Those of them that belong to unresponsive publishers. */
-    uint32_t kept;   /* Requests that are kept for publishers. */
-    uint32_t active; /* Publishers that are not paused. */
+    uint32_t trials;      /* Those of them that belong to unresponsive publishers. */
+    uint32_t kept;        /* Requests that are kept for publishers. */
+    uint32_t active;      /* Publishers that are not paused. */
     struct encoder command;
     struct scheduler_statistics statistics;
 };
@@ -102,68 +100,51 @@ static inline bool scheduler_is_ready(const struct scheduler *scheduler)
 }
 
 /* Queues a publisher to be stepped. */
-void scheduler_queue_step(struct scheduler *scheduler,
-                          struct delivery_publisher *publisher);
-/* Updates `reads`: new messages are cached only while a publisher of their
- * topic reads along. */
+void scheduler_queue_step(struct scheduler *scheduler, struct delivery_publisher *publisher);
+/* Updates `reads`: new messages are cached only while a publisher of their topic reads along. */
 void scheduler_update_readers(struct delivery_publisher *publisher);
 /* Frees topics as well. */
 void scheduler_free_publishers(struct scheduler *scheduler);
 
-/* scheduler_share.c: wakes the first publisher of each queue for which a request is
- * free, and keeps it for that publisher. */
+/* scheduler_share.c: wakes the first publisher of each queue for which a request is free, and keeps
+ * it for that publisher. */
 void scheduler_wake_senders(struct scheduler *scheduler);
-/* Does the same after there is one active publisher less, and lets those go on whose
- * equal share has grown. */
+/* Does the same after there is one active publisher less, and lets those go on whose equal share
+ * has grown. */
 void scheduler_shares_grew(struct scheduler *scheduler);
-/* A publisher has its turn: nothing is kept for it any more. Returns whether a request
- * was; then call scheduler_wake_senders() afterwards, since it may have left one
- * free. */
-bool scheduler_take_turn(struct scheduler *scheduler,
-                         struct delivery_publisher *publisher);
-/* Returns whether the publisher may send one more request now. Otherwise it will be
- * woken. */
-bool scheduler_may_send(struct scheduler *scheduler,
-                        struct delivery_publisher *publisher);
+/* A publisher has its turn: nothing is kept for it any more. Returns whether a request was; then
+ * call scheduler_wake_senders() afterwards, since it may have left one free. */
+bool scheduler_take_turn(struct scheduler *scheduler, struct delivery_publisher *publisher);
+/* Returns whether the publisher may send one more request now. Otherwise it will be woken. */
+bool scheduler_may_send(struct scheduler *scheduler, struct delivery_publisher *publisher);
 void scheduler_stop_waiting(struct delivery_publisher *publisher);
 /* Sets how many requests a publisher has in flight, and whether it is responsive. */
-void scheduler_count_requests(struct scheduler *scheduler,
-                              struct delivery_publisher *publisher,
+void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publisher *publisher,
                               uint32_t sends, bool responsive);
 
 /* scheduler_caution.c: notes a request before it is counted, and a result. */
-void scheduler_note_request(struct delivery_publisher *publisher,
-                            uint64_t now_ms);
-void scheduler_note_result(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher, bool answered,
-                           uint64_t now_ms);
-/* Returns how many requests the publisher may have in flight now; UINT32_MAX: its
- * whole window. */
+void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_ms);
+void scheduler_note_result(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                           bool answered, uint64_t now_ms);
+/* Returns how many requests the publisher may have in flight now; UINT32_MAX: its whole window. */
 uint32_t scheduler_requests_max(const struct scheduler *scheduler,
-                                const struct delivery_publisher *publisher,
-                                uint64_t now_ms);
+                                const struct delivery_publisher *publisher, uint64_t now_ms);
 /* Returns when that limit rises without a result; 0: it does not. */
 uint64_t scheduler_caution_ends_ms(const struct delivery_publisher *publisher,
                                    uint32_t requests_max);
 
-/* scheduler_reads.c: offers a pipeline the messages that were just proposed for
- * its topic. */
-void scheduler_offer_early(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher);
-/* Starts the reads that a step asks for. Returns true when one was answered
- * from memory: the pipeline must be stepped again. */
-bool scheduler_start_reads(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher,
-                           const struct pipeline_effects *effects,
-                           uint64_t now_ms);
+/* scheduler_reads.c: offers a pipeline the messages that were just proposed for its topic. */
+void scheduler_offer_early(struct scheduler *scheduler, struct delivery_publisher *publisher);
+/* Starts the reads that a step asks for. Returns true when one was answered from memory: the
+ * pipeline must be stepped again. */
+bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                           const struct pipeline_effects *effects, uint64_t now_ms);
 
-/* scheduler_release.c: proposes releases that are due, and reads all schedules
- * at the start. */
+/* scheduler_release.c: proposes releases that are due, and reads all schedules at the start. */
 void schedules_run(struct scheduler *scheduler, uint64_t now_ms);
 /* A release was applied or refused: reads when the topic's next one is due. */
 void schedules_release_decided(struct scheduler *scheduler, uint32_t topic_id);
-void schedules_read_done(struct scheduler *scheduler,
-                         const struct delivery_read *read, int code,
+void schedules_read_done(struct scheduler *scheduler, const struct delivery_read *read, int code,
                          uint64_t now_ms);
 uint64_t schedules_wake_ms(const struct scheduler *scheduler); /* 0: never. */
 

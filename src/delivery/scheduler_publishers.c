@@ -12,8 +12,7 @@ static void publisher_free(struct delivery_publisher *publisher)
     free(publisher);
 }
 
-static void topic_free(struct scheduler *scheduler,
-                       struct delivery_topic *topic)
+static void topic_free(struct scheduler *scheduler, struct delivery_topic *topic)
 {
     message_cache_drop(&scheduler->cache, &topic->cached);
     free((void *)topic->name.data);
@@ -23,19 +22,17 @@ static void topic_free(struct scheduler *scheduler,
 void scheduler_free_publishers(struct scheduler *scheduler)
 {
     struct delivery_publisher *publisher;
-    for (uint32_t id = 0;
-         (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
+    for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
         publisher_free(publisher);
     struct delivery_topic *topic;
-    for (uint32_t id = 0;
-         (topic = table_next(&scheduler->topics, &id)) != NULL;)
+    for (uint32_t id = 0; (topic = table_next(&scheduler->topics, &id)) != NULL;)
         topic_free(scheduler, topic);
     table_close(&scheduler->publishers);
     table_close(&scheduler->topics);
 }
 
-void scheduler_add_topic(struct scheduler *scheduler, uint32_t id,
-                         struct slice name, uint64_t last_position)
+void scheduler_add_topic(struct scheduler *scheduler, uint32_t id, struct slice name,
+                         uint64_t last_position)
 {
     assert(table_get(&scheduler->topics, id) == NULL);
     struct delivery_topic *topic = memory_new_zeroed(1, sizeof *topic);
@@ -59,15 +56,12 @@ void scheduler_update_readers(struct delivery_publisher *publisher)
     publisher->reads = reads;
 }
 
-void scheduler_add_publisher(struct scheduler *scheduler,
-                             const struct pipeline_view *view)
+void scheduler_add_publisher(struct scheduler *scheduler, const struct pipeline_view *view)
 {
-    struct delivery_topic *topic =
-        table_get(&scheduler->topics, view->publisher.topic_id);
+    struct delivery_topic *topic = table_get(&scheduler->topics, view->publisher.topic_id);
     assert(topic != NULL);
     assert(table_get(&scheduler->publishers, view->publisher.id) == NULL);
-    struct delivery_publisher *publisher =
-        memory_new_zeroed(1, sizeof *publisher);
+    struct delivery_publisher *publisher = memory_new_zeroed(1, sizeof *publisher);
     publisher->pipeline = pipeline_new(view, scheduler->options.seed);
     publisher->topic = topic;
     publisher->paused = view->publisher.paused;
@@ -84,11 +78,9 @@ void scheduler_add_publisher(struct scheduler *scheduler,
     scheduler_queue_step(scheduler, publisher);
 }
 
-void scheduler_remove_publisher(struct scheduler *scheduler,
-                                uint32_t publisher_id)
+void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
     if (publisher == NULL)
         return;
     struct delivery_topic *topic = publisher->topic;
@@ -110,18 +102,17 @@ void scheduler_remove_publisher(struct scheduler *scheduler,
     scheduler_shares_grew(scheduler);
 }
 
-/* Takes back requests that wait for something: they would be refused when they go
- * out, and may wait for a token that the old options ask for. */
+/* Takes back requests that wait for something: they would be refused when they go out, and may wait
+ * for a token that the old options ask for. */
 static void recall(const struct scheduler *scheduler, uint32_t publisher_id)
 {
     scheduler->port.recall(scheduler->port.context, publisher_id);
 }
 
-void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id,
-                     bool paused, uint64_t now_ms)
+void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id, bool paused,
+                     uint64_t now_ms)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
     if (publisher == NULL)
         return;
     if (!paused) {
@@ -140,8 +131,7 @@ void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id,
     }
     scheduler_update_readers(publisher);
     if (!paused)
-        pipeline_published(publisher->pipeline,
-                           publisher->topic->last_position);
+        pipeline_published(publisher->pipeline, publisher->topic->last_position);
     pipeline_pause(publisher->pipeline, paused);
     scheduler_queue_step(scheduler, publisher);
     if (paused)
@@ -151,8 +141,7 @@ void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id,
 void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
                       const struct publisher_options *options, uint64_t now_ms)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
     if (publisher == NULL)
         return;
     publisher->turn_ms = 0;
@@ -161,29 +150,25 @@ void scheduler_update(struct scheduler *scheduler, uint32_t publisher_id,
     recall(scheduler, publisher_id);
 }
 
-static void decided(struct scheduler *scheduler,
-                    struct delivery_publisher *publisher, uint64_t now_ms)
+static void decided(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                    uint64_t now_ms)
 {
     pipeline_decided(publisher->pipeline, now_ms);
     scheduler_queue_step(scheduler, publisher);
 }
 
-void scheduler_decided(struct scheduler *scheduler, uint32_t publisher_id,
-                       uint64_t now_ms)
+void scheduler_decided(struct scheduler *scheduler, uint32_t publisher_id, uint64_t now_ms)
 {
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
     if (publisher != NULL)
         decided(scheduler, publisher, now_ms);
     if (publisher_id != 0)
         return;
-    for (uint32_t id = 0;
-         (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
+    for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;)
         decided(scheduler, publisher, now_ms);
 }
 
-void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id,
-                             uint64_t now_ms)
+void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms)
 {
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
     struct delivery_publisher *publisher;
@@ -199,8 +184,8 @@ void scheduler_remove_topic(struct scheduler *scheduler, uint32_t topic_id)
     if (topic == NULL)
         return;
     while (!LIST_EMPTY(&topic->publishers))
-        scheduler_remove_publisher(
-            scheduler, pipeline_id(LIST_FIRST(&topic->publishers)->pipeline));
+        scheduler_remove_publisher(scheduler,
+                                   pipeline_id(LIST_FIRST(&topic->publishers)->pipeline));
     table_set(&scheduler->topics, topic_id, NULL);
     releases_forget(&scheduler->releases, topic_id);
     topic_free(scheduler, topic);

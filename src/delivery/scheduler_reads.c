@@ -1,5 +1,5 @@
-/* Reads for pipelines: from the cache of new messages, or through the port. The
- * results become prefetched messages. */
+/* Reads for pipelines: from the cache of new messages, or through the port. The results become
+ * prefetched messages. */
 #include "scheduler_internal.h"
 
 #include "base/bounds.h"
@@ -7,18 +7,17 @@
 
 #include <stdlib.h>
 
-/* Size of the payloads that a filter examines on the loop for one publisher at
- * a time: there are thousands of publishers. Readers filter larger ones. */
+/* Size of the payloads that a filter examines on the loop for one publisher at a time: there are
+ * thousands of publishers. Readers filter larger ones. */
 enum { FILTER_ON_LOOP_BYTES = 32 * 1024 };
 
 /* ---- Requests ---- */
 
-/* Returns how many of the messages may be filtered on the loop, and counts them
- * against the turn. */
+/* Returns how many of the messages may be filtered on the loop, and counts them against the
+ * turn. */
 static uint32_t count_filterable(struct scheduler *scheduler,
                                  const struct delivery_publisher *publisher,
-                                 struct shared_message *const *messages,
-                                 uint32_t count)
+                                 struct shared_message *const *messages, uint32_t count)
 {
     size_t bytes = 0;
     uint32_t small = 0;
@@ -35,8 +34,8 @@ static uint32_t count_filterable(struct scheduler *scheduler,
 }
 
 static void filter_shared(const struct delivery_publisher *publisher,
-                          struct shared_message *const *messages,
-                          uint32_t count, struct prefetched *ret_prefetched)
+                          struct shared_message *const *messages, uint32_t count,
+                          struct prefetched *ret_prefetched)
 {
     struct filter *filter = pipeline_filter(publisher->pipeline);
     for (uint32_t i = 0; i < count; i++) {
@@ -46,37 +45,29 @@ static void filter_shared(const struct delivery_publisher *publisher,
             .position = messages[i]->position,
             .examined = 1,
             .key = key_hash(message->key),
-            .unwanted =
-                !filter_match(filter, message->attributes, message->payload)};
+            .unwanted = !filter_match(filter, message->attributes, message->payload)};
     }
 }
 
-void scheduler_offer_early(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher)
+void scheduler_offer_early(struct scheduler *scheduler, struct delivery_publisher *publisher)
 {
     struct early_grant *early = &scheduler->early;
     struct prefetched prefetched[BOUND_EARLY_GRANT_MESSAGES];
-    uint32_t count =
-        count_filterable(scheduler, publisher, early->messages, early->count);
+    uint32_t count = count_filterable(scheduler, publisher, early->messages, early->count);
     filter_shared(publisher, early->messages, count, prefetched);
     pipeline_grant_early(publisher->pipeline, prefetched, count);
 }
 
-/* Answers a feed from the cache. Returns false if messages are missing
- * there. */
-static bool feed_from_cache(struct scheduler *scheduler,
-                            struct delivery_publisher *publisher,
-                            const struct pipeline_effects *effects,
-                            uint64_t now_ms)
+/* Answers a feed from the cache. Returns false if messages are missing there. */
+static bool feed_from_cache(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                            const struct pipeline_effects *effects, uint64_t now_ms)
 {
     const struct cached_topic *cached = &publisher->topic->cached;
-    if (effects->feed_stored ||
-        !message_cache_covers(cached, effects->feed_from))
+    if (effects->feed_stored || !message_cache_covers(cached, effects->feed_from))
         return false;
     struct shared_message *messages[BOUND_FEED_MESSAGES];
     struct prefetched prefetched[BOUND_FEED_MESSAGES];
-    uint32_t found = message_cache_find(cached, effects->feed_from, messages,
-                                        effects->feed_count);
+    uint32_t found = message_cache_find(cached, effects->feed_from, messages, effects->feed_count);
     uint32_t count = count_filterable(scheduler, publisher, messages, found);
     if (found > 0 && count == 0)
         return false;
@@ -92,17 +83,14 @@ static void start(struct scheduler *scheduler, struct delivery_read *read,
     scheduler->port.read(scheduler->port.context, read);
 }
 
-bool scheduler_start_reads(struct scheduler *scheduler,
-                           struct delivery_publisher *publisher,
-                           const struct pipeline_effects *effects,
-                           uint64_t now_ms)
+bool scheduler_start_reads(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                           const struct pipeline_effects *effects, uint64_t now_ms)
 {
     struct pipeline *pipeline = publisher->pipeline;
     const struct delivery_read empty = {.epoch = scheduler->options.epoch,
                                         .publisher_id = pipeline_id(pipeline),
                                         .topic_id = publisher->topic->id,
-                                        .options_version =
-                                            pipeline_options_version(pipeline)};
+                                        .options_version = pipeline_options_version(pipeline)};
     struct delivery_read read = empty;
     if (effects->read_open)
         start(scheduler, &read, READ_OPEN);
@@ -153,9 +141,8 @@ static struct shared_message *share(const struct delivery_topic *topic,
 }
 
 /* Returns false when memory is short. */
-static bool prefetch(const struct delivery_topic *topic,
-                     const struct feed_item *item, const struct feed_mark *mark,
-                     struct prefetched *ret)
+static bool prefetch(const struct delivery_topic *topic, const struct feed_item *item,
+                     const struct feed_mark *mark, struct prefetched *ret)
 {
     bool is_range = mark != NULL && mark->examined > 0;
     *ret = (struct prefetched){.position = item->position,
@@ -176,18 +163,15 @@ static bool prefetch(const struct delivery_topic *topic,
     return ret->shared != NULL;
 }
 
-static void hand_over(struct pipeline *pipeline,
-                      const struct delivery_read *read, int code,
-                      const struct prefetched *messages, uint32_t count,
-                      uint64_t now_ms)
+static void hand_over(struct pipeline *pipeline, const struct delivery_read *read, int code,
+                      const struct prefetched *messages, uint32_t count, uint64_t now_ms)
 {
     switch (read->kind) {
     case READ_FEED:
         pipeline_take_feed(pipeline, code, messages, count, now_ms);
         break;
     case READ_DUE:
-        pipeline_take_due(pipeline, code, messages, count, read->next_due_ms,
-                          now_ms);
+        pipeline_take_due(pipeline, code, messages, count, read->next_due_ms, now_ms);
         break;
     case READ_OPEN:
         pipeline_take_open(pipeline, code, messages, count, now_ms);
@@ -199,8 +183,7 @@ static void hand_over(struct pipeline *pipeline,
         pipeline_take_keys(pipeline, code, read->keys, read->key_count, now_ms);
         break;
     case READ_PARKED:
-        pipeline_take_parked(pipeline, code, read->key, read->found_key,
-                             messages, count, now_ms);
+        pipeline_take_parked(pipeline, code, read->key, read->found_key, messages, count, now_ms);
         break;
     case READ_PUBLISHERS:
     case READ_SCHEDULES:
@@ -208,16 +191,14 @@ static void hand_over(struct pipeline *pipeline,
     }
 }
 
-void scheduler_read_done(struct scheduler *scheduler,
-                         const struct delivery_read *read, int code,
+void scheduler_read_done(struct scheduler *scheduler, const struct delivery_read *read, int code,
                          uint64_t now_ms)
 {
     if (read->kind == READ_SCHEDULES) {
         schedules_read_done(scheduler, read, code, now_ms);
         return;
     }
-    struct delivery_publisher *publisher =
-        table_get(&scheduler->publishers, read->publisher_id);
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, read->publisher_id);
     delivery_read_close(read);
     if (publisher == NULL)
         return;
@@ -231,8 +212,7 @@ void scheduler_read_done(struct scheduler *scheduler,
     uint32_t made = 0;
     while (made < count &&
            prefetch(publisher->topic, &read->items[made],
-                    read->marks == NULL ? NULL : &read->marks[made],
-                    &messages[made]))
+                    read->marks == NULL ? NULL : &read->marks[made], &messages[made]))
         made++;
     if (made < count)
         code = ERR_NO_MEMORY;

@@ -1,5 +1,5 @@
-/* Scheduled messages get positions when they are due: the leader proposes a
- * release, topic by topic. */
+/* Scheduled messages get positions when they are due: the leader proposes a release, topic by
+ * topic. */
 #include "scheduler_internal.h"
 
 enum {
@@ -7,17 +7,14 @@ enum {
     RELEASE_RETRY_MS = 500, /* After a read that failed. */
 };
 
-void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id,
-                         uint64_t due_ms)
+void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_t due_ms)
 {
     if (table_get(&scheduler->topics, topic_id) != NULL)
         releases_scheduled(&scheduler->releases, topic_id, due_ms);
 }
 
-/* Reads the schedule of one topic, or (count above 1) a page of the schedules
- * behind a topic. */
-static void read_schedules(struct scheduler *scheduler, uint32_t topic_id,
-                           uint32_t count)
+/* Reads the schedule of one topic, or (count above 1) a page of the schedules behind a topic. */
+static void read_schedules(struct scheduler *scheduler, uint32_t topic_id, uint32_t count)
 {
     struct delivery_read read = {.kind = READ_SCHEDULES,
                                  .epoch = scheduler->options.epoch,
@@ -27,22 +24,18 @@ static void read_schedules(struct scheduler *scheduler, uint32_t topic_id,
     scheduler->port.read(scheduler->port.context, &read);
 }
 
-static void take_one(struct scheduler *scheduler,
-                     const struct delivery_read *read, int code,
+static void take_one(struct scheduler *scheduler, const struct delivery_read *read, int code,
                      uint64_t now_ms)
 {
     uint64_t due_ms = 0;
     if (code != 0)
-        due_ms =
-            now_ms + RELEASE_RETRY_MS; /* Releasing nothing does no harm. */
-    else if (read->schedule_count > 0 &&
-             read->schedules[0].topic_id == read->topic_id)
+        due_ms = now_ms + RELEASE_RETRY_MS; /* Releasing nothing does no harm. */
+    else if (read->schedule_count > 0 && read->schedules[0].topic_id == read->topic_id)
         due_ms = read->schedules[0].first_due_ms;
     releases_known(&scheduler->releases, read->topic_id, due_ms);
 }
 
-void schedules_read_done(struct scheduler *scheduler,
-                         const struct delivery_read *read, int code,
+void schedules_read_done(struct scheduler *scheduler, const struct delivery_read *read, int code,
                          uint64_t now_ms)
 {
     if (read->count == 1) {
@@ -75,23 +68,20 @@ void schedules_run(struct scheduler *scheduler, uint64_t now_ms)
     uint32_t topic_id;
     if (!scheduler->schedules_read && now_ms >= scheduler->schedules_ms) {
         scheduler->schedules_read = true;
-        read_schedules(scheduler, (uint32_t)scheduler->schedules_after,
-                       SCHEDULES_PAGE);
+        read_schedules(scheduler, (uint32_t)scheduler->schedules_after, SCHEDULES_PAGE);
     }
     uint64_t first_ms = releases_first_ms(&scheduler->releases);
     if (!may_release(scheduler) || first_ms == 0 || first_ms > now_ms)
         return;
     if (!scheduler_is_ready(scheduler)) {
-        timer_heap_set(&scheduler->timers, &scheduler->retry,
-                       now_ms + SCHEDULER_NOT_READY_MS);
+        timer_heap_set(&scheduler->timers, &scheduler->retry, now_ms + SCHEDULER_NOT_READY_MS);
         return;
     }
     while ((topic_id = releases_take(&scheduler->releases, now_ms)) != 0) {
         struct command_release release = {
             .topic_id = topic_id, .upto_ms = now_ms, .count_max = RELEASE_MAX};
         command_release_encode(&scheduler->command, now_ms, &release);
-        scheduler->port.propose(scheduler->port.context,
-                                encoder_slice(&scheduler->command),
+        scheduler->port.propose(scheduler->port.context, encoder_slice(&scheduler->command),
                                 (uint64_t)RELEASE_TOKENS << 32 | topic_id);
         scheduler->command.length = 0;
     }
@@ -108,8 +98,7 @@ uint64_t schedules_wake_ms(const struct scheduler *scheduler)
     uint64_t first_ms = releases_first_ms(&scheduler->releases);
     uint64_t read_ms = scheduler->schedules_read ? 0 : scheduler->schedules_ms;
     const struct timer *retry = &scheduler->retry;
-    if (!may_release(scheduler) ||
-        (timer_is_set(retry) && first_ms < retry->at_ms))
+    if (!may_release(scheduler) || (timer_is_set(retry) && first_ms < retry->at_ms))
         first_ms = 0;
     if (first_ms == 0 || (read_ms != 0 && read_ms < first_ms))
         return read_ms;

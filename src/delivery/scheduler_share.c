@@ -1,12 +1,12 @@
 /* Who may have one more request in flight: all publishers share a limit.
  *
- * Targets that hang keep their requests until the timeout, and there may be more such
- * targets than requests. Therefore a publisher whose target did not answer last time,
- * or was never tried, counts as unresponsive until it does.
+ * Targets that hang keep their requests until the timeout, and there may be more such targets than
+ * requests. Therefore a publisher whose target did not answer last time, or was never tried, counts
+ * as unresponsive until it does.
  *
- * A publisher that must wait stands in the queue for the requests that it waits for.
- * When one is free, it is kept for the first in the queue until that publisher has had
- * its turn, so that no other comes before it. */
+ * A publisher that must wait stands in the queue for the requests that it waits for. When one is
+ * free, it is kept for the first in the queue until that publisher has had its turn, so that no
+ * other comes before it. */
 #include "scheduler_internal.h"
 
 /* ---- What is free ---- */
@@ -22,8 +22,7 @@ static enum request_kind kind_of(const struct scheduler *scheduler,
     uint32_t share = share_of(scheduler, scheduler->active);
     if (!publisher->responsive)
         return publisher->sends == 0 ? REQUEST_TRIAL : REQUEST_TRIAL_MORE;
-    return publisher->sends == 0 || publisher->sends < share ? REQUEST_SHARE
-                                                             : REQUEST_MORE;
+    return publisher->sends == 0 || publisher->sends < share ? REQUEST_SHARE : REQUEST_MORE;
 }
 
 static bool is_free(const struct scheduler *scheduler, enum request_kind kind)
@@ -32,8 +31,7 @@ static bool is_free(const struct scheduler *scheduler, enum request_kind kind)
     uint32_t used = scheduler->sends + scheduler->kept;
     switch (kind) {
     case REQUEST_TRIAL:
-        return used < most - most / 4 ||
-               (used < most && scheduler->trials < (most + 7) / 8);
+        return used < most - most / 4 || (used < most && scheduler->trials < (most + 7) / 8);
     case REQUEST_SHARE:
         return used < most;
     case REQUEST_MORE:
@@ -48,8 +46,7 @@ static bool is_free(const struct scheduler *scheduler, enum request_kind kind)
 
 /* ---- Waiting ---- */
 
-static void wait_for(struct scheduler *scheduler,
-                     struct delivery_publisher *publisher,
+static void wait_for(struct scheduler *scheduler, struct delivery_publisher *publisher,
                      enum request_kind kind)
 {
     struct fifo *queue = &scheduler->waits_to_send[kind];
@@ -65,13 +62,10 @@ void scheduler_stop_waiting(struct delivery_publisher *publisher)
         fifo_remove(publisher->send_queue, &publisher->waits_to_send);
 }
 
-static struct delivery_publisher *pop(struct scheduler *scheduler,
-                                      enum request_kind kind)
+static struct delivery_publisher *pop(struct scheduler *scheduler, enum request_kind kind)
 {
     struct fifo_entry *entry = fifo_pop(&scheduler->waits_to_send[kind]);
-    return entry == NULL
-               ? NULL
-               : container_of(entry, struct delivery_publisher, waits_to_send);
+    return entry == NULL ? NULL : container_of(entry, struct delivery_publisher, waits_to_send);
 }
 
 void scheduler_wake_senders(struct scheduler *scheduler)
@@ -99,8 +93,7 @@ void scheduler_shares_grew(struct scheduler *scheduler)
 
 /* ---- Using ---- */
 
-bool scheduler_take_turn(struct scheduler *scheduler,
-                         struct delivery_publisher *publisher)
+bool scheduler_take_turn(struct scheduler *scheduler, struct delivery_publisher *publisher)
 {
     bool woken = publisher->woken;
     scheduler->kept -= woken;
@@ -108,8 +101,7 @@ bool scheduler_take_turn(struct scheduler *scheduler,
     return woken;
 }
 
-bool scheduler_may_send(struct scheduler *scheduler,
-                        struct delivery_publisher *publisher)
+bool scheduler_may_send(struct scheduler *scheduler, struct delivery_publisher *publisher)
 {
     enum request_kind kind = kind_of(scheduler, publisher);
     if (is_free(scheduler, kind))
@@ -118,8 +110,7 @@ bool scheduler_may_send(struct scheduler *scheduler,
     return false;
 }
 
-void scheduler_count_requests(struct scheduler *scheduler,
-                              struct delivery_publisher *publisher,
+void scheduler_count_requests(struct scheduler *scheduler, struct delivery_publisher *publisher,
                               uint32_t sends, bool responsive)
 {
     if (!publisher->responsive)

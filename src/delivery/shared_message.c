@@ -12,8 +12,7 @@ static struct slice copy_to(uint8_t **end, struct slice bytes)
     return copy;
 }
 
-struct shared_message *shared_message_new(uint64_t position,
-                                          const struct message *message)
+struct shared_message *shared_message_new(uint64_t position, const struct message *message)
 {
     size_t size = sizeof(struct shared_message) + message->key.length +
                   message->traceparent.length + message->origin.length +

@@ -1,5 +1,5 @@
-/* shared_message.h - a message in memory, shared by the publishers of its topic
- * through a reference count.
+/* shared_message.h - a message in memory, shared by the publishers of its topic through a reference
+ * count.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_SHARED_MESSAGE_H
 #define POSTOFFICE_DELIVERY_SHARED_MESSAGE_H
@@ -18,10 +18,9 @@ struct shared_message {
     uint8_t bytes[];
 };
 
-/* Returns a copy of the message with one reference, or NULL when memory is
- * short: --max-message-bytes, and so the size, is up to the user. */
-struct shared_message *shared_message_new(uint64_t position,
-                                          const struct message *message);
+/* Returns a copy of the message with one reference, or NULL when memory is short:
+ * --max-message-bytes, and so the size, is up to the user. */
+struct shared_message *shared_message_new(uint64_t position, const struct message *message);
 /* Adds a reference and returns its argument. */
 struct shared_message *shared_message_ref(struct shared_message *shared);
 void shared_message_unref(struct shared_message *shared); /* NULL is fine. */

@@ -5,9 +5,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Allowed moves. They go forward, except that a refused proposal frees its
- * slot, and that a request is ready again if it was not sent or its connection
- * was stale. */
+/* Allowed moves. They go forward, except that a refused proposal frees its slot, and that a request
+ * is ready again if it was not sent or its connection was stale. */
 #define TO(state) (1u << SLOT_##state)
 static const unsigned slot_moves[] = {
     [SLOT_FREE] = TO(LOADING) | TO(PROPOSED),
@@ -47,8 +46,7 @@ static void slots_grow(struct slots *slots)
     slots->capacity = capacity;
 }
 
-struct slot *slots_take(struct slots *slots, enum slot_state state,
-                        uint64_t position)
+struct slot *slots_take(struct slots *slots, enum slot_state state, uint64_t position)
 {
     if (slots->used == slots->capacity)
         slots_grow(slots);
@@ -78,8 +76,7 @@ void slots_release(struct slots *slots, struct slot *slot)
     slots_move(slots, slot, SLOT_FREE);
 }
 
-struct slot *slots_next(const struct slots *slots, enum slot_state state,
-                        uint32_t *at)
+struct slot *slots_next(const struct slots *slots, enum slot_state state, uint32_t *at)
 {
     if (slots->by_state[state] == 0)
         return NULL;
@@ -114,8 +111,7 @@ struct slot *slots_of_token(const struct slots *slots, uint64_t token)
     if (index >= slots->capacity)
         return NULL;
     struct slot *slot = &slots->array[index];
-    bool same =
-        slot->state != SLOT_FREE && slot->generation == (uint32_t)(token >> 32);
+    bool same = slot->state != SLOT_FREE && slot->generation == (uint32_t)(token >> 32);
     return same ? slot : NULL;
 }
 

@@ -1,8 +1,8 @@
 /* slots.h - the open messages of one publisher, found by token and by position.
  *
- * There are at most twice max_in_flight, or as many as a takeover found open,
- * so a linear search is fast enough. A token consists of an index and a
- * generation: the result of a slot's earlier use finds nothing.
+ * There are at most twice max_in_flight, or as many as a takeover found open, so a linear search is
+ * fast enough. A token consists of an index and a generation: the result of a slot's earlier use
+ * finds nothing.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_SLOTS_H
 #define POSTOFFICE_DELIVERY_SLOTS_H
@@ -33,13 +33,12 @@ struct slot {
     uint32_t replay_id;            /* 0: none. */
     uint64_t key;                  /* Of an ordered message; 0: none. */
     bool doubt;                    /* An earlier attempt may have arrived. */
-    bool undecided;  /* One since a user has retried or replayed the message. */
-    bool ordered;    /* It counts in the publisher's order. */
-    bool probe;      /* Sent while the circuit was open. */
-    bool old_target; /* Sent to a target that was replaced meanwhile. */
-    bool repeated;   /* Sent again under the same grant, because the first
-                      * connection was stale. */
-    bool withdrawn;  /* SETTLING without an outcome. */
+    bool undecided;                /* One since a user has retried or replayed the message. */
+    bool ordered;                  /* It counts in the publisher's order. */
+    bool probe;                    /* Sent while the circuit was open. */
+    bool old_target;               /* Sent to a target that was replaced meanwhile. */
+    bool repeated;  /* Sent again under the same grant, because the first connection was stale. */
+    bool withdrawn; /* SETTLING without an outcome. */
     uint32_t options_version; /* Of the options that it is sent with, ... */
     uint64_t dispatched_ms;   /* ... at this time. */
     uint32_t batch;           /* Of the command in flight. */
@@ -57,8 +56,7 @@ struct slots {
 };
 
 /* Returns a free slot, moved to `state`. */
-struct slot *slots_take(struct slots *slots, enum slot_state state,
-                        uint64_t position);
+struct slot *slots_take(struct slots *slots, enum slot_state state, uint64_t position);
 void slots_move(struct slots *slots, struct slot *slot, enum slot_state state);
 /* Makes a request's slot ready again, under a new token. */
 void slots_send_again(struct slots *slots, struct slot *slot);
@@ -68,10 +66,8 @@ struct slot *slots_at(const struct slots *slots, uint64_t position);
 /* Returns the slot with this token, or NULL. */
 struct slot *slots_of_token(const struct slots *slots, uint64_t token);
 uint64_t slots_token(const struct slots *slots, const struct slot *slot);
-/* Returns the first slot in `state` from index *at on and sets *at behind it,
- * or returns NULL. */
-struct slot *slots_next(const struct slots *slots, enum slot_state state,
-                        uint32_t *at);
+/* Returns the first slot in `state` from index *at on and sets *at behind it, or returns NULL. */
+struct slot *slots_next(const struct slots *slots, enum slot_state state, uint32_t *at);
 void slots_close(struct slots *slots);
 
 #endif

@@ -1,6 +1,5 @@
-/* target.h - the interface of a target: it takes deliveries and reports the
- * result of each one. Every kind of target implements it (src/targets); its
- * users do not know which kind they have.
+/* target.h - the interface of a target: it takes deliveries and reports the result of each one.
+ * Every kind of target implements it (src/targets); its users do not know which kind they have.
  * Thread: the loop. */
 #ifndef POSTOFFICE_DELIVERY_TARGET_H
 #define POSTOFFICE_DELIVERY_TARGET_H
@@ -24,9 +23,9 @@ struct delivery_send {
 
 enum target_end {
     TARGET_ATTEMPTED, /* The attempt says how it went. */
-    TARGET_STALE, /* Likewise, but the target is not to blame: it has closed a
+    TARGET_STALE,     /* Likewise, but the target is not to blame: it has closed a
                        * connection that was kept from an earlier request. */
-    TARGET_NOT_SENT, /* allows() returned false, or it was recalled. */
+    TARGET_NOT_SENT,  /* allows() returned false, or it was recalled. */
 };
 
 /* Who is to blame for a failure, where the target knows it. */
@@ -44,8 +43,8 @@ struct target_result {
     enum target_end end;
     /* Its number is not filled in. Its texts are valid during the call. */
     const struct attempt *attempt;
-    /* The target wants no requests before this time, in wall-clock milliseconds
-     * (Retry-After); 0: it did not say. */
+    /* The target wants no requests before this time, in wall-clock milliseconds (Retry-After); 0:
+     * it did not say. */
     uint64_t hold_until_ms;
     enum target_fault fault; /* Of a failed attempt. */
 };
@@ -53,31 +52,27 @@ struct target_result {
 /* Functions of the target's user. */
 struct target_port {
     void *context;
-    /* Returns whether a delivery may still go out. The target asks once for each
-     * request, immediately before it sends, which may be long after send(). */
-    bool (*allows)(void *context, uint32_t epoch, uint32_t publisher_id,
-                   uint64_t token);
-    /* Called once for each delivery, never before send() returns. recall() may call
-     * it. */
+    /* Returns whether a delivery may still go out. The target asks once for each request,
+     * immediately before it sends, which may be long after send(). */
+    bool (*allows)(void *context, uint32_t epoch, uint32_t publisher_id, uint64_t token);
+    /* Called once for each delivery, never before send() returns. recall() may call it. */
     void (*report)(void *context, const struct target_result *result);
 };
 
 struct delivery_target {
     struct target_port port; /* The user sets it before the first send(). */
     /* Copies public_id. */
-    void (*send)(struct delivery_target *target,
-                 const struct delivery_send *send, const char *public_id);
-    /* Reports those deliveries of a publisher, or of all if it is 0, as TARGET_NOT_SENT
-     * that were not allowed yet: they wait for a token, a name or a connection. Tests go
-     * on. */
+    void (*send)(struct delivery_target *target, const struct delivery_send *send,
+                 const char *public_id);
+    /* Reports those deliveries of a publisher, or of all if it is 0, as TARGET_NOT_SENT that were
+     * not allowed yet: they wait for a token, a name or a connection. Tests go on. */
     void (*recall)(struct delivery_target *target, uint32_t publisher_id);
-    /* Cancels the deliveries of a publisher, or of all if it is 0, without a report.
-     * Tests go on. Must not be called from report(). */
+    /* Cancels the deliveries of a publisher, or of all if it is 0, without a report. Tests go on.
+     * Must not be called from report(). */
     void (*cancel)(struct delivery_target *target, uint32_t publisher_id);
-    /* Cancels all deliveries without a report, frees the target, then calls
-     * closed(). Must not be called from report(). */
-    void (*close)(struct delivery_target *target, void (*closed)(void *context),
-                  void *context);
+    /* Cancels all deliveries without a report, frees the target, then calls closed(). Must not be
+     * called from report(). */
+    void (*close)(struct delivery_target *target, void (*closed)(void *context), void *context);
 };
 
 #endif

@@ -12,8 +12,7 @@ struct dead_letters {
     uint64_t ambiguous;
 };
 
-/* With more such publishers in one second, their events come before the tick.
- */
+/* With more such publishers in one second, their events come before the tick. */
 enum { DEAD_LETTERS_MAX = 64 };
 
 struct event_source {
@@ -33,8 +32,7 @@ struct event_source {
     uint64_t now_ms; /* Wall-clock time of what is told; 0: now. */
 };
 
-struct event_source *event_source_new(const struct catalog *catalog,
-                                      uint64_t now_ms)
+struct event_source *event_source_new(const struct catalog *catalog, uint64_t now_ms)
 {
     struct event_source *source = memory_new_zeroed(1, sizeof *source);
     source->catalog = catalog;
@@ -55,8 +53,7 @@ void event_source_free(struct event_source *source)
     free(source);
 }
 
-void event_source_attach(struct event_source *source, event_sink sink,
-                         void *context)
+void event_source_attach(struct event_source *source, event_sink sink, void *context)
 {
     source->sink = sink;
     source->context = context;
@@ -73,54 +70,43 @@ static void emit(struct event_source *source, const struct backend_event *event)
 /* ---- Topics and publishers ---- */
 
 /* Emits nothing if the topic is gone. */
-static void emit_topic(struct event_source *source, uint32_t id,
-                       const char *action)
+static void emit_topic(struct event_source *source, uint32_t id, const char *action)
 {
     const struct topic *topic = catalog_topic(source->catalog, id);
     if (topic != NULL)
-        emit(source, &(struct backend_event){.type = EVENT_TOPIC,
-                                             .id = id,
-                                             .topic = topic->options.name,
-                                             .action = action});
+        emit(source,
+             &(struct backend_event){
+                 .type = EVENT_TOPIC, .id = id, .topic = topic->options.name, .action = action});
 }
 
-static struct slice topic_of(const struct event_source *source,
-                             uint32_t publisher_id)
+static struct slice topic_of(const struct event_source *source, uint32_t publisher_id)
 {
-    const struct catalog_publisher *found =
-        catalog_publisher(source->catalog, publisher_id);
+    const struct catalog_publisher *found = catalog_publisher(source->catalog, publisher_id);
     const struct topic *topic =
-        found == NULL
-            ? NULL
-            : catalog_topic(source->catalog, found->publisher.topic_id);
+        found == NULL ? NULL : catalog_topic(source->catalog, found->publisher.topic_id);
     return topic == NULL ? slice_of(NULL, 0) : topic->options.name;
 }
 
-static void emit_publisher(struct event_source *source, enum event_type type,
-                           uint32_t id, const char *action)
+static void emit_publisher(struct event_source *source, enum event_type type, uint32_t id,
+                           const char *action)
 {
     struct slice topic = topic_of(source, id);
     if (topic.length > 0)
         emit(source,
-             &(struct backend_event){
-                 .type = type, .id = id, .topic = topic, .action = action});
+             &(struct backend_event){.type = type, .id = id, .topic = topic, .action = action});
 }
 
-static void publisher_created(struct event_source *source,
-                              const struct applied *applied)
+static void publisher_created(struct event_source *source, const struct applied *applied)
 {
-    const struct topic *topic =
-        catalog_topic(source->catalog, applied->publisher_create.topic_id);
+    const struct topic *topic = catalog_topic(source->catalog, applied->publisher_create.topic_id);
     if (topic != NULL)
-        emit(source,
-             &(struct backend_event){.type = EVENT_PUBLISHER,
-                                     .id = (uint32_t)applied->result->id,
-                                     .topic = topic->options.name,
-                                     .action = "created"});
+        emit(source, &(struct backend_event){.type = EVENT_PUBLISHER,
+                                             .id = (uint32_t)applied->result->id,
+                                             .topic = topic->options.name,
+                                             .action = "created"});
 }
 
-static void circuit_changed(struct event_source *source,
-                            const struct applied *applied)
+static void circuit_changed(struct event_source *source, const struct applied *applied)
 {
     static const char *const actions[] = {
         [CIRCUIT_CLOSED] = "closed",
@@ -128,25 +114,22 @@ static void circuit_changed(struct event_source *source,
         [CIRCUIT_RAMPING] = "ramping",
     };
     const struct command_circuit *change = &applied->circuit;
-    bool held = change->circuit.state == CIRCUIT_CLOSED &&
-                change->throttled_until_ms > applied->time_ms;
+    bool held =
+        change->circuit.state == CIRCUIT_CLOSED && change->throttled_until_ms > applied->time_ms;
     emit_publisher(source, EVENT_CIRCUIT, change->publisher_id,
                    held ? "throttled" : actions[change->circuit.state]);
 }
 
 /* ---- Messages ---- */
 
-/* All messages of a command belong to one topic: a command is one request, and
- * a request publishes to one topic. */
-static void messages_published(struct event_source *source,
-                               const struct applied *applied)
+/* All messages of a command belong to one topic: a command is one request, and a request publishes
+ * to one topic. */
+static void messages_published(struct event_source *source, const struct applied *applied)
 {
     uint32_t count = applied->messages.count;
-    time_series_add(&source->series,
-                    &(struct backend_point){.published = count});
+    time_series_add(&source->series, &(struct backend_point){.published = count});
     if (count > 0)
-        message_events_add(&source->message_events,
-                           applied->messages.all[0].topic_id,
+        message_events_add(&source->message_events, applied->messages.all[0].topic_id,
                            applied->messages.all[0].id, count);
 }
 
@@ -155,8 +138,7 @@ uint64_t event_source_turn(struct event_source *source, uint64_t now_ms)
     struct message_event messages;
     source->now_ms = 0;
     while (message_events_next(&source->message_events, now_ms, &messages)) {
-        const struct topic *topic =
-            catalog_topic(source->catalog, messages.topic_id);
+        const struct topic *topic = catalog_topic(source->catalog, messages.topic_id);
         if (topic != NULL)
             emit(source, &(struct backend_event){.type = EVENT_MESSAGES,
                                                  .topic = topic->options.name,
@@ -173,32 +155,28 @@ static void emit_dead_letters(struct event_source *source)
         const struct dead_letters *dead_letters = &source->dead_letters[i];
         struct slice topic = topic_of(source, dead_letters->publisher_id);
         if (topic.length > 0)
-            emit(source,
-                 &(struct backend_event){.type = EVENT_DEAD,
-                                         .id = dead_letters->publisher_id,
-                                         .topic = topic,
-                                         .dead = dead_letters->dead,
-                                         .ambiguous = dead_letters->ambiguous});
+            emit(source, &(struct backend_event){.type = EVENT_DEAD,
+                                                 .id = dead_letters->publisher_id,
+                                                 .topic = topic,
+                                                 .dead = dead_letters->dead,
+                                                 .ambiguous = dead_letters->ambiguous});
     }
     source->dead_letters_count = 0;
 }
 
-static struct dead_letters *dead_letters_of(struct event_source *source,
-                                            uint32_t publisher_id)
+static struct dead_letters *dead_letters_of(struct event_source *source, uint32_t publisher_id)
 {
     for (uint32_t i = 0; i < source->dead_letters_count; i++)
         if (source->dead_letters[i].publisher_id == publisher_id)
             return &source->dead_letters[i];
     if (source->dead_letters_count == DEAD_LETTERS_MAX)
         emit_dead_letters(source);
-    struct dead_letters *dead_letters =
-        &source->dead_letters[source->dead_letters_count++];
+    struct dead_letters *dead_letters = &source->dead_letters[source->dead_letters_count++];
     *dead_letters = (struct dead_letters){.publisher_id = publisher_id};
     return dead_letters;
 }
 
-static void messages_settled(struct event_source *source,
-                             const struct command_outcomes *outcomes)
+static void messages_settled(struct event_source *source, const struct command_outcomes *outcomes)
 {
     struct backend_point counts = {0};
     uint64_t dead = 0, ambiguous = 0;
@@ -212,8 +190,7 @@ static void messages_settled(struct event_source *source,
     counts.dead = dead + ambiguous;
     time_series_add(&source->series, &counts);
     if (counts.dead > 0) {
-        struct dead_letters *dead_letters =
-            dead_letters_of(source, outcomes->publisher_id);
+        struct dead_letters *dead_letters = dead_letters_of(source, outcomes->publisher_id);
         dead_letters->dead += dead;
         dead_letters->ambiguous += ambiguous;
     }
@@ -222,14 +199,12 @@ static void messages_settled(struct event_source *source,
 /* ---- Single publishers and topics ---- */
 
 /* A flow may be older than the deletion that was applied since. */
-void event_source_flows(struct event_source *source, const struct flow *flows,
-                        uint32_t count)
+void event_source_flows(struct event_source *source, const struct flow *flows, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         const struct flow *flow = &flows[i];
-        if (flow->publisher_id != 0
-                ? catalog_publisher(source->catalog, flow->publisher_id) != NULL
-                : catalog_topic(source->catalog, flow->topic_id) != NULL)
+        if (flow->publisher_id != 0 ? catalog_publisher(source->catalog, flow->publisher_id) != NULL
+                                    : catalog_topic(source->catalog, flow->topic_id) != NULL)
             flow_series_add(&source->flows, source->series.seconds.total, flow);
     }
 }
@@ -238,43 +213,37 @@ static void drop_topic(struct event_source *source, uint32_t topic_id)
 {
     const struct catalog_publisher *found = NULL;
     flow_series_drop(&source->flows, (struct flow_id){.topic_id = topic_id});
-    while ((found = catalog_next_of_topic(source->catalog, topic_id, found)) !=
-           NULL)
-        flow_series_drop(&source->flows,
-                         (struct flow_id){.publisher_id = found->publisher.id});
+    while ((found = catalog_next_of_topic(source->catalog, topic_id, found)) != NULL)
+        flow_series_drop(&source->flows, (struct flow_id){.publisher_id = found->publisher.id});
 }
 
-void event_source_read(struct event_source *source, struct flow_id id,
-                       uint32_t step_seconds, struct backend_stats *ret_stats)
+void event_source_read(struct event_source *source, struct flow_id id, uint32_t step_seconds,
+                       struct backend_stats *ret_stats)
 {
     if (id.publisher_id == 0 && id.topic_id == 0)
         time_series_read(&source->series, step_seconds, ret_stats);
     else
-        flow_series_read(&source->flows, id, &source->series, step_seconds,
-                         ret_stats);
+        flow_series_read(&source->flows, id, &source->series, step_seconds, ret_stats);
 }
 
-struct flow_rates event_source_rates(const struct event_source *source,
-                                     struct flow_id id)
+struct flow_rates event_source_rates(const struct event_source *source, struct flow_id id)
 {
     return flow_series_rates(&source->flows, id, &source->series);
 }
 
 /* ---- Applied commands ---- */
 
-void event_source_apply(struct event_source *source,
-                        const struct applied *applied)
+void event_source_apply(struct event_source *source, const struct applied *applied)
 {
     if (applied->result->code != 0)
         return;
     source->now_ms = applied->time_ms;
     switch (applied->type) {
     case COMMAND_TOPIC_CREATE:
-        emit(source,
-             &(struct backend_event){.type = EVENT_TOPIC,
-                                     .id = (uint32_t)applied->result->id,
-                                     .topic = applied->topic_create.name,
-                                     .action = "created"});
+        emit(source, &(struct backend_event){.type = EVENT_TOPIC,
+                                             .id = (uint32_t)applied->result->id,
+                                             .topic = applied->topic_create.name,
+                                             .action = "created"});
         break;
     case COMMAND_TOPIC_UPDATE:
         emit_topic(source, applied->topic_update.topic_id, "changed");
@@ -287,15 +256,12 @@ void event_source_apply(struct event_source *source,
         publisher_created(source, applied);
         break;
     case COMMAND_PUBLISHER_UPDATE:
-        emit_publisher(source, EVENT_PUBLISHER,
-                       applied->publisher_update.publisher_id, "changed");
+        emit_publisher(source, EVENT_PUBLISHER, applied->publisher_update.publisher_id, "changed");
         break;
     case COMMAND_PUBLISHER_DELETE:
-        emit_publisher(source, EVENT_PUBLISHER, applied->publisher_delete,
-                       "deleted");
-        flow_series_drop(
-            &source->flows,
-            (struct flow_id){.publisher_id = applied->publisher_delete});
+        emit_publisher(source, EVENT_PUBLISHER, applied->publisher_delete, "deleted");
+        flow_series_drop(&source->flows,
+                         (struct flow_id){.publisher_id = applied->publisher_delete});
         break;
     case COMMAND_PUBLISHER_PAUSE:
         emit_publisher(source, EVENT_PUBLISHER, applied->pause.publisher_id,
@@ -305,8 +271,7 @@ void event_source_apply(struct event_source *source,
         circuit_changed(source, applied);
         break;
     case COMMAND_TAKEOVER:
-        event_source_led_by(source, (uint32_t)applied->result->id,
-                            applied->result->time_ms);
+        event_source_led_by(source, (uint32_t)applied->result->id, applied->result->time_ms);
         break;
     case COMMAND_MESSAGES:
         messages_published(source, applied);
@@ -321,15 +286,13 @@ void event_source_apply(struct event_source *source,
 
 /* ---- The leader ---- */
 
-void event_source_led_by(struct event_source *source, uint32_t node_id,
-                         uint64_t since_ms)
+void event_source_led_by(struct event_source *source, uint32_t node_id, uint64_t since_ms)
 {
     source->led_by = node_id;
     source->led_since_ms = since_ms;
 }
 
-uint64_t event_source_led_since(const struct event_source *source,
-                                uint32_t leader_id)
+uint64_t event_source_led_since(const struct event_source *source, uint32_t leader_id)
 {
     if (leader_id == 0)
         return source->leader_id == 0 ? source->changed_ms : 0;
@@ -338,14 +301,13 @@ uint64_t event_source_led_since(const struct event_source *source,
 
 /* ---- Time ---- */
 
-void event_source_tick(struct event_source *source, uint64_t now_ms,
-                       uint64_t backlog, uint32_t leader_id, uint64_t term)
+void event_source_tick(struct event_source *source, uint64_t now_ms, uint64_t backlog,
+                       uint32_t leader_id, uint64_t term)
 {
     uint64_t minute = source->series.minutes.total;
     source->now_ms = now_ms;
-    struct backend_event stats = {
-        .type = EVENT_STATS,
-        .point = *time_series_tick(&source->series, now_ms, backlog)};
+    struct backend_event stats = {.type = EVENT_STATS,
+                                  .point = *time_series_tick(&source->series, now_ms, backlog)};
     if (source->series.minutes.total != minute)
         flow_series_end_minute(&source->flows, minute);
     if (leader_id != source->leader_id || term != source->term) {
@@ -353,8 +315,7 @@ void event_source_tick(struct event_source *source, uint64_t now_ms,
             source->changed_ms = now_ms;
         source->leader_id = leader_id;
         source->term = term;
-        emit(source, &(struct backend_event){
-                         .type = EVENT_LEADER, .id = leader_id, .term = term});
+        emit(source, &(struct backend_event){.type = EVENT_LEADER, .id = leader_id, .term = term});
     }
     emit_dead_letters(source);
     emit(source, &stats);

@@ -32,8 +32,8 @@ void message_events_close(struct message_events *events)
     table_close(&events->topics);
 }
 
-void message_events_add(struct message_events *events, uint32_t topic_id,
-                        uint64_t first_id, uint64_t count)
+void message_events_add(struct message_events *events, uint32_t topic_id, uint64_t first_id,
+                        uint64_t count)
 {
     struct message_event *event = table_get(&events->topics, topic_id);
     if (event == NULL) {
@@ -58,13 +58,12 @@ static bool has_room(struct message_events *events, uint64_t now_ms)
     return events->span_count < MESSAGE_EVENTS_SPAN_MAX;
 }
 
-/* Returns whether a topic with new messages has rested long enough. Drops those
- * that have rested without new messages. */
+/* Returns whether a topic with new messages has rested long enough. Drops those that have rested
+ * without new messages. */
 static bool has_rested(struct message_events *events, uint64_t now_ms)
 {
     const struct message_event *first;
-    while ((first = STAILQ_FIRST(&events->resting)) != NULL &&
-           first->due_ms <= now_ms) {
+    while ((first = STAILQ_FIRST(&events->resting)) != NULL && first->due_ms <= now_ms) {
         if (first->count > 0)
             return true;
         forget(events, pop(&events->resting));
@@ -73,23 +72,20 @@ static bool has_rested(struct message_events *events, uint64_t now_ms)
 }
 
 /* Alternates between the queues, so that neither starves the other. */
-static struct message_event *next_due(struct message_events *events,
-                                      uint64_t now_ms)
+static struct message_event *next_due(struct message_events *events, uint64_t now_ms)
 {
     bool rested = has_rested(events, now_ms);
     bool fresh = !STAILQ_EMPTY(&events->fresh);
     if (!rested && !fresh)
         return NULL;
     events->fresh_next = !events->fresh_next;
-    return pop(fresh && (events->fresh_next || !rested) ? &events->fresh
-                                                        : &events->resting);
+    return pop(fresh && (events->fresh_next || !rested) ? &events->fresh : &events->resting);
 }
 
 bool message_events_next(struct message_events *events, uint64_t now_ms,
                          struct message_event *ret_event)
 {
-    struct message_event *event =
-        has_room(events, now_ms) ? next_due(events, now_ms) : NULL;
+    struct message_event *event = has_room(events, now_ms) ? next_due(events, now_ms) : NULL;
     if (event == NULL)
         return false;
     *ret_event = *event;
@@ -100,8 +96,7 @@ bool message_events_next(struct message_events *events, uint64_t now_ms,
     return true;
 }
 
-uint64_t message_events_wait_ms(const struct message_events *events,
-                                uint64_t now_ms)
+uint64_t message_events_wait_ms(const struct message_events *events, uint64_t now_ms)
 {
     const struct message_event *resting = STAILQ_FIRST(&events->resting);
     uint64_t due_ms = STAILQ_EMPTY(&events->fresh) ? UINT64_MAX : now_ms;

@@ -4,10 +4,10 @@
  *        ^                                  |  ^      | messages came:
  *        +---- a rest without messages -----+  +------+ event at its end
  *
- * A topic's first message is reported at once. Then the topic rests, and one
- * event at the end of the rest covers all messages that came meanwhile: at most
- * four events a second for each topic. All topics together are limited too, so
- * that the ring of recent events reaches back far enough to be useful.
+ * A topic's first message is reported at once. Then the topic rests, and one event at the end of
+ * the rest covers all messages that came meanwhile: at most four events a second for each topic.
+ * All topics together are limited too, so that the ring of recent events reaches back far enough to
+ * be useful.
  * No I/O, no clock. Thread: one. */
 #ifndef POSTOFFICE_EVENTS_MESSAGE_EVENTS_H
 #define POSTOFFICE_EVENTS_MESSAGE_EVENTS_H
@@ -48,16 +48,15 @@ void message_events_init(struct message_events *events);
 void message_events_close(struct message_events *events);
 
 /* Adds `count` messages of this topic, with ids from first_id on. */
-void message_events_add(struct message_events *events, uint32_t topic_id,
-                        uint64_t first_id, uint64_t count);
+void message_events_add(struct message_events *events, uint32_t topic_id, uint64_t first_id,
+                        uint64_t count);
 
 /* Takes the next event that is due. False: none. */
 bool message_events_next(struct message_events *events, uint64_t now_ms,
                          struct message_event *ret_event);
 
-/* Returns after how many milliseconds the next event may be due; 0: not before
- * messages are added. */
-uint64_t message_events_wait_ms(const struct message_events *events,
-                                uint64_t now_ms);
+/* Returns after how many milliseconds the next event may be due; 0: not before messages are
+ * added. */
+uint64_t message_events_wait_ms(const struct message_events *events, uint64_t now_ms);
 
 #endif

@@ -12,13 +12,11 @@
 
 enum {
     KEPT_MS = 10 * 60 * 1000,
-    DEAD_LETTERS_MS =
-        10 * 60 * 1000, /* A publisher gets one notice in this time. */
+    DEAD_LETTERS_MS = 10 * 60 * 1000, /* A publisher gets one notice in this time. */
     HOUR_MS = 60 * 60 * 1000,
     DAY_MS = 24 * HOUR_MS,
     EXPIRES_SOON_MS = 7 * DAY_MS,
-    PUBLISHERS_PER_TICK =
-        1000, /* The search for certificates looks at so many. */
+    PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many. */
     TEXT_SIZE = 512,
 };
 
@@ -43,9 +41,8 @@ struct notices {
     uint64_t first, next, end;
     uint64_t term; /* This node leads in it; 0: it does not lead. */
     struct absence absences[BACKEND_MEMBERS_MAX];
-    uint32_t
-        searched_id; /* The search for certificates continues after this publisher. */
-    uint64_t search_ms; /* It rests until then. */
+    uint32_t searched_id; /* The search for certificates continues after this publisher. */
+    uint64_t search_ms;   /* It rests until then. */
 };
 
 /* This describes a notice. Members that are zero or empty are left out of its payload. */
@@ -53,8 +50,7 @@ struct event {
     const char *type;
     const char *text; /* It follows the subject: "is missing". */
     uint64_t at_ms;
-    uint64_t
-        occurrence; /* It tells events with the same type and subject apart. */
+    uint64_t occurrence; /* It tells events with the same type and subject apart. */
     uint32_t publisher_id;
     uint32_t node_id;
     struct slice reason;
@@ -114,8 +110,7 @@ static void push(struct notices *notices, struct queued *queued, uint64_t hash)
 {
     if (notices->end - notices->first == BOUND_NOTICES) {
         if (notices->term != 0 && notices->next == notices->first)
-            LOG_WARN("events",
-                     "a notice was dropped: too many wait to be published");
+            LOG_WARN("events", "a notice was dropped: too many wait to be published");
         drop_first(notices);
     }
     notices->ring[notices->end % BOUND_NOTICES] = queued;
@@ -125,8 +120,7 @@ static void push(struct notices *notices, struct queued *queued, uint64_t hash)
 /* ---- From an event to a message ---- */
 
 /* The payload leaves out the target and its answer, which may hold secrets. */
-static void write_payload(struct encoder *out, const struct event *event,
-                          struct slice topic)
+static void write_payload(struct encoder *out, const struct event *event, struct slice topic)
 {
     char text[TEXT_SIZE];
     struct json_writer json = json_writer_of(out);
@@ -134,9 +128,8 @@ static void write_payload(struct encoder *out, const struct event *event,
     json_member_string(&json, "type", event->type);
     json_member_time(&json, "at", event->at_ms);
     if (event->publisher_id != 0) {
-        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.",
-                 event->publisher_id, (int)topic.length, topic.data,
-                 event->text);
+        snprintf(text, sizeof text, "Publisher %u of topic %.*s %s.", event->publisher_id,
+                 (int)topic.length, topic.data, event->text);
         json_member_u64(&json, "publisher", event->publisher_id);
         json_member_text(&json, "topic", topic);
     } else {
@@ -149,8 +142,7 @@ static void write_payload(struct encoder *out, const struct event *event,
     if (event->who.length > 0)
         json_member_text(&json, "who", event->who);
     if (event->attempt != NULL) {
-        json_member_string(&json, "class",
-                           attempt_class_text(event->attempt->class));
+        json_member_string(&json, "class", attempt_class_text(event->attempt->class));
         json_member_u64_or_null(&json, "status", event->attempt->status);
     }
     if (event->certificate != NULL) {
@@ -160,8 +152,8 @@ static void write_payload(struct encoder *out, const struct event *event,
     json_write_end(&json, '}');
 }
 
-static struct queued *queued_new(const struct event *event, struct slice topic,
-                                 const char *subject, const char *name)
+static struct queued *queued_new(const struct event *event, struct slice topic, const char *subject,
+                                 const char *name)
 {
     struct queued *queued = memory_new_zeroed(1, sizeof *queued);
     struct encoder *out = &queued->bytes;
@@ -175,8 +167,7 @@ static struct queued *queued_new(const struct event *event, struct slice topic,
     queued->at_ms = event->at_ms;
     queued->notice = (struct notice){
         .message = {.attributes = slice_of(out->data, attributes),
-                    .payload =
-                        slice_of(out->data + attributes, payload - attributes),
+                    .payload = slice_of(out->data + attributes, payload - attributes),
                     .key = slice_of(out->data + payload, strlen(subject))},
         .name = slice_of(out->data + payload, out->length - payload)};
     return queued;
@@ -184,8 +175,7 @@ static struct queued *queued_new(const struct event *event, struct slice topic,
 
 static void report(struct notices *notices, const struct event *event)
 {
-    const struct topic *own =
-        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC));
+    const struct topic *own = catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC));
     struct slice topic = {0};
     char subject[32], name[128];
     if (own == NULL)
@@ -195,15 +185,13 @@ static void report(struct notices *notices, const struct event *event)
             catalog_publisher(notices->catalog, event->publisher_id);
         if (found == NULL || found->publisher.topic_id == own->id)
             return;
-        topic = catalog_topic(notices->catalog, found->publisher.topic_id)
-                    ->options.name;
+        topic = catalog_topic(notices->catalog, found->publisher.topic_id)->options.name;
         snprintf(subject, sizeof subject, "publisher-%u", event->publisher_id);
     } else {
         snprintf(subject, sizeof subject, "node-%u", event->node_id);
     }
     snprintf(name, sizeof name, "%s %s %s %" PRIu64 " %u", subject, event->type,
-             event->certificate != NULL ? event->certificate : "-",
-             event->occurrence, own->id);
+             event->certificate != NULL ? event->certificate : "-", event->occurrence, own->id);
     uint64_t hash = XXH3_64bits(name, strlen(name));
     if (!is_queued(notices, hash))
         push(notices, queued_new(event, topic, subject, name), hash);
@@ -211,22 +199,19 @@ static void report(struct notices *notices, const struct event *event)
 
 /* ---- Applied commands ---- */
 
-static void report_circuit(struct notices *notices,
-                           const struct applied *applied, uint32_t publisher_id,
-                           const struct circuit *circuit)
+static void report_circuit(struct notices *notices, const struct applied *applied,
+                           uint32_t publisher_id, const struct circuit *circuit)
 {
     if (applied->result->count == 0)
         return;
     bool opened = circuit->state == CIRCUIT_OPEN;
-    report(notices,
-           &(struct event){.type = opened ? "circuit.opened" : "circuit.closed",
-                           .text =
-                               opened ? "holds its messages: its target is down"
-                                      : "delivers again",
-                           .at_ms = applied->time_ms,
-                           .occurrence = applied->time_ms,
-                           .publisher_id = publisher_id,
-                           .attempt = opened ? &circuit->error : NULL});
+    report(notices, &(struct event){.type = opened ? "circuit.opened" : "circuit.closed",
+                                    .text = opened ? "holds its messages: its target is down"
+                                                   : "delivers again",
+                                    .at_ms = applied->time_ms,
+                                    .occurrence = applied->time_ms,
+                                    .publisher_id = publisher_id,
+                                    .attempt = opened ? &circuit->error : NULL});
 }
 
 static void report_pause(struct notices *notices, const struct applied *applied)
@@ -237,8 +222,7 @@ static void report_pause(struct notices *notices, const struct applied *applied)
     if (before == NULL || before->publisher.paused == pause->paused)
         return;
     report(notices,
-           &(struct event){.type = pause->paused ? "publisher.paused"
-                                                 : "publisher.resumed",
+           &(struct event){.type = pause->paused ? "publisher.paused" : "publisher.resumed",
                            .text = pause->paused ? "was paused" : "was resumed",
                            .at_ms = applied->time_ms,
                            .occurrence = applied->time_ms,
@@ -248,20 +232,18 @@ static void report_pause(struct notices *notices, const struct applied *applied)
 }
 
 static void report_first(struct notices *notices, const struct applied *applied,
-                         enum delivery_state state, const char *type,
-                         const char *text)
+                         enum delivery_state state, const char *type, const char *text)
 {
     const struct command_outcomes *outcomes = &applied->outcomes;
     for (uint32_t i = 0; i < outcomes->count; i++) {
         if (outcomes->outcomes[i].state != state)
             continue;
-        report(notices,
-               &(struct event){.type = type,
-                               .text = text,
-                               .at_ms = applied->time_ms,
-                               .occurrence = applied->time_ms / DEAD_LETTERS_MS,
-                               .publisher_id = outcomes->publisher_id,
-                               .attempt = &outcomes->outcomes[i].attempt});
+        report(notices, &(struct event){.type = type,
+                                        .text = text,
+                                        .at_ms = applied->time_ms,
+                                        .occurrence = applied->time_ms / DEAD_LETTERS_MS,
+                                        .publisher_id = outcomes->publisher_id,
+                                        .attempt = &outcomes->outcomes[i].attempt});
         return;
     }
 }
@@ -272,15 +254,13 @@ void notices_apply(struct notices *notices, const struct applied *applied)
         return;
     switch (applied->type) {
     case COMMAND_CIRCUIT:
-        report_circuit(notices, applied, applied->circuit.publisher_id,
-                       &applied->circuit.circuit);
+        report_circuit(notices, applied, applied->circuit.publisher_id, &applied->circuit.circuit);
         break;
     case COMMAND_PUBLISHER_PAUSE:
         report_pause(notices, applied);
         break;
     case COMMAND_OUTCOMES:
-        report_first(notices, applied, DELIVERY_DEAD, "delivery.dead",
-                     "has new dead letters");
+        report_first(notices, applied, DELIVERY_DEAD, "delivery.dead", "has new dead letters");
         report_first(notices, applied, DELIVERY_AMBIGUOUS, "delivery.ambiguous",
                      "has new ambiguous deliveries");
         break;
@@ -302,51 +282,44 @@ void notices_apply(struct notices *notices, const struct applied *applied)
 /* The notice comes once a day, until the certificate is replaced. */
 static void watch_certificate(struct notices *notices, struct event event)
 {
-    if (event.expires_ms == 0 ||
-        event.expires_ms > event.at_ms + EXPIRES_SOON_MS)
+    if (event.expires_ms == 0 || event.expires_ms > event.at_ms + EXPIRES_SOON_MS)
         return;
     event.type = "certificate.expiring";
-    event.text = event.expires_ms > event.at_ms
-                     ? "has a certificate that expires within a week"
-                     : "has a certificate that has expired";
+    event.text = event.expires_ms > event.at_ms ? "has a certificate that expires within a week"
+                                                : "has a certificate that has expired";
     event.occurrence = event.at_ms / DAY_MS;
     report(notices, &event);
 }
 
 static void watch_client_certificates(struct notices *notices, uint64_t now_ms)
 {
-    for (unsigned i = 0;
-         i < PUBLISHERS_PER_TICK && now_ms >= notices->search_ms; i++) {
+    for (unsigned i = 0; i < PUBLISHERS_PER_TICK && now_ms >= notices->search_ms; i++) {
         struct client_certificate certificate;
         const struct catalog_publisher *each =
             catalog_next_publisher(notices->catalog, &notices->searched_id);
         if (each == NULL) {
             notices->searched_id = 0;
             notices->search_ms = now_ms + HOUR_MS;
-        } else if (client_certificate_describe(
-                       each->publisher.options.client_certificate,
-                       &certificate)) {
-            watch_certificate(
-                notices, (struct event){.at_ms = now_ms,
-                                        .publisher_id = each->publisher.id,
-                                        .certificate = "client",
-                                        .expires_ms = certificate.expires_ms});
+        } else if (client_certificate_describe(each->publisher.options.client_certificate,
+                                               &certificate)) {
+            watch_certificate(notices, (struct event){.at_ms = now_ms,
+                                                      .publisher_id = each->publisher.id,
+                                                      .certificate = "client",
+                                                      .expires_ms = certificate.expires_ms});
         }
     }
 }
 
-static void watch_node(struct notices *notices,
-                       const struct backend_member *member, uint64_t now_ms)
+static void watch_node(struct notices *notices, const struct backend_member *member,
+                       uint64_t now_ms)
 {
-    struct event event = {
-        .at_ms = now_ms, .node_id = member->id, .certificate = "api"};
+    struct event event = {.at_ms = now_ms, .node_id = member->id, .certificate = "api"};
     event.expires_ms = member->api_certificate_expires_s * 1000;
     watch_certificate(notices, event);
     event.certificate = "cluster";
     event.expires_ms = member->cluster_certificate_expires_s * 1000;
     watch_certificate(notices, event);
-    if (member->disk_total_bytes > 0 &&
-        member->disk_free_bytes / 2 < member->disk_reserve_bytes)
+    if (member->disk_total_bytes > 0 && member->disk_free_bytes / 2 < member->disk_reserve_bytes)
         report(notices, &(struct event){.type = "disk.low",
                                         .text = "has little free disk space",
                                         .at_ms = now_ms,
@@ -355,31 +328,28 @@ static void watch_node(struct notices *notices,
 }
 
 /* Returns the member's absence from now on; a member that takes part has none. */
-static struct absence watch_presence(struct notices *notices,
-                                     const struct backend_member *member,
+static struct absence watch_presence(struct notices *notices, const struct backend_member *member,
                                      uint64_t now_ms)
 {
     struct absence absence = {.node_id = member->id, .since_ms = now_ms};
     for (unsigned i = 0; i < BACKEND_MEMBERS_MAX; i++)
         if (notices->absences[i].node_id == member->id)
             absence = notices->absences[i];
-    bool away = strcmp(member->state, "unreachable") == 0 ||
-                strcmp(member->state, "quarantined") == 0;
+    bool away =
+        strcmp(member->state, "unreachable") == 0 || strcmp(member->state, "quarantined") == 0;
     bool missing = away && now_ms >= absence.since_ms + notices->missing_ms;
     if (missing != absence.reported)
-        report(notices,
-               &(struct event){
-                   .type = missing ? "member.missing" : "member.back",
-                   .text = missing ? "is missing from the cluster" : "is back",
-                   .at_ms = now_ms,
-                   .occurrence = absence.since_ms,
-                   .node_id = member->id});
+        report(notices, &(struct event){.type = missing ? "member.missing" : "member.back",
+                                        .text = missing ? "is missing from the cluster" : "is back",
+                                        .at_ms = now_ms,
+                                        .occurrence = absence.since_ms,
+                                        .node_id = member->id});
     absence.reported = missing;
     return away ? absence : (struct absence){0};
 }
 
-static void watch_members(struct notices *notices,
-                          const struct backend_status *status, uint64_t now_ms)
+static void watch_members(struct notices *notices, const struct backend_status *status,
+                          uint64_t now_ms)
 {
     struct absence absences[BACKEND_MEMBERS_MAX] = {{0}};
     for (uint32_t i = 0; i < status->member_count; i++) {
@@ -390,8 +360,7 @@ static void watch_members(struct notices *notices,
     memcpy(notices->absences, absences, sizeof absences);
 }
 
-void notices_tick(struct notices *notices, const struct backend_status *status,
-                  uint64_t now_ms)
+void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms)
 {
     uint64_t term = status->leader ? status->term : 0;
     if (term != notices->term)
@@ -400,12 +369,10 @@ void notices_tick(struct notices *notices, const struct backend_status *status,
     /* A notice stays beyond its time while no leader can have published it. */
     while (status->leader_id != 0 &&
            notices->first < (status->leader ? notices->next : notices->end) &&
-           notices->ring[notices->first % BOUND_NOTICES]->at_ms + KEPT_MS <
-               now_ms)
+           notices->ring[notices->first % BOUND_NOTICES]->at_ms + KEPT_MS < now_ms)
         drop_first(notices);
     if (!status->leader ||
-        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC)) ==
-            NULL) {
+        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC)) == NULL) {
         memset(notices->absences, 0, sizeof notices->absences);
         notices->search_ms = 0;
         return;

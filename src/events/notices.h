@@ -33,11 +33,10 @@ void notices_free(struct notices *notices);
 void notices_apply(struct notices *notices, const struct applied *applied);
 
 /* Takes the cluster's status. Call it once a second, with wall-clock time. */
-void notices_tick(struct notices *notices, const struct backend_status *status,
-                  uint64_t now_ms);
+void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms);
 
-/* Returns the oldest notice that this leader has not published, or NULL. It is valid until the
- * next call of another function. */
+/* Returns the oldest notice that this leader has not published, or NULL. It is valid until the next
+ * call of another function. */
 const struct notice *notices_next(const struct notices *notices);
 /* Says that this notice has been proposed. */
 void notices_advance(struct notices *notices);

@@ -38,8 +38,7 @@ void time_series_close(struct time_series *series)
     *series = (struct time_series){0};
 }
 
-void time_series_add(struct time_series *series,
-                     const struct backend_point *counts)
+void time_series_add(struct time_series *series, const struct backend_point *counts)
 {
     series->second.published += counts->published;
     series->second.delivered += counts->delivered;
@@ -57,17 +56,15 @@ static void add_second(struct time_series *series)
     series->minute.backlog = second->backlog;
 }
 
-const struct backend_point *time_series_tick(struct time_series *series,
-                                             uint64_t now_ms, uint64_t backlog)
+const struct backend_point *time_series_tick(struct time_series *series, uint64_t now_ms,
+                                             uint64_t backlog)
 {
     series->second.at_ms = now_ms;
     series->second.backlog = backlog;
     add_second(series);
-    const struct backend_point *closed =
-        ring_push(&series->seconds, &series->second);
+    const struct backend_point *closed = ring_push(&series->seconds, &series->second);
     series->second = (struct backend_point){0};
-    /* Points are aligned to the clock's minutes and carry the time of their
-     * end. */
+    /* Points are aligned to the clock's minutes and carry the time of their end. */
     uint64_t end_ms = now_ms - now_ms % MINUTE_MS;
     if (series->minute.at_ms == 0)
         series->minute.at_ms = end_ms + MINUTE_MS;
@@ -82,10 +79,8 @@ const struct backend_point *time_series_tick(struct time_series *series,
 void time_series_read(const struct time_series *series, uint32_t step_seconds,
                       struct backend_stats *ret_stats)
 {
-    const struct time_series_ring *ring =
-        step_seconds == 1 ? &series->seconds : &series->minutes;
-    uint32_t first =
-        (ring->next + ring->capacity - ring->count) % ring->capacity;
+    const struct time_series_ring *ring = step_seconds == 1 ? &series->seconds : &series->minutes;
+    uint32_t first = (ring->next + ring->capacity - ring->count) % ring->capacity;
     uint32_t before_end = ring->capacity - first;
     uint32_t front = ring->count < before_end ? ring->count : before_end;
     ret_stats->since_ms = series->since_ms;

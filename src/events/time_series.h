@@ -1,8 +1,8 @@
 /* time_series.h - message counts by second and by minute.
  *
- * Counts are added to the open point; a tick closes it. Two rings of fixed size
- * keep the newest points: ten minutes of seconds, a day of minutes. They are in
- * memory only, so a restart begins with empty rings.
+ * Counts are added to the open point; a tick closes it. Two rings of fixed size keep the newest
+ * points: ten minutes of seconds, a day of minutes. They are in memory only, so a restart begins
+ * with empty rings.
  * No I/O, no clock. Thread: one. */
 #ifndef POSTOFFICE_EVENTS_TIME_SERIES_H
 #define POSTOFFICE_EVENTS_TIME_SERIES_H
@@ -31,13 +31,12 @@ void time_series_init(struct time_series *series, uint64_t now_ms);
 void time_series_close(struct time_series *series);
 
 /* Adds to the open point; ignores the time and backlog of `counts`. */
-void time_series_add(struct time_series *series,
-                     const struct backend_point *counts);
+void time_series_add(struct time_series *series, const struct backend_point *counts);
 
-/* Closes and returns the open second, and closes the minute when it is over by
- * this wall clock. Call it once a second. */
-const struct backend_point *time_series_tick(struct time_series *series,
-                                             uint64_t now_ms, uint64_t backlog);
+/* Closes and returns the open second, and closes the minute when it is over by this wall clock.
+ * Call it once a second. */
+const struct backend_point *time_series_tick(struct time_series *series, uint64_t now_ms,
+                                             uint64_t backlog);
 
 /* Fills since_ms and parts; step_seconds is 1 or 60. */
 void time_series_read(const struct time_series *series, uint32_t step_seconds,

@@ -14,8 +14,7 @@ void address_file_add(struct address_file *file, const char *address)
         if (strcmp(file->addresses[i], address) == 0)
             return;
     size_t length = strlen(address);
-    if (file->count == ADDRESS_FILE_MAX || length >= ADDRESS_FILE_TEXT ||
-        length == 0)
+    if (file->count == ADDRESS_FILE_MAX || length >= ADDRESS_FILE_TEXT || length == 0)
         return;
     memcpy(file->addresses[file->count++], address, length + 1);
 }
@@ -49,8 +48,7 @@ int address_file_write(const struct data_dir *dir, const char *name,
         number = errno;
     if (number == 0 && rename(made, path) != 0)
         number = errno;
-    int folder =
-        number == 0 ? open(dir->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    int folder = number == 0 ? open(dir->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     if (number == 0 && (folder < 0 || fsync(folder) != 0))
         number = errno;
     if (folder >= 0)
@@ -67,8 +65,7 @@ static bool read_line(FILE *from, char *line, int size)
     return true;
 }
 
-bool address_file_read(const struct data_dir *dir, const char *name,
-                       struct address_file *ret)
+bool address_file_read(const struct data_dir *dir, const char *name, struct address_file *ret)
 {
     char path[PATH_BYTES];
     char line[ADDRESS_FILE_TEXT];

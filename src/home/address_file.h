@@ -1,5 +1,5 @@
-/* address_file.h - a small text file in the data directory that says where other
- * members are, and why this node is being rebuilt.
+/* address_file.h - a small text file in the data directory that says where other members are, and
+ * why this node is being rebuilt.
  *
  *     DIR/members     the other members as they were last known (members_file.h)
  *     DIR/rebuild     this node's state must not be used: why, and whom to ask for a snapshot
@@ -41,7 +41,6 @@ void address_file_add(struct address_file *file, const char *address);
 int address_file_write(const struct data_dir *dir, const char *name,
                        const struct address_file *file, struct error *error);
 /* Returns false if the file cannot be read. */
-bool address_file_read(const struct data_dir *dir, const char *name,
-                       struct address_file *ret);
+bool address_file_read(const struct data_dir *dir, const char *name, struct address_file *ret);
 
 #endif

@@ -56,10 +56,9 @@ static int make_path(const char *path, struct error *error)
     return 0;
 }
 
-/* Turns copy-on-write off for new files in the directory (btrfs). With it,
- * overwriting a block needs free space, and a full disk would stop a node that
- * only delivers. The checksums that btrfs then omits are in our own records.
- * Other file systems refuse the flag. */
+/* Turns copy-on-write off for new files in the directory (btrfs). With it, overwriting a block
+ * needs free space, and a full disk would stop a node that only delivers. The checksums that btrfs
+ * then omits are in our own records. Other file systems refuse the flag. */
 static void write_in_place(const char *path)
 {
     int flags;
@@ -73,8 +72,7 @@ static void write_in_place(const char *path)
     close(descriptor);
 }
 
-static int take_lock(const char *path, struct data_dir *dir,
-                     struct error *error)
+static int take_lock(const char *path, struct data_dir *dir, struct error *error)
 {
     char name[PATH_MAX + 8];
     snprintf(name, sizeof name, "%s/lock", path);
@@ -85,21 +83,17 @@ static int take_lock(const char *path, struct data_dir *dir,
         int number = errno;
         close(descriptor);
         if (number == EWOULDBLOCK)
-            return error_set(error, ERR_LOCKED,
-                             "%s is in use by another process", path);
+            return error_set(error, ERR_LOCKED, "%s is in use by another process", path);
         return error_system(error, number, "lock %s", name);
     }
     dir->lock = descriptor + 1;
     return 0;
 }
 
-int data_dir_open(const char *path, struct data_dir *ret_dir,
-                  struct error *error)
+int data_dir_open(const char *path, struct data_dir *ret_dir, struct error *error)
 {
     if (strlen(path) > PATH_BYTES)
-        return error_set(error, ERR_TOO_LARGE,
-                         "the path of --data-dir is "
-                         "too long");
+        return error_set(error, ERR_TOO_LARGE, "the path of --data-dir is too long");
     struct data_dir dir = {0};
     snprintf(dir.root, sizeof dir.root, "%.4000s", path);
     snprintf(dir.log, sizeof dir.log, "%.4000s/log", path);
@@ -131,8 +125,8 @@ void data_dir_close(struct data_dir *dir)
 
 static int give_folder(int folder, const struct stat *owner);
 
-/* Returns an errno. The owner may have put anything there, so this follows no link, stays
- * on the file system, and skips files that also have a name elsewhere. */
+/* Returns an errno. The owner may have put anything there, so this follows no link, stays on the
+ * file system, and skips files that also have a name elsewhere. */
 static int give_entry(int folder, const char *name, const struct stat *owner)
 {
     struct stat status;
@@ -141,8 +135,7 @@ static int give_entry(int folder, const char *name, const struct stat *owner)
         return errno;
     int number = fstat(entry, &status) == 0 ? 0 : errno;
     bool ours = number == 0 && status.st_dev == owner->st_dev &&
-                (S_ISDIR(status.st_mode) ||
-                 (S_ISREG(status.st_mode) && status.st_nlink == 1));
+                (S_ISDIR(status.st_mode) || (S_ISREG(status.st_mode) && status.st_nlink == 1));
     if (ours && status.st_uid == 0 &&
         fchownat(entry, "", owner->st_uid, owner->st_gid, AT_EMPTY_PATH) != 0)
         number = errno;
@@ -182,8 +175,7 @@ int data_dir_give_to_owner(const struct data_dir *dir, struct error *error)
         number = give_folder(folder, &owner);
     if (folder >= 0)
         close(folder);
-    return number == 0 ? 0
-                       : error_system(error, number,
-                                      "give the files in %.200s to its owner",
-                                      dir->root);
+    return number == 0
+               ? 0
+               : error_system(error, number, "give the files in %.200s to its owner", dir->root);
 }

@@ -24,14 +24,13 @@ struct data_dir {
     char index[PATH_MAX];
 };
 
-/* Creates missing directories (synced) and takes the lock. Errors: ERR_LOCKED
- * (another process has it), ERR_IO, ERR_TOO_LARGE (the path). */
-int data_dir_open(const char *path, struct data_dir *ret_dir,
-                  struct error *error);
+/* Creates missing directories (synced) and takes the lock. Errors: ERR_LOCKED (another process has
+ * it), ERR_IO, ERR_TOO_LARGE (the path). */
+int data_dir_open(const char *path, struct data_dir *ret_dir, struct error *error);
 void data_dir_close(struct data_dir *dir);
 
-/* Gives the files that root has created in the directory to the directory's owner, who
- * runs the node. Does nothing for other users, or if the directory is not locked. */
+/* Gives the files that root has created in the directory to the directory's owner, who runs the
+ * node. Does nothing for other users, or if the directory is not locked. */
 int data_dir_give_to_owner(const struct data_dir *dir, struct error *error);
 
 #endif

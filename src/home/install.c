@@ -21,8 +21,8 @@ enum { PARTS = 2, FOLDERS_OPEN = 8, NAME_BYTES = PATH_MAX + 64 };
 
 /* ---- Files ---- */
 
-static void path_of(const struct data_dir *dir, const char *folder,
-                    const char *part, char path[NAME_BYTES])
+static void path_of(const struct data_dir *dir, const char *folder, const char *part,
+                    char path[NAME_BYTES])
 {
     snprintf(path, NAME_BYTES, "%s/%s%s%s", dir->root, folder,
              folder[0] != '\0' && part[0] != '\0' ? "/" : "", part);
@@ -34,8 +34,7 @@ static bool exists(const char *path)
     return lstat(path, &status) == 0;
 }
 
-static int delete_one(const char *path, const struct stat *status, int type,
-                      struct FTW *place)
+static int delete_one(const char *path, const struct stat *status, int type, struct FTW *place)
 {
     (void)status;
     (void)type;
@@ -49,8 +48,7 @@ static int delete_all(const char *path, struct error *error)
         return 0;
     int number = nftw(path, delete_one, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS);
     return number == 0 ? 0
-                       : error_system(error, number < 0 ? errno : number,
-                                      "delete %.200s", path);
+                       : error_system(error, number < 0 ? errno : number, "delete %.200s", path);
 }
 
 static int sync_folder(const char *path, struct error *error)
@@ -80,8 +78,7 @@ static int move(const char *from, const char *to, struct error *error)
 
 /* ---- Making another state ---- */
 
-int install_begin(const struct data_dir *dir, struct install_paths *ret_paths,
-                  struct error *error)
+int install_begin(const struct data_dir *dir, struct install_paths *ret_paths, struct error *error)
 {
     char path[NAME_BYTES];
     path_of(dir, incoming, "", path);
@@ -90,16 +87,15 @@ int install_begin(const struct data_dir *dir, struct install_paths *ret_paths,
         rc = make_folder(path, error);
     if (rc == 0)
         rc = sync_folder(dir->root, error);
-    snprintf(ret_paths->log, sizeof ret_paths->log, "%.4000s/%s/%s", dir->root,
-             incoming, parts[0]);
-    snprintf(ret_paths->store, sizeof ret_paths->store, "%.4000s/%s/%s",
-             dir->root, incoming, parts[1]);
+    snprintf(ret_paths->log, sizeof ret_paths->log, "%.4000s/%s/%s", dir->root, incoming, parts[0]);
+    snprintf(ret_paths->store, sizeof ret_paths->store, "%.4000s/%s/%s", dir->root, incoming,
+             parts[1]);
     return error_wrap(error, rc, "make room for another state");
 }
 
 /* A non-empty mark says that the state includes everything that was set aside. */
-static int mark_ready(const struct data_dir *dir, const char *folder,
-                      bool complete, struct error *error)
+static int mark_ready(const struct data_dir *dir, const char *folder, bool complete,
+                      struct error *error)
 {
     char path[NAME_BYTES];
     path_of(dir, folder, "ready", path);
@@ -113,8 +109,7 @@ static int mark_ready(const struct data_dir *dir, const char *folder,
     return rc == 0 ? sync_folder(path, error) : rc;
 }
 
-int install_commit(const struct data_dir *dir, bool complete,
-                   struct error *error)
+int install_commit(const struct data_dir *dir, bool complete, struct error *error)
 {
     char path[NAME_BYTES];
     path_of(dir, incoming, "", path);
@@ -125,8 +120,8 @@ int install_commit(const struct data_dir *dir, bool complete,
 /* ---- Putting it in place ---- */
 
 /* Moves a part of the current state into `folder`, and replaces an older part there. */
-static int move_away(const struct data_dir *dir, const char *folder,
-                     const char *part, struct error *error)
+static int move_away(const struct data_dir *dir, const char *folder, const char *part,
+                     struct error *error)
 {
     char from[NAME_BYTES];
     char to[NAME_BYTES];
@@ -138,8 +133,7 @@ static int move_away(const struct data_dir *dir, const char *folder,
     return rc == 0 ? move(from, to, error) : rc;
 }
 
-static int put_in_place(const struct data_dir *dir, const char *part,
-                        struct error *error)
+static int put_in_place(const struct data_dir *dir, const char *part, struct error *error)
 {
     char from[NAME_BYTES];
     char to[NAME_BYTES];
@@ -151,22 +145,19 @@ static int put_in_place(const struct data_dir *dir, const char *part,
     return rc == 0 ? move(from, to, error) : rc;
 }
 
-static int delete_folder(const struct data_dir *dir, const char *folder,
-                         struct error *error)
+static int delete_folder(const struct data_dir *dir, const char *folder, struct error *error)
 {
     char path[NAME_BYTES];
     path_of(dir, folder, "", path);
     return delete_all(path, error);
 }
 
-static int delete_file(const struct data_dir *dir, const char *name,
-                       struct error *error)
+static int delete_file(const struct data_dir *dir, const char *name, struct error *error)
 {
     char path[NAME_BYTES];
     path_of(dir, name, "", path);
-    return unlink(path) == 0 || errno == ENOENT
-               ? 0
-               : error_system(error, errno, "delete %.200s", path);
+    return unlink(path) == 0 || errno == ENOENT ? 0
+                                                : error_system(error, errno, "delete %.200s", path);
 }
 
 /* Deletes the mark last, so that the next start repeats an interrupted run. */
@@ -258,8 +249,7 @@ bool install_set_aside_was_interrupted(const struct data_dir *dir)
 int install_set_aside(const struct data_dir *dir, struct error *error)
 {
     char path[NAME_BYTES];
-    int rc =
-        install_set_aside_was_interrupted(dir) ? 0 : keep_earlier(dir, error);
+    int rc = install_set_aside_was_interrupted(dir) ? 0 : keep_earlier(dir, error);
     path_of(dir, set_aside, "", path);
     if (rc == 0)
         rc = make_folder(path, error);
@@ -284,8 +274,7 @@ int install_restore_set_aside(const struct data_dir *dir, struct error *error)
     path_of(dir, set_aside, "", from);
     path_of(dir, incoming, "", to);
     if (!exists(from))
-        return error_set(error, ERR_NOT_FOUND, "nothing was set aside in %s",
-                         dir->root);
+        return error_set(error, ERR_NOT_FOUND, "nothing was set aside in %s", dir->root);
     int rc = mark_ready(dir, set_aside, false, error);
     if (rc == 0)
         rc = delete_all(to, error);
@@ -298,8 +287,7 @@ int install_restore_set_aside(const struct data_dir *dir, struct error *error)
 
 /* ---- Commands that may be interrupted ---- */
 
-int install_begin_work(const struct data_dir *dir, const char *command,
-                       struct error *error)
+int install_begin_work(const struct data_dir *dir, const char *command, struct error *error)
 {
     struct address_file mark = {0};
     snprintf(mark.reason, sizeof mark.reason, "%s", command);
@@ -324,8 +312,8 @@ int install_check(const struct data_dir *dir, struct error *error)
     struct address_file mark;
     if (!address_file_read(dir, ADDRESS_FILE_UNFINISHED, &mark))
         return 0;
-    return error_set(error, ERR_CONFLICT,
-                     "`postoffice %s' was interrupted in %s: run it again, and "
-                     "then start this node",
-                     mark.reason, dir->root);
+    return error_set(
+        error, ERR_CONFLICT,
+        "`postoffice %s' was interrupted in %s: run it again, and then start this node",
+        mark.reason, dir->root);
 }

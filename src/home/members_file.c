@@ -11,8 +11,8 @@ bool members_file_read(const struct data_dir *dir, struct members_file *ret)
     return found;
 }
 
-int members_file_write(const struct data_dir *dir,
-                       const struct members_file *file, struct error *error)
+int members_file_write(const struct data_dir *dir, const struct members_file *file,
+                       struct error *error)
 {
     struct address_file lines = file->others;
     snprintf(lines.reason, sizeof lines.reason, "%u", file->node_id);

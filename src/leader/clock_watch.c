@@ -15,16 +15,16 @@ static bool measure(struct clock_watch *watch)
     for (unsigned i = 0; i < all; i++)
         if (members[i].voter)
             voters[count++] = members[i].node_id;
-    return peers_clock_ahead(gateway_peers(watch->gateway), voters, count,
-                             watch->node_id, clock_ms(), &watch->ahead_ms);
+    return peers_clock_ahead(gateway_peers(watch->gateway), voters, count, watch->node_id,
+                             clock_ms(), &watch->ahead_ms);
 }
 
 static void report(struct clock_watch *watch)
 {
     if (!leadership_trusts_clock(watch->leadership))
         LOG_WARN("clock",
-                 "this node's clock is far from those of the other voters: "
-                 "while it leads, nothing is released, nothing expires",
+                 "this node's clock is far from those of the other voters: while it leads, nothing "
+                 "is released, nothing expires",
                  FIELD_TEXT("it_is", watch->ahead_ms > 0 ? "late" : "early"),
                  FIELD_U64("away_ms", imaxabs(watch->ahead_ms)));
     else

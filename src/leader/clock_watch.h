@@ -1,7 +1,7 @@
 /* clock_watch.h - compares this node's clock with those of the other voters.
  *
- * A leader with a wrong clock would release scheduled messages early and remove
- * messages that are not old:
+ * A leader with a wrong clock would release scheduled messages early and remove messages that are
+ * not old:
  *
  *     peer reports --> median of the voters' clocks, ours included
  *                 --> more than five seconds from ours: nothing is released,

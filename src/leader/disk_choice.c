@@ -8,8 +8,7 @@ static bool has_room(const struct disk_voter *voter)
            voter->room_bytes >= voter->reserve_bytes;
 }
 
-struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count,
-                               uint32_t own_id)
+struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, uint32_t own_id)
 {
     const struct disk_voter *best = NULL;
     const unsigned majority = count / 2 + 1;
@@ -24,12 +23,10 @@ struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count,
         }
         able += voter->answers && !voter->full;
         others_are_full |= voter->full;
-        if (has_room(voter) &&
-            (best == NULL || voter->room_bytes > best->room_bytes))
+        if (has_room(voter) && (best == NULL || voter->room_bytes > best->room_bytes))
             best = voter;
     }
     bool leaves = own_is_full && best != NULL && able >= majority;
-    return (struct disk_choice){.too_few =
-                                    others_are_full && able + 1 < majority,
+    return (struct disk_choice){.too_few = others_are_full && able + 1 < majority,
                                 .next_id = leaves ? best->node_id : 0};
 }

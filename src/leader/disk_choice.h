@@ -1,8 +1,8 @@
 /* disk_choice.h - what a leader does when disks are full. Pure logic.
  *
- * A member whose disk is full takes no further log sooner or later. So messages are
- * accepted only while a majority of the voters has room: else all would stop, the
- * deliveries included. And a leader without room gives way to a voter that has some:
+ * A member whose disk is full takes no further log sooner or later. So messages are accepted only
+ * while a majority of the voters has room: else all would stop, the deliveries included. And a
+ * leader without room gives way to a voter that has some:
  *
  *     this leader  full ------------------------------> leaves
  *     the others   full | some | as much as the reserve  may take over
@@ -28,7 +28,6 @@ struct disk_choice {
 };
 
 /* All voters, among them the leader, `own_id`. */
-struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count,
-                               uint32_t own_id);
+struct disk_choice disk_choose(const struct disk_voter *voters, unsigned count, uint32_t own_id);
 
 #endif

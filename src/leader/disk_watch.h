@@ -30,8 +30,7 @@ struct disk_watch {
 void disk_watch_start(struct disk_watch *watch, uv_loop_t *loop);
 void disk_watch_close(struct disk_watch *watch);
 
-/* Returns why this leader accepts no messages although its own disk has room, or
- * NULL. */
+/* Returns why this leader accepts no messages although its own disk has room, or NULL. */
 const char *disk_watch_reason(const struct disk_watch *watch);
 
 #endif

@@ -53,11 +53,9 @@ static void on_proposal(void *context, uint64_t token, int code, uint64_t index,
 {
     struct dispatcher *dispatcher = context;
     (void)index;
-    /* A rejected proposal means that this node was deposed, which the leadership
-     * already knows. */
+    /* A rejected proposal means that this node was deposed, which the leadership already knows. */
     if (code == 0)
-        leadership_proposal_applied(dispatcher->leadership, token, result,
-                                    clock_wall_ms());
+        leadership_proposal_applied(dispatcher->leadership, token, result, clock_wall_ms());
 }
 
 static void port_propose(void *context, struct slice command, uint64_t token)
@@ -76,11 +74,9 @@ struct read {
     struct delivery_read what;
 };
 
-static int run_read(struct read_job *job, struct view *view,
-                    struct error *error)
+static int run_read(struct read_job *job, struct view *view, struct error *error)
 {
-    return delivery_read_run(&((struct read *)job)->what, view, &job->arena,
-                             error);
+    return delivery_read_run(&((struct read *)job)->what, view, &job->arena, error);
 }
 
 static void log_read_error(const struct read *read)
@@ -103,12 +99,10 @@ static void on_read_done(struct read_job *job)
     bool ran = leadership_is_running(dispatcher->leadership);
     if (job->code != 0)
         log_read_error(read);
-    leadership_read_done(dispatcher->leadership, &read->what, job->code,
-                         clock_wall_ms());
+    leadership_read_done(dispatcher->leadership, &read->what, job->code, clock_wall_ms());
     if (!ran && leadership_is_running(dispatcher->leadership))
         LOG_INFO("delivery", "delivering",
-                 FIELD_U64("publishers",
-                           catalog_publishers(dispatcher->parts.catalog)));
+                 FIELD_U64("publishers", catalog_publishers(dispatcher->parts.catalog)));
     arena_close(&job->arena);
     free(read);
 }
@@ -120,25 +114,21 @@ static void port_read(void *context, const struct delivery_read *what)
     *read = (struct read){.dispatcher = dispatcher, .what = *what};
     read->job.run = run_read;
     read->job.done = on_read_done;
-    read->job.waiter.index =
-        what->committed ? 0 : catalog_applied_index(dispatcher->parts.catalog);
+    read->job.waiter.index = what->committed ? 0 : catalog_applied_index(dispatcher->parts.catalog);
     reads_submit(dispatcher->parts.reads, &read->job);
 }
 
 /* ---- Sending ---- */
 
-static bool target_allows(void *context, uint32_t epoch, uint32_t publisher_id,
-                          uint64_t token)
+static bool target_allows(void *context, uint32_t epoch, uint32_t publisher_id, uint64_t token)
 {
     struct leadership *leadership = ((struct dispatcher *)context)->leadership;
     return epoch == TEST_EPOCH
                ? leadership_may_send(leadership, epoch, publisher_id)
-               : leadership_admit(leadership, epoch, publisher_id, token,
-                                  clock_wall_ms());
+               : leadership_admit(leadership, epoch, publisher_id, token, clock_wall_ms());
 }
 
-static void send_to_target(struct dispatcher *dispatcher,
-                           const struct delivery_send *send,
+static void send_to_target(struct dispatcher *dispatcher, const struct delivery_send *send,
                            const char *public_id)
 {
     struct delivery_target *target = dispatcher->parts.target;
@@ -148,8 +138,7 @@ static void send_to_target(struct dispatcher *dispatcher,
 static void port_send(void *context, const struct delivery_send *send)
 {
     struct dispatcher *dispatcher = context;
-    const struct id_spaces *spaces =
-        &catalog_identity(dispatcher->parts.catalog)->id_spaces;
+    const struct id_spaces *spaces = &catalog_identity(dispatcher->parts.catalog)->id_spaces;
     uint64_t id = send->shared->message.id;
     char public_id[PUBLIC_ID_SIZE];
     public_id_format(public_id, id_space_of(spaces, id), id);
@@ -158,20 +147,18 @@ static void port_send(void *context, const struct delivery_send *send)
 
 static void port_recall(void *context, uint32_t publisher_id)
 {
-    struct delivery_target *target =
-        ((struct dispatcher *)context)->parts.target;
+    struct delivery_target *target = ((struct dispatcher *)context)->parts.target;
     target->recall(target, publisher_id);
 }
 
 static void port_cancel(void *context, uint32_t publisher_id)
 {
-    struct delivery_target *target =
-        ((struct dispatcher *)context)->parts.target;
+    struct delivery_target *target = ((struct dispatcher *)context)->parts.target;
     target->cancel(target, publisher_id);
 }
 
-static void test_answered(struct dispatcher *dispatcher, uint32_t publisher_id,
-                          uint64_t slot, const struct attempt *attempt)
+static void test_answered(struct dispatcher *dispatcher, uint32_t publisher_id, uint64_t slot,
+                          const struct attempt *attempt)
 {
     struct test test = dispatcher->tests[slot];
     struct attempt first = *attempt;
@@ -185,16 +172,13 @@ static void log_failure(enum failure_event event, uint32_t publisher_id,
                         const struct attempt *attempt)
 {
     if (event == FAILURE_ENDED)
-        LOG_INFO("delivery", "deliveries succeed again",
-                 FIELD_U64("publisher", publisher_id));
+        LOG_INFO("delivery", "deliveries succeed again", FIELD_U64("publisher", publisher_id));
     else if (event == FAILURE_BEGAN && attempt->status != 0)
-        LOG_WARN("delivery", "deliveries fail",
-                 FIELD_U64("publisher", publisher_id),
+        LOG_WARN("delivery", "deliveries fail", FIELD_U64("publisher", publisher_id),
                  FIELD_TEXT("class", attempt_class_text(attempt->class)),
                  FIELD_U64("status", attempt->status));
     else if (event == FAILURE_BEGAN)
-        LOG_WARN("delivery", "deliveries fail",
-                 FIELD_U64("publisher", publisher_id),
+        LOG_WARN("delivery", "deliveries fail", FIELD_U64("publisher", publisher_id),
                  FIELD_TEXT("class", attempt_class_text(attempt->class)),
                  FIELD_SLICE("error", attempt->response));
 }
@@ -209,23 +193,20 @@ static void on_result(void *context, const struct target_result *result)
         return;
     }
     if (result->end != TARGET_NOT_SENT && attempt->class != ATTEMPT_OK)
-        LOG_DEBUG("delivery", "an attempt failed",
-                  FIELD_U64("publisher", publisher_id),
+        LOG_DEBUG("delivery", "an attempt failed", FIELD_U64("publisher", publisher_id),
                   FIELD_TEXT("class", attempt_class_text(attempt->class)),
                   FIELD_U64("status", attempt->status));
     struct target_result older = *result;
     struct attempt without_headers;
     if (attempt->headers.length > 0 &&
-        catalog_identity(dispatcher->parts.catalog)->level <
-            FEATURE_LEVEL_HEADERS) {
+        catalog_identity(dispatcher->parts.catalog)->level < FEATURE_LEVEL_HEADERS) {
         without_headers = *attempt;
         without_headers.headers = slice_of(NULL, 0);
         older.attempt = &without_headers;
         result = &older;
     }
-    log_failure(
-        leadership_report(dispatcher->leadership, result, clock_wall_ms()),
-        publisher_id, attempt);
+    log_failure(leadership_report(dispatcher->leadership, result, clock_wall_ms()), publisher_id,
+                attempt);
 }
 
 /* ---- Timer and random numbers ---- */
@@ -236,8 +217,8 @@ static void on_timer(uv_timer_t *timer)
     (void)timer;
 }
 
-/* Waits at least a millisecond: libuv runs a timer of 0 ms in the same turn of
- * the loop, before other events. */
+/* Waits at least a millisecond: libuv runs a timer of 0 ms in the same turn of the loop, before
+ * other events. */
 static void port_wake(void *context, uint64_t at_ms)
 {
     struct dispatcher *dispatcher = context;
@@ -245,8 +226,7 @@ static void port_wake(void *context, uint64_t at_ms)
     if (at_ms == 0)
         uv_timer_stop(&dispatcher->timer);
     else
-        uv_timer_start(&dispatcher->timer, on_timer,
-                       at_ms > now_ms ? at_ms - now_ms : 1, 0);
+        uv_timer_start(&dispatcher->timer, on_timer, at_ms > now_ms ? at_ms - now_ms : 1, 0);
 }
 
 static uint64_t port_clock_us(void *context)
@@ -264,8 +244,7 @@ static void port_random(void *context, uint8_t *bytes, size_t length)
 
 /* ---- Tests ---- */
 
-static void send_test(struct dispatcher *dispatcher,
-                      const struct publisher *publisher,
+static void send_test(struct dispatcher *dispatcher, const struct publisher *publisher,
                       struct shared_message *shared, uint32_t slot)
 {
     char id[PUBLIC_ID_SIZE + sizeof "test_"];
@@ -287,8 +266,8 @@ static void send_test(struct dispatcher *dispatcher,
 }
 
 int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
-                    const struct message *message, dispatcher_tested done,
-                    void *context, uint64_t token)
+                    const struct message *message, dispatcher_tested done, void *context,
+                    uint64_t token)
 {
     const struct catalog_publisher *known =
         catalog_publisher(dispatcher->parts.catalog, publisher_id);
@@ -307,8 +286,7 @@ int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
     struct shared_message *shared = shared_message_new(0, &stamped);
     if (shared == NULL)
         return ERR_NO_MEMORY;
-    dispatcher->tests[slot] =
-        (struct test){.done = done, .context = context, .token = token};
+    dispatcher->tests[slot] = (struct test){.done = done, .context = context, .token = token};
     send_test(dispatcher, &known->publisher, shared, slot);
     shared_message_unref(shared);
     return 0;
@@ -340,8 +318,8 @@ struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts)
     uv_timer_init(parts->loop, &dispatcher->timer);
     dispatcher->timer.data = dispatcher;
     dispatcher->leadership = leadership_new(&port, &options, parts->catalog);
-    parts->target->port = (struct target_port){
-        .context = dispatcher, .allows = target_allows, .report = on_result};
+    parts->target->port =
+        (struct target_port){.context = dispatcher, .allows = target_allows, .report = on_result};
     return dispatcher;
 }
 
@@ -366,8 +344,7 @@ static void on_target_closed(void *context)
     uv_close((uv_handle_t *)&dispatcher->timer, on_timer_closed);
 }
 
-void dispatcher_close(struct dispatcher *dispatcher,
-                      void (*closed)(void *context), void *context)
+void dispatcher_close(struct dispatcher *dispatcher, void (*closed)(void *context), void *context)
 {
     leadership_deposed(dispatcher->leadership);
     dispatcher->closed = closed;

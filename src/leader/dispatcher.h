@@ -1,5 +1,5 @@
-/* dispatcher.h - the I/O of delivery/leadership: commands go to the proposer,
- * reads to the reader threads, deliveries to the target, wake-ups to a timer.
+/* dispatcher.h - the I/O of delivery/leadership: commands go to the proposer, reads to the reader
+ * threads, deliveries to the target, wake-ups to a timer.
  * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_DISPATCHER_H
 #define POSTOFFICE_LEADER_DISPATCHER_H
@@ -17,30 +17,28 @@ struct dispatcher_parts {
     struct reads *reads;
     struct cluster *cluster;
     uint32_t node_id;
-    uint32_t sends_max; /* Requests in flight over all publishers. */
+    uint32_t sends_max;             /* Requests in flight over all publishers. */
     struct delivery_target *target; /* Closed by dispatcher_close(). */
 };
 
 struct dispatcher *dispatcher_new(const struct dispatcher_parts *parts);
 
-/* Returns the leadership that this dispatcher serves, and owns. The caller tells
- * it about elections, applied commands and turns of the loop. */
+/* Returns the leadership that this dispatcher serves, and owns. The caller tells it about
+ * elections, applied commands and turns of the loop. */
 struct leadership *dispatcher_leadership(struct dispatcher *dispatcher);
 
-/* Sends one test message to the publisher's target at once, regardless of its
- * order, rate and state, and stores nothing. done() is called later, unless the
- * dispatcher is closed first. Errors: ERR_NOT_FOUND; ERR_BUSY (too many tests in
- * flight); ERR_UNAVAILABLE (this node does not deliver); ERR_NO_MEMORY. */
-typedef void (*dispatcher_tested)(void *context, uint64_t token,
-                                  uint32_t publisher_id,
+/* Sends one test message to the publisher's target at once, regardless of its order, rate and
+ * state, and stores nothing. done() is called later, unless the dispatcher is closed first. Errors:
+ * ERR_NOT_FOUND; ERR_BUSY (too many tests in flight); ERR_UNAVAILABLE (this node does not deliver);
+ * ERR_NO_MEMORY. */
+typedef void (*dispatcher_tested)(void *context, uint64_t token, uint32_t publisher_id,
                                   const struct attempt *attempt);
 int dispatcher_test(struct dispatcher *dispatcher, uint32_t publisher_id,
-                    const struct message *message, dispatcher_tested done,
-                    void *context, uint64_t token);
+                    const struct message *message, dispatcher_tested done, void *context,
+                    uint64_t token);
 
-/* Cancels requests in flight, frees the dispatcher, then calls closed(). All
- * read jobs must have returned. */
-void dispatcher_close(struct dispatcher *dispatcher,
-                      void (*closed)(void *context), void *context);
+/* Cancels requests in flight, frees the dispatcher, then calls closed(). All read jobs must have
+ * returned. */
+void dispatcher_close(struct dispatcher *dispatcher, void (*closed)(void *context), void *context);
 
 #endif

@@ -45,8 +45,7 @@ static void finish(struct handover *handover, int code)
 {
     if (handover->closing)
         return;
-    leadership_transfer_end(&handover->transfer, handover->leadership,
-                            clock_wall_ms());
+    leadership_transfer_end(&handover->transfer, handover->leadership, clock_wall_ms());
     tell(handover, code);
 }
 
@@ -58,21 +57,19 @@ static void on_transferred(void *context, const struct error *error)
 static void on_timer(uv_timer_t *timer)
 {
     struct handover *handover = timer->data;
-    if (!leadership_transfer_is_due(&handover->transfer, handover->leadership,
-                                    clock_ms()))
+    if (!leadership_transfer_is_due(&handover->transfer, handover->leadership, clock_ms()))
         return;
     uv_timer_stop(timer);
-    int rc = cluster_transfer(handover->cluster, handover->transfer.successor,
-                              on_transferred, handover);
+    int rc =
+        cluster_transfer(handover->cluster, handover->transfer.successor, on_transferred, handover);
     if (rc != 0)
         finish(handover, rc);
 }
 
-int handover_start(struct handover *handover, uint32_t node_id, bool stay,
-                   handover_done done, void *context)
+int handover_start(struct handover *handover, uint32_t node_id, bool stay, handover_done done,
+                   void *context)
 {
-    int rc = leadership_transfer_begin(&handover->transfer,
-                                       handover->leadership, node_id, stay,
+    int rc = leadership_transfer_begin(&handover->transfer, handover->leadership, node_id, stay,
                                        clock_ms() + handover->drain_ms);
     if (rc != 0)
         return rc;
@@ -93,8 +90,7 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void handover_close(struct handover *handover, void (*closed)(void *context),
-                    void *context)
+void handover_close(struct handover *handover, void (*closed)(void *context), void *context)
 {
     handover->closing = true;
     tell(handover, ERR_CANCELLED);

@@ -6,8 +6,7 @@ enum {
     SCAN_US_MIN = 1000,
 };
 
-void job_interval_add_scan(struct job_interval *interval, uint64_t took_us,
-                           bool found)
+void job_interval_add_scan(struct job_interval *interval, uint64_t took_us, bool found)
 {
     if (!found)
         interval->idle_scan_us += SCAN_US_MIN > took_us ? SCAN_US_MIN : took_us;

@@ -7,8 +7,7 @@
 
 bool level_raise_is_held(const struct catalog *catalog)
 {
-    return catalog_topic_named(catalog, slice_text(FEATURE_LEVEL_HOLD_TOPIC)) !=
-           NULL;
+    return catalog_topic_named(catalog, slice_text(FEATURE_LEVEL_HOLD_TOPIC)) != NULL;
 }
 
 static void on_raised(void *context, uint64_t token, int code, uint64_t index,
@@ -20,14 +19,13 @@ static void on_raised(void *context, uint64_t token, int code, uint64_t index,
     raise->proposed = false;
     if (code == 0 && result->code == 0)
         LOG_INFO("node",
-                 "the cluster's feature level is raised: members of an older "
-                 "version can no longer take part",
+                 "the cluster's feature level is raised: members of an older version can no longer "
+                 "take part",
                  FIELD_U64("feature_level", result->id));
 }
 
 /* Returns the level that the cluster can be raised to now, or 0. */
-static uint32_t next_level(const struct catalog *catalog,
-                           struct cluster *cluster)
+static uint32_t next_level(const struct catalog *catalog, struct cluster *cluster)
 {
     struct cluster_member members[PEERS_MAX];
     uint8_t known[PEERS_MAX];
@@ -36,8 +34,7 @@ static uint32_t next_level(const struct catalog *catalog,
         known[i] = members[i].level;
     return level_raise_is_held(catalog)
                ? 0
-               : feature_level_next(catalog_identity(catalog)->level, known,
-                                    count);
+               : feature_level_next(catalog_identity(catalog)->level, known, count);
 }
 
 bool level_raise_is_near(const struct catalog *catalog, struct cluster *cluster)
@@ -47,14 +44,11 @@ bool level_raise_is_near(const struct catalog *catalog, struct cluster *cluster)
 
 void level_raise_check(struct level_raise *raise)
 {
-    const struct command_level next = {
-        .level = next_level(raise->catalog, raise->cluster),
-        .version = slice_text(POSTOFFICE_VERSION)};
-    if (next.level == 0 || raise->proposed ||
-        proposer_check(raise->proposer, 0) != 0)
+    const struct command_level next = {.level = next_level(raise->catalog, raise->cluster),
+                                       .version = slice_text(POSTOFFICE_VERSION)};
+    if (next.level == 0 || raise->proposed || proposer_check(raise->proposer, 0) != 0)
         return;
     raise->proposed = true;
-    command_level_encode(proposer_begin(raise->proposer), clock_wall_ms(),
-                         &next);
+    command_level_encode(proposer_begin(raise->proposer), clock_wall_ms(), &next);
     proposer_end(raise->proposer, on_raised, raise, 0);
 }

@@ -1,9 +1,9 @@
-/* level_raise.h - raises the cluster's feature level (storage/model/feature_level.h)
- * once every member has announced that it knows a higher one.
+/* level_raise.h - raises the cluster's feature level (storage/model/feature_level.h) once every
+ * member has announced that it knows a higher one.
  *
- * Members announce it when they connect. The leader remembers that for as long
- * as it runs, so that an absent member counts as what it was last; one that it
- * has not met holds the level back. Thread: the loop. */
+ * Members announce it when they connect. The leader remembers that for as long as it runs, so that
+ * an absent member counts as what it was last; one that it has not met holds the level back.
+ * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_LEVEL_RAISE_H
 #define POSTOFFICE_LEADER_LEVEL_RAISE_H
 
@@ -22,11 +22,10 @@ struct level_raise {
 bool level_raise_is_held(const struct catalog *catalog);
 
 /* Returns whether the leader raises the level within a second or so. */
-bool level_raise_is_near(const struct catalog *catalog,
-                         struct cluster *cluster);
+bool level_raise_is_near(const struct catalog *catalog, struct cluster *cluster);
 
-/* Proposes the next level if it is time. Call it when a new cluster begins, and once a
- * second while leading. */
+/* Proposes the next level if it is time. Call it when a new cluster begins, and once a second while
+ * leading. */
 void level_raise_check(struct level_raise *raise);
 
 #endif

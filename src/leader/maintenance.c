@@ -16,8 +16,7 @@ enum { PURGE, REPLAY, EXPIRE, JOBS };
 static const struct maintenance_job_kind kinds[JOBS] = {
     [PURGE] = {"purge", maintenance_find_purge, PURGE_PAUSE_MS, 0},
     [REPLAY] = {"replay", maintenance_find_replay, REPLAY_PAUSE_MS, 0},
-    [EXPIRE] = {"retention", maintenance_find_expired, EXPIRE_PAUSE_MS,
-                EXPIRE_INTERVAL_MS},
+    [EXPIRE] = {"retention", maintenance_find_expired, EXPIRE_PAUSE_MS, EXPIRE_INTERVAL_MS},
 };
 
 struct maintenance {
@@ -56,18 +55,15 @@ void maintenance_stop(struct maintenance *maintenance)
 
 void maintenance_clock_changed(struct maintenance *maintenance)
 {
-    if (leadership_trusts_clock(maintenance->leadership) &&
-        maintenance->leading)
+    if (leadership_trusts_clock(maintenance->leadership) && maintenance->leading)
         maintenance_job_wake(maintenance->jobs[EXPIRE]);
     else
         maintenance_job_stop(maintenance->jobs[EXPIRE]);
 }
 
-void maintenance_applied(struct maintenance *maintenance,
-                         const struct applied *applied)
+void maintenance_applied(struct maintenance *maintenance, const struct applied *applied)
 {
-    if (applied->type == COMMAND_PUBLISHER_DELETE ||
-        applied->type == COMMAND_TOPIC_DELETE)
+    if (applied->type == COMMAND_PUBLISHER_DELETE || applied->type == COMMAND_TOPIC_DELETE)
         maintenance_job_wake(maintenance->jobs[PURGE]);
     else if (applied->type == COMMAND_REPLAY_START)
         maintenance_job_wake(maintenance->jobs[REPLAY]);
@@ -84,8 +80,8 @@ static void on_closed(void *context)
     closed(closed_context);
 }
 
-void maintenance_close(struct maintenance *maintenance,
-                       void (*closed)(void *context), void *context)
+void maintenance_close(struct maintenance *maintenance, void (*closed)(void *context),
+                       void *context)
 {
     maintenance->closed = closed;
     maintenance->closed_context = context;

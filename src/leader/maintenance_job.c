@@ -103,8 +103,7 @@ static void done(struct read_job *read)
         scan_after(job, PAUSE_FAILED_MS);
     } else {
         job->cursor = scan->step.cursor;
-        job_interval_add_scan(&job->interval, scan->took_us,
-                              scan->step.commands.length > 0);
+        job_interval_add_scan(&job->interval, scan->took_us, scan->step.commands.length > 0);
         if (scan->step.commands.length > 0)
             propose(job, encoder_slice(&scan->step.commands));
         else if (scan->step.more)
@@ -133,9 +132,8 @@ static void start_scan(struct maintenance_job *job)
     reads_submit(job->parts.reads, &scan->read);
 }
 
-struct maintenance_job *
-maintenance_job_new(const struct maintenance_job_kind *kind,
-                    const struct maintenance_parts *parts)
+struct maintenance_job *maintenance_job_new(const struct maintenance_job_kind *kind,
+                                            const struct maintenance_parts *parts)
 {
     struct maintenance_job *job = memory_new_zeroed(1, sizeof *job);
     job->kind = kind;
@@ -152,8 +150,8 @@ void maintenance_job_wake(struct maintenance_job *job)
         job->again = true;
         return;
     }
-    /* Scan in a later turn of the loop: only then the catalog has applied the
-     * whole entry that woke the job, and the scan waits for that entry. */
+    /* Scan in a later turn of the loop: only then the catalog has applied the whole entry that woke
+     * the job, and the scan waits for that entry. */
     job->working = true;
     scan_after(job, 0);
 }
@@ -179,8 +177,8 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void maintenance_job_close(struct maintenance_job *job,
-                           void (*closed)(void *context), void *context)
+void maintenance_job_close(struct maintenance_job *job, void (*closed)(void *context),
+                           void *context)
 {
     maintenance_job_stop(job);
     job->closed = closed;

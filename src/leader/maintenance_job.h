@@ -1,5 +1,5 @@
-/* maintenance_job.h - runs one maintenance job of the leader in small steps, so
- * that it never delays publishing.
+/* maintenance_job.h - runs one maintenance job of the leader in small steps, so that it never
+ * delays publishing.
  *
  *   scan the store for the next step --> propose it --> pause
  *        ^                                                |
@@ -18,8 +18,8 @@
 
 struct maintenance_job_kind {
     const char *name; /* In the log. */
-    int (*find)(struct maintenance_step *step, struct view *view,
-                struct arena *arena, struct error *error);
+    int (*find)(struct maintenance_step *step, struct view *view, struct arena *arena,
+                struct error *error);
     uint32_t pause_ms; /* Between two steps. */
     /* Time between two rounds, or more (job_interval.h); 0: until woken. */
     uint32_t interval_ms;
@@ -37,9 +37,8 @@ struct maintenance_parts {
 
 struct maintenance_job;
 
-struct maintenance_job *
-maintenance_job_new(const struct maintenance_job_kind *kind,
-                    const struct maintenance_parts *parts);
+struct maintenance_job *maintenance_job_new(const struct maintenance_job_kind *kind,
+                                            const struct maintenance_parts *parts);
 
 /* Starts a round: this node leads, and there may be something to do. */
 void maintenance_job_wake(struct maintenance_job *job);
@@ -47,7 +46,7 @@ void maintenance_job_wake(struct maintenance_job *job);
 void maintenance_job_stop(struct maintenance_job *job);
 
 /* Frees the job, then calls closed(). All its reads must have returned. */
-void maintenance_job_close(struct maintenance_job *job,
-                           void (*closed)(void *context), void *context);
+void maintenance_job_close(struct maintenance_job *job, void (*closed)(void *context),
+                           void *context);
 
 #endif

@@ -1,8 +1,8 @@
-/* maintenance_steps.h - background maintenance on the leader: each function
- * reads the store and returns the next bounded step as commands to propose.
+/* maintenance_steps.h - background maintenance on the leader: each function reads the store and
+ * returns the next bounded step as commands to propose.
  *
- * purge: removes records of deleted topics and publishers; replay: continues a
- * running replay; expired: removes messages past their retention.
+ * purge: removes records of deleted topics and publishers; replay: continues a running replay;
+ * expired: removes messages past their retention.
  * No writes, no waiting. Thread: any that has a view. */
 #ifndef POSTOFFICE_LEADER_MAINTENANCE_STEPS_H
 #define POSTOFFICE_LEADER_MAINTENANCE_STEPS_H
@@ -26,11 +26,11 @@ struct maintenance_step {
 };
 
 /* `arena` holds what is read on the way. */
-int maintenance_find_purge(struct maintenance_step *step, struct view *view,
-                           struct arena *arena, struct error *error);
-int maintenance_find_replay(struct maintenance_step *step, struct view *view,
-                            struct arena *arena, struct error *error);
-int maintenance_find_expired(struct maintenance_step *step, struct view *view,
-                             struct arena *arena, struct error *error);
+int maintenance_find_purge(struct maintenance_step *step, struct view *view, struct arena *arena,
+                           struct error *error);
+int maintenance_find_replay(struct maintenance_step *step, struct view *view, struct arena *arena,
+                            struct error *error);
+int maintenance_find_expired(struct maintenance_step *step, struct view *view, struct arena *arena,
+                             struct error *error);
 
 #endif

@@ -29,8 +29,7 @@ static struct guarded_endpoint *slot_for(struct self_target_guard *guard,
     return unused;
 }
 
-static void keep(struct self_target_guard *guard, bool known,
-                 const struct endpoint *endpoint)
+static void keep(struct self_target_guard *guard, bool known, const struct endpoint *endpoint)
 {
     struct guarded_endpoint *guarded =
         known && endpoint->port != 0 ? slot_for(guard, endpoint) : NULL;
@@ -47,17 +46,12 @@ static void collect_endpoints(struct self_target_guard *guard)
     for (unsigned i = 0; i < GUARDED_ENDPOINTS; i++)
         guard->endpoints[i].wanted = false;
     for (unsigned i = 0; i < count; i++)
-        keep(guard, endpoint_parse(members[i].address, &endpoint, NULL) == 0,
-             &endpoint);
+        keep(guard, endpoint_parse(members[i].address, &endpoint, NULL) == 0, &endpoint);
     for (unsigned i = 0; i < peers->count; i++)
-        keep(guard,
-             endpoint_of_url(slice_text(peers->reports[i].url), &endpoint),
-             &endpoint);
-    keep(guard, endpoint_of_url(slice_text(guard->parts.url), &endpoint),
-         &endpoint);
+        keep(guard, endpoint_of_url(slice_text(peers->reports[i].url), &endpoint), &endpoint);
+    keep(guard, endpoint_of_url(slice_text(guard->parts.url), &endpoint), &endpoint);
     for (unsigned i = 0; i < GUARDED_ENDPOINTS; i++)
-        if (guard->endpoints[i].endpoint.port != 0 &&
-            !guard->endpoints[i].wanted)
+        if (guard->endpoints[i].endpoint.port != 0 && !guard->endpoints[i].wanted)
             release(&guard->endpoints[i]);
 }
 
@@ -70,23 +64,18 @@ static void update_policy(struct self_target_guard *guard)
     policy->own_count = guard->own_count;
     for (unsigned i = 0; i < GUARDED_ENDPOINTS; i++) {
         const struct guarded_endpoint *guarded = &guard->endpoints[i];
-        if (guarded->endpoint.port == 0 ||
-            address_policy_own_endpoint(policy, &guarded->endpoint))
+        if (guarded->endpoint.port == 0 || address_policy_own_endpoint(policy, &guarded->endpoint))
             continue;
         for (uint32_t k = 0; k < guarded->addresses.count; k++)
-            if (ip_address_of_socket(&guarded->addresses.at[k].any, &address,
-                                     NULL))
-                (void)address_policy_own(policy, &address,
-                                         guarded->endpoint.port);
+            if (ip_address_of_socket(&guarded->addresses.at[k].any, &address, NULL))
+                (void)address_policy_own(policy, &address, guarded->endpoint.port);
     }
 }
 
-static void on_resolved(struct resolver_wait *wait,
-                        const struct name_addresses *addresses,
+static void on_resolved(struct resolver_wait *wait, const struct name_addresses *addresses,
                         const char *words)
 {
-    struct guarded_endpoint *endpoint =
-        container_of(wait, struct guarded_endpoint, wait);
+    struct guarded_endpoint *endpoint = container_of(wait, struct guarded_endpoint, wait);
     (void)words; /* The last result stays valid. */
     if (addresses == NULL)
         return;
@@ -106,8 +95,7 @@ static void resolve(struct guarded_endpoint *guarded)
         guarded->addresses = *known;
     else if (guarded->wait.lookup == NULL)
         /* With too many lookups in flight, the next check tries again. */
-        (void)resolver_wait(resolver, host, LOOKUP_MS_MAX, on_resolved,
-                            &guarded->wait);
+        (void)resolver_wait(resolver, host, LOOKUP_MS_MAX, on_resolved, &guarded->wait);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -125,8 +113,7 @@ static void on_timer(uv_timer_t *timer)
 void self_target_guard_start(struct self_target_guard *guard,
                              const struct self_target_guard_parts *parts)
 {
-    *guard = (struct self_target_guard){.parts = *parts,
-                                        .own_count = parts->policy->own_count};
+    *guard = (struct self_target_guard){.parts = *parts, .own_count = parts->policy->own_count};
     for (unsigned i = 0; i < GUARDED_ENDPOINTS; i++)
         guard->endpoints[i].guard = guard;
     uv_timer_init(parts->loop, &guard->timer);

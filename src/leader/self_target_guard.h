@@ -1,12 +1,11 @@
-/* self_target_guard.h - prevents deliveries to the cluster itself: keeps the
- * target policy up to date with the addresses on which its members listen.
+/* self_target_guard.h - prevents deliveries to the cluster itself: keeps the target policy up to
+ * date with the addresses on which its members listen.
  *
- * This node's own listen addresses are in its settings (target_policy.h). The
- * other members are known by names whose addresses may change: their Raft
- * addresses come from the configuration, their API URLs from their reports. All
- * are resolved again every two seconds; until a lookup ends, the last result
- * stays valid. Every target is checked against them once its own name is
- * resolved, so another name for a member does not help.
+ * This node's own listen addresses are in its settings (target_policy.h). The other members are
+ * known by names whose addresses may change: their Raft addresses come from the configuration,
+ * their API URLs from their reports. All are resolved again every two seconds; until a lookup ends,
+ * the last result stays valid. Every target is checked against them once its own name is resolved,
+ * so another name for a member does not help.
  * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_SELF_TARGET_GUARD_H
 #define POSTOFFICE_LEADER_SELF_TARGET_GUARD_H

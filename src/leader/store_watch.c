@@ -5,8 +5,8 @@
 
 enum {
     CHECKS_PER_TIMEOUT = 2,
-    /* Four election timeouts, and four seconds at least: a commit of the store
-     * may take long on a slow disk, which the other members have, too. */
+    /* Four election timeouts, and four seconds at least: a commit of the store may take long on a
+     * slow disk, which the other members have, too. */
     STALLED_CHECKS = 8,
     CHECK_MS_MIN = 500,
 };
@@ -23,15 +23,14 @@ static void on_timer(uv_timer_t *timer)
 {
     struct store_watch *watch = timer->data;
     uint64_t check_ms = uv_timer_get_repeat(timer);
-    if (stall_ms(&watch->entries, clock_ms(), 2 * check_ms) >=
-            STALLED_CHECKS * check_ms &&
+    if (stall_ms(&watch->entries, clock_ms(), 2 * check_ms) >= STALLED_CHECKS * check_ms &&
         cluster_transfer(watch->cluster, 0, on_transferred, watch) == 0)
         LOG_WARN("store", "nothing can be applied: another is to lead",
                  FIELD_U64("entries", watch->entries.pending));
 }
 
-void store_watch_start(struct store_watch *watch, uv_loop_t *loop,
-                       struct cluster *cluster, uint32_t election_timeout_ms)
+void store_watch_start(struct store_watch *watch, uv_loop_t *loop, struct cluster *cluster,
+                       uint32_t election_timeout_ms)
 {
     watch->cluster = cluster;
     uv_timer_init(loop, &watch->timer);

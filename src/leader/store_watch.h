@@ -1,9 +1,8 @@
 /* store_watch.h - transfers leadership away from a leader whose store hangs.
  *
- * Nobody can acknowledge entries that are committed but cannot be applied here,
- * as long as this node leads. The transfer does not drain first, because no
- * delivery could be recorded either: deliveries in flight are in doubt at the
- * next leader. Thread: the loop. */
+ * Nobody can acknowledge entries that are committed but cannot be applied here, as long as this
+ * node leads. The transfer does not drain first, because no delivery could be recorded either:
+ * deliveries in flight are in doubt at the next leader. Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_STORE_WATCH_H
 #define POSTOFFICE_LEADER_STORE_WATCH_H
 
@@ -20,8 +19,8 @@ struct store_watch {
 };
 
 /* Borrows the cluster until the watch is closed. */
-void store_watch_start(struct store_watch *watch, uv_loop_t *loop,
-                       struct cluster *cluster, uint32_t election_timeout_ms);
+void store_watch_start(struct store_watch *watch, uv_loop_t *loop, struct cluster *cluster,
+                       uint32_t election_timeout_ms);
 void store_watch_close(struct store_watch *watch);
 
 #endif

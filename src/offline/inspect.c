@@ -22,12 +22,10 @@ static bool has(const char *path, const char *name)
 static void inspect_vote(const struct data_dir *dir, struct inspection *ret)
 {
     if (!has(dir->log, "vote"))
-        error_set(&ret->vote_fault, ERR_NOT_FOUND, "%s/vote is missing",
-                  dir->log);
+        error_set(&ret->vote_fault, ERR_NOT_FOUND, "%s/vote is missing", dir->log);
     else if (!vote_peek(dir->log, &ret->vote))
         error_set(&ret->vote_fault, ERR_CORRUPT,
-                  "%s/vote is damaged: how this node has voted is unknown",
-                  dir->log);
+                  "%s/vote is damaged: how this node has voted is unknown", dir->log);
     ret->founding = ret->vote_fault.code == 0 && ret->vote.stage == VOTE_EMPTY;
 }
 
@@ -42,8 +40,7 @@ static void inspect_log(const struct data_dir *dir, struct inspection *ret)
         error_system(fault, errno, "open %s", path);
         return;
     }
-    if (log_inspect(directory, ret->vote.log_id, ret->applied_index, &found,
-                    fault) == 0) {
+    if (log_inspect(directory, ret->vote.log_id, ret->applied_index, &found, fault) == 0) {
         ret->log.first_index = found.count > 0 ? found.base.index + 1 : 0;
         ret->log.last_index = found.base.index + found.count;
         ret->log.torn = found.torn;
@@ -52,8 +49,7 @@ static void inspect_log(const struct data_dir *dir, struct inspection *ret)
     close(directory);
 }
 
-static int read_store(struct store *store, struct inspection *ret,
-                      struct error *error)
+static int read_store(struct store *store, struct inspection *ret, struct error *error)
 {
     struct view *view = NULL;
     int rc = view_begin(store, &view, error);
@@ -79,20 +75,17 @@ static void inspect_store(const struct data_dir *dir, struct inspection *ret)
 static void compare(struct inspection *ret)
 {
     uint64_t last = ret->log.last_index;
-    uint64_t before =
-        ret->log.first_index == 0 ? last : ret->log.first_index - 1;
+    uint64_t before = ret->log.first_index == 0 ? last : ret->log.first_index - 1;
     if (ret->log_fault.code != 0 || ret->store_fault.code != 0)
         return;
     if (last < ret->applied_index)
         error_set(&ret->log_fault, ERR_CORRUPT,
-                  "the log ends at entry %" PRIu64
-                  ", but the store holds up to %" PRIu64
+                  "the log ends at entry %" PRIu64 ", but the store holds up to %" PRIu64
                   ": acknowledged entries are lost",
                   last, ret->applied_index);
     else if (before > ret->applied_index)
         error_set(&ret->log_fault, ERR_CORRUPT,
-                  "the log begins after entry %" PRIu64
-                  ", but the store holds only up to %" PRIu64
+                  "the log begins after entry %" PRIu64 ", but the store holds only up to %" PRIu64
                   ": the entries in between are missing",
                   before, ret->applied_index);
 }
@@ -105,13 +98,11 @@ static int check_path(const char *path, struct error *error)
     if (!has(path, "."))
         return error_set(error, ERR_NOT_FOUND, "%s: %s", path, strerror(errno));
     if (!has(path, "lock") || !has(path, "store"))
-        return error_set(error, ERR_NOT_FOUND,
-                         "%s is not a node's data directory", path);
+        return error_set(error, ERR_NOT_FOUND, "%s is not a node's data directory", path);
     return 0;
 }
 
-int inspect_data_dir(const char *path, struct inspection *ret,
-                     struct error *error)
+int inspect_data_dir(const char *path, struct inspection *ret, struct error *error)
 {
     struct data_dir dir = {0};
     *ret = (struct inspection){0};
@@ -120,8 +111,7 @@ int inspect_data_dir(const char *path, struct inspection *ret,
         rc = data_dir_open(path, &dir, error);
     if (rc != 0)
         return rc;
-    ret->replaced =
-        has(path, "incoming/ready") || has(path, ADDRESS_FILE_REBUILD);
+    ret->replaced = has(path, "incoming/ready") || has(path, ADDRESS_FILE_REBUILD);
     inspect_vote(&dir, ret);
     inspect_store(&dir, ret);
     if (ret->vote_fault.code == 0 && !ret->founding)
@@ -135,6 +125,6 @@ int inspect_data_dir(const char *path, struct inspection *ret,
 
 bool inspection_failed(const struct inspection *inspection)
 {
-    return inspection->vote_fault.code != 0 ||
-           inspection->log_fault.code != 0 || inspection->store_fault.code != 0;
+    return inspection->vote_fault.code != 0 || inspection->log_fault.code != 0 ||
+           inspection->store_fault.code != 0;
 }

@@ -1,5 +1,5 @@
-/* inspect.h - verifies the data directory of a stopped node. It reads and checks everything,
- * and changes nothing. Thread: main; it blocks on the disk. */
+/* inspect.h - verifies the data directory of a stopped node. It reads and checks everything, and
+ * changes nothing. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_INSPECT_H
 #define POSTOFFICE_OFFLINE_INSPECT_H
 
@@ -28,10 +28,9 @@ struct inspection {
     struct error store_fault;
 };
 
-/* Reports damaged parts in `ret`. Fails only if nothing can be inspected: ERR_NOT_FOUND (not a
- * data directory), ERR_LOCKED, ERR_IO. */
-int inspect_data_dir(const char *path, struct inspection *ret,
-                     struct error *error);
+/* Reports damaged parts in `ret`. Fails only if nothing can be inspected: ERR_NOT_FOUND (not a data
+ * directory), ERR_LOCKED, ERR_IO. */
+int inspect_data_dir(const char *path, struct inspection *ret, struct error *error);
 /* Returns whether any part is damaged. */
 bool inspection_failed(const struct inspection *inspection);
 

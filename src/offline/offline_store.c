@@ -13,17 +13,14 @@ uint64_t offline_map_bytes(uint64_t data_bytes)
     return 2 * data_bytes + room_bytes;
 }
 
-int offline_store_open(const char *directory, struct store **ret_store,
-                       struct error *error)
+int offline_store_open(const char *directory, struct store **ret_store, struct error *error)
 {
     char path[PATH_MAX + 16];
     struct stat status;
     snprintf(path, sizeof path, "%s/data.mdb", directory);
     if (stat(path, &status) != 0)
-        return errno == ENOENT
-                   ? error_set(error, ERR_NOT_FOUND, "%s is missing", path)
-                   : error_system(error, errno, "open %s", path);
-    struct store_options options = {
-        .map_bytes = offline_map_bytes((uint64_t)status.st_size)};
+        return errno == ENOENT ? error_set(error, ERR_NOT_FOUND, "%s is missing", path)
+                               : error_system(error, errno, "open %s", path);
+    struct store_options options = {.map_bytes = offline_map_bytes((uint64_t)status.st_size)};
     return store_open(directory, &options, ret_store, error);
 }

@@ -4,11 +4,10 @@
 
 #include "storage/store.h"
 
-/* Returns the map size for this much data, with room for changes. It costs only address space,
- * and the node later chooses its own. */
+/* Returns the map size for this much data, with room for changes. It costs only address space, and
+ * the node later chooses its own. */
 uint64_t offline_map_bytes(uint64_t data_bytes);
 /* Returns ERR_NOT_FOUND if there is no store, and otherwise the errors of store_open(). */
-int offline_store_open(const char *directory, struct store **ret_store,
-                       struct error *error);
+int offline_store_open(const char *directory, struct store **ret_store, struct error *error);
 
 #endif

@@ -32,17 +32,15 @@ struct old_log {
     struct log_recovery found;
 };
 
-static int open_log(const struct recover_plan *plan, struct old_log *old,
-                    struct error *ret_fault)
+static int open_log(const struct recover_plan *plan, struct old_log *old, struct error *ret_fault)
 {
     char path[PATH_MAX + 8];
     *old = (struct old_log){.directory = -1};
     snprintf(path, sizeof path, "%s/log", plan->dir.log);
-    int rc =
-        disk_open_directory(AT_FDCWD, path, false, &old->directory, ret_fault);
+    int rc = disk_open_directory(AT_FDCWD, path, false, &old->directory, ret_fault);
     if (rc == 0)
-        rc = log_salvage(old->directory, plan->vote.log_id, plan->applied_index,
-                         &old->found, ret_fault);
+        rc = log_salvage(old->directory, plan->vote.log_id, plan->applied_index, &old->found,
+                         ret_fault);
     return rc;
 }
 
@@ -53,13 +51,11 @@ static void close_log(struct old_log *old)
         close(old->directory);
 }
 
-static struct log_read *read_entries(const struct old_log *old, uint64_t first,
-                                     uint64_t last)
+static struct log_read *read_entries(const struct old_log *old, uint64_t first, uint64_t last)
 {
     const struct positions *positions = &old->found.positions;
     size_t count = (size_t)(last - first + 1);
-    struct log_read *read =
-        log_read_new(first, count < READ_ENTRIES ? count : READ_ENTRIES);
+    struct log_read *read = log_read_new(first, count < READ_ENTRIES ? count : READ_ENTRIES);
     for (size_t i = 0; i < read->count; i++)
         read->positions[i] = *positions_find(positions, first + i);
     log_read_now(old->directory, read);
@@ -77,8 +73,7 @@ static const struct buffer *newest_configuration(const struct log_found *found)
     return found->base.configuration;
 }
 
-static void note_member(struct recover_plan *plan,
-                        const struct raft_server *server)
+static void note_member(struct recover_plan *plan, const struct raft_server *server)
 {
     uint32_t node_id = handshake_node(server->id);
     char *address = plan->address;
@@ -96,18 +91,16 @@ static void note_members(struct recover_plan *plan, const struct old_log *old)
 {
     const struct buffer *bytes = newest_configuration(&old->found.found);
     struct raft_configuration configuration;
-    const struct raft_buffer buffer = {
-        .base = bytes == NULL ? NULL : (void *)bytes->data,
-        .len = bytes == NULL ? 0 : bytes->length};
-    if (bytes == NULL ||
-        raft_configuration_decode(&buffer, &configuration) != 0)
+    const struct raft_buffer buffer = {.base = bytes == NULL ? NULL : (void *)bytes->data,
+                                       .len = bytes == NULL ? 0 : bytes->length};
+    if (bytes == NULL || raft_configuration_decode(&buffer, &configuration) != 0)
         return;
     for (unsigned i = 0; i < configuration.n; i++)
         note_member(plan, &configuration.servers[i]);
     raft_configuration_close(&configuration);
     /* An interrupted earlier run may have removed the others already. */
-    plan->needless = plan->others_count == 0 && plan->fault.code == 0 &&
-                     !install_is_unfinished(&plan->dir);
+    plan->needless =
+        plan->others_count == 0 && plan->fault.code == 0 && !install_is_unfinished(&plan->dir);
 }
 
 /* ---- Preparing ---- */
@@ -137,13 +130,11 @@ static int find_state(struct recover_plan *plan, struct error *error)
         return rc;
     rc = install_restore_set_aside(&plan->dir, error);
     if (rc == ERR_NOT_FOUND)
-        return error_set(error, rc, "%s holds no data of a cluster member",
-                         plan->dir.root);
+        return error_set(error, rc, "%s holds no data of a cluster member", plan->dir.root);
     return rc == 0 ? read_applied_index(plan, error) : rc;
 }
 
-static int read_node(struct recover_plan *plan, uint32_t node_id,
-                     struct error *error)
+static int read_node(struct recover_plan *plan, uint32_t node_id, struct error *error)
 {
     struct old_log old;
     int rc = find_state(plan, error);
@@ -157,8 +148,7 @@ static int read_node(struct recover_plan *plan, uint32_t node_id,
         const struct positions *positions = &old.found.positions;
         uint64_t last = positions_last(positions);
         plan->last_term = positions_term(positions, last);
-        if (last > plan->last_index &&
-            positions->base_index <= plan->applied_index)
+        if (last > plan->last_index && positions->base_index <= plan->applied_index)
             plan->last_index = last;
         note_members(plan, &old);
     }
@@ -166,8 +156,8 @@ static int read_node(struct recover_plan *plan, uint32_t node_id,
     return rc;
 }
 
-int recover_prepare(const char *data_dir, uint32_t node_id,
-                    struct recover_plan *ret, struct error *error)
+int recover_prepare(const char *data_dir, uint32_t node_id, struct recover_plan *ret,
+                    struct error *error)
 {
     *ret = (struct recover_plan){0};
     if (access(data_dir, F_OK) != 0)
@@ -190,8 +180,7 @@ void recover_close(struct recover_plan *plan)
 
 /* ---- Making the new cluster ---- */
 
-static int apply_read(struct store *store, const struct log_read *read,
-                      struct error *error)
+static int apply_read(struct store *store, const struct log_read *read, struct error *error)
 {
     int rc = 0;
     for (size_t i = 0; i < read->count && rc == 0; i++) {
@@ -200,18 +189,14 @@ static int apply_read(struct store *store, const struct log_read *read,
         struct command_result *results;
         uint32_t count;
         if (entry->type == ENTRY_COMMAND)
-            rc = store_apply(store, entry->index, entry->payload, &arena,
-                             &results, &count, error);
+            rc = store_apply(store, entry->index, entry->payload, &arena, &results, &count, error);
         arena_close(&arena);
     }
-    return rc == 0 && store_pending_bytes(store) >= COMMIT_BYTES
-               ? store_commit(store, error)
-               : rc;
+    return rc == 0 && store_pending_bytes(store) >= COMMIT_BYTES ? store_commit(store, error) : rc;
 }
 
 /* Applies the log up to its end, or up to the first unreadable entry. */
-static int apply_rest(struct recover_plan *plan, struct store *store,
-                      struct error *error)
+static int apply_rest(struct recover_plan *plan, struct store *store, struct error *error)
 {
     struct old_log old;
     uint64_t next = plan->applied_index + 1;
@@ -236,16 +221,14 @@ static int apply_rest(struct recover_plan *plan, struct store *store,
     return rc == 0 ? store_sync(store, error) : rc;
 }
 
-/* Gives the store a new identity. New messages get a new id space, because the lost members
- * may have given out ids that this node does not know. */
-static int change_store(struct recover_plan *plan, uint64_t *ret_applied,
-                        struct error *error)
+/* Gives the store a new identity. New messages get a new id space, because the lost members may
+ * have given out ids that this node does not know. */
+static int change_store(struct recover_plan *plan, uint64_t *ret_applied, struct error *error)
 {
     struct store *store = NULL;
     struct restored restored;
     uint64_t halves[2] = {disk_random(), disk_random()};
-    struct restoration restoration = {.id_space = disk_random() | 1u,
-                                      .now_ms = clock_wall_ms()};
+    struct restoration restoration = {.id_space = disk_random() | 1u, .now_ms = clock_wall_ms()};
     memcpy(restoration.cluster_id, halves, sizeof halves);
     int rc = offline_store_open(plan->dir.store, &store, error);
     if (rc == 0)
@@ -260,16 +243,14 @@ static int change_store(struct recover_plan *plan, uint64_t *ret_applied,
 
 /* Makes a log with a new log id. A former member that connects then only learns that it was
  * removed. */
-static int change_log(const struct recover_plan *plan, const char *address,
-                      uint64_t applied_index, struct error *error)
+static int change_log(const struct recover_plan *plan, const char *address, uint64_t applied_index,
+                      struct error *error)
 {
     struct install_paths paths;
-    uint64_t term =
-        plan->vote.term > plan->last_term ? plan->vote.term : plan->last_term;
+    uint64_t term = plan->vote.term > plan->last_term ? plan->vote.term : plan->last_term;
     struct cluster_dir_seed seed = {
         .vote = {.term = term,
-                 .log_id =
-                     handshake_successor(plan->vote.log_id, disk_random()),
+                 .log_id = handshake_successor(plan->vote.log_id, disk_random()),
                  .node_id = plan->vote.node_id,
                  .incarnation = (uint32_t)disk_random() | 2,
                  .nonce = disk_random() | 1},
@@ -277,11 +258,9 @@ static int change_log(const struct recover_plan *plan, const char *address,
                  .term = plan->last_term,
                  .configuration_index = applied_index},
     };
-    seed.base.configuration =
-        cluster_single_configuration(vote_raft_id(&seed.vote), address);
+    seed.base.configuration = cluster_single_configuration(vote_raft_id(&seed.vote), address);
     if (seed.base.configuration == NULL)
-        return error_set(error, ERR_NO_MEMORY,
-                         "the log's initial configuration");
+        return error_set(error, ERR_NO_MEMORY, "the log's initial configuration");
     int rc = install_begin(&plan->dir, &paths, error);
     if (rc == 0)
         rc = cluster_dir_create(paths.log, &seed, error);
@@ -296,12 +275,10 @@ static int check_space(const struct recover_plan *plan, struct error *error)
 {
     const uint64_t needed = BOUND_SEGMENT_BYTES / 4 * UINT64_C(5);
     struct statvfs disk;
-    if (statvfs(plan->dir.root, &disk) != 0 ||
-        (uint64_t)disk.f_bavail * disk.f_frsize >= needed)
+    if (statvfs(plan->dir.root, &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize >= needed)
         return 0;
     return error_set(error, ERR_NO_SPACE,
-                     "%.200s needs %u MiB of free space for a new log; nothing "
-                     "was changed",
+                     "%.200s needs %u MiB of free space for a new log; nothing was changed",
                      plan->dir.root, (unsigned)(needed >> 20));
 }
 
@@ -310,19 +287,16 @@ static int check_space(const struct recover_plan *plan, struct error *error)
 static bool is_unchanged(const struct recover_plan *plan)
 {
     struct recover_plan now = *plan;
-    return read_applied_index(&now, NULL) == 0 &&
-           now.applied_index <= plan->last_index;
+    return read_applied_index(&now, NULL) == 0 && now.applied_index <= plan->last_index;
 }
 
-int recover_force_new_cluster(struct recover_plan *plan, const char *address,
-                              struct error *error)
+int recover_force_new_cluster(struct recover_plan *plan, const char *address, struct error *error)
 {
     uint64_t applied_index = 0;
     bool resumes = install_is_unfinished(&plan->dir);
     int rc = check_space(plan, error);
     if (rc == 0)
-        rc = install_begin_work(&plan->dir, "recover --force-new-cluster",
-                                error);
+        rc = install_begin_work(&plan->dir, "recover --force-new-cluster", error);
     if (rc != 0)
         return rc;
     rc = change_store(plan, &applied_index, error);
@@ -331,8 +305,7 @@ int recover_force_new_cluster(struct recover_plan *plan, const char *address,
     if (rc == 0)
         rc = change_log(plan, address, applied_index, error);
     if (rc == 0)
-        rc = members_file_write(
-            &plan->dir, &(struct members_file){.node_id = plan->vote.node_id},
-            error);
+        rc = members_file_write(&plan->dir, &(struct members_file){.node_id = plan->vote.node_id},
+                                error);
     return rc == 0 ? install_end_work(&plan->dir, error) : rc;
 }

@@ -2,10 +2,10 @@
  *
  *     log --all entries--> store --> new identity --> new log
  *
- * Nobody knows any more which of the last entries were committed, so all entries of this node
- * are kept. A state in DIR/set-aside is put back. If the log or the vote file is damaged, the
- * store counts. After a crash or a full disk the same command must be run again, and until
- * then the node refuses to start. Thread: main; it blocks on the disk. */
+ * Nobody knows any more which of the last entries were committed, so all entries of this node are
+ * kept. A state in DIR/set-aside is put back. If the log or the vote file is damaged, the store
+ * counts. After a crash or a full disk the same command must be run again, and until then the node
+ * refuses to start. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_RECOVER_H
 #define POSTOFFICE_OFFLINE_RECOVER_H
 
@@ -35,14 +35,13 @@ struct recover_plan {
     bool needless; /* The node is already alone, and its log is intact. */
 };
 
-/* Locks and reads the directory. `node_id` is used if the vote file is lost. Errors:
- * ERR_NOT_FOUND (no node's data), ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
-int recover_prepare(const char *data_dir, uint32_t node_id,
-                    struct recover_plan *ret, struct error *error);
+/* Locks and reads the directory. `node_id` is used if the vote file is lost. Errors: ERR_NOT_FOUND
+ * (no node's data), ERR_LOCKED, ERR_CORRUPT (the store), ERR_IO. */
+int recover_prepare(const char *data_dir, uint32_t node_id, struct recover_plan *ret,
+                    struct error *error);
 /* Makes the node the only member, at this address. Errors: those of store_apply(), ERR_IO,
  * ERR_NO_SPACE (nothing has changed). */
-int recover_force_new_cluster(struct recover_plan *plan, const char *address,
-                              struct error *error);
+int recover_force_new_cluster(struct recover_plan *plan, const char *address, struct error *error);
 void recover_close(struct recover_plan *plan);
 
 #endif

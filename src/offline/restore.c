@@ -27,8 +27,7 @@ struct source {
     uint64_t bytes; /* An upper bound of its size. */
 };
 
-static int open_source(const char *path, struct source *ret,
-                       struct error *error)
+static int open_source(const char *path, struct source *ret, struct error *error)
 {
     struct stat status;
     ret->file = strcmp(path, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
@@ -41,8 +40,7 @@ static int open_source(const char *path, struct source *ret,
     return 0;
 }
 
-int backup_file_read(int file, struct copy_loader *loader,
-                     backup_progress *progress, void *context,
+int backup_file_read(int file, struct copy_loader *loader, backup_progress *progress, void *context,
                      struct error *error)
 {
     uint8_t *bytes = memory_new(READ_BYTES);
@@ -51,8 +49,7 @@ int backup_file_read(int file, struct copy_loader *loader,
     while (rc == 0 && length != 0) {
         length = read(file, bytes, READ_BYTES);
         if (length > 0)
-            rc = copy_loader_take(loader, slice_of(bytes, (size_t)length),
-                                  error);
+            rc = copy_loader_take(loader, slice_of(bytes, (size_t)length), error);
         else if (length < 0 && errno != EINTR)
             rc = error_system(error, errno, "read");
         if (progress != NULL)
@@ -63,18 +60,15 @@ int backup_file_read(int file, struct copy_loader *loader,
 }
 
 /* Loads the backup into a store in `directory`, or only verifies it if that is NULL. */
-static int load(const struct restore_options *options,
-                const struct source *source, const char *directory,
-                struct restore_summary *summary, struct error *error)
+static int load(const struct restore_options *options, const struct source *source,
+                const char *directory, struct restore_summary *summary, struct error *error)
 {
     struct copy_loader *loader = NULL;
     if (!source->is_pipe && lseek(source->file, source->start, SEEK_SET) < 0)
         return error_system(error, errno, "read %s", options->file);
-    int rc = copy_loader_new(directory, offline_map_bytes(source->bytes),
-                             &loader, error);
+    int rc = copy_loader_new(directory, offline_map_bytes(source->bytes), &loader, error);
     if (rc == 0)
-        rc = backup_file_read(source->file, loader, options->progress,
-                              options->context, error);
+        rc = backup_file_read(source->file, loader, options->progress, options->context, error);
     if (rc == 0) {
         summary->created_ms = copy_loader_head(loader)->created_ms;
         summary->bytes = copy_loader_progress(loader).bytes;
@@ -100,32 +94,29 @@ static bool is_interrupted_restore(const char *path)
 
 static int check_unused(const char *path, struct error *error)
 {
-    static const char *const signs[] = {
-        "log",       "store/data.mdb",     "incoming/ready",
-        "set-aside", ADDRESS_FILE_MEMBERS, ADDRESS_FILE_REBUILD};
+    static const char *const signs[] = {"log",       "store/data.mdb",     "incoming/ready",
+                                        "set-aside", ADDRESS_FILE_MEMBERS, ADDRESS_FILE_REBUILD};
     if (is_interrupted_restore(path))
         return 0;
     for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
         char name[PATH_MAX + 32];
         snprintf(name, sizeof name, "%s/%s", path, signs[i]);
         if (access(name, F_OK) == 0)
-            return error_set(error, ERR_EXISTS,
-                             "%s already holds a node's data: name another "
-                             "directory, or move this one away",
-                             path);
+            return error_set(
+                error, ERR_EXISTS,
+                "%s already holds a node's data: name another directory, or move this one away",
+                path);
     }
     return 0;
 }
 
-static int change_store(const struct restore_options *options,
-                        const char *directory, struct restore_summary *summary,
-                        struct error *error)
+static int change_store(const struct restore_options *options, const char *directory,
+                        struct restore_summary *summary, struct error *error)
 {
     struct store *store = NULL;
     uint64_t halves[2] = {disk_random(), disk_random()};
-    struct restoration restoration = {.id_space = disk_random() | 1u,
-                                      .now_ms = clock_wall_ms(),
-                                      .hold = options->hold};
+    struct restoration restoration = {
+        .id_space = disk_random() | 1u, .now_ms = clock_wall_ms(), .hold = options->hold};
     memcpy(restoration.cluster_id, halves, sizeof halves);
     memcpy(summary->cluster_id, halves, sizeof halves);
     int rc = offline_store_open(directory, &store, error);
@@ -138,32 +129,25 @@ static int change_store(const struct restore_options *options,
 }
 
 /* Makes a log that begins after the store's last entry, with this node as the only member. */
-static int make_log(const struct restore_options *options,
-                    const char *directory, uint64_t applied_index,
-                    struct error *error)
+static int make_log(const struct restore_options *options, const char *directory,
+                    uint64_t applied_index, struct error *error)
 {
     struct cluster_dir_seed seed = {
-        .vote = {.term = 1,
-                 .log_id = disk_random(),
-                 .node_id = options->node_id,
-                 .incarnation = 1},
-        .base = {.index = applied_index,
-                 .term = 1,
-                 .configuration_index = applied_index},
+        .vote = {.term = 1, .log_id = disk_random(), .node_id = options->node_id, .incarnation = 1},
+        .base = {.index = applied_index, .term = 1, .configuration_index = applied_index},
     };
-    seed.base.configuration = cluster_single_configuration(
-        vote_raft_id(&seed.vote), options->raft_address);
+    seed.base.configuration =
+        cluster_single_configuration(vote_raft_id(&seed.vote), options->raft_address);
     if (seed.base.configuration == NULL)
-        return error_set(error, ERR_NO_MEMORY,
-                         "the log's initial configuration");
+        return error_set(error, ERR_NO_MEMORY, "the log's initial configuration");
     int rc = cluster_dir_create(directory, &seed, error);
     buffer_unref(seed.base.configuration);
     return rc;
 }
 
-static int make_state(const struct restore_options *options,
-                      const struct source *source, const struct data_dir *dir,
-                      struct restore_summary *summary, struct error *error)
+static int make_state(const struct restore_options *options, const struct source *source,
+                      const struct data_dir *dir, struct restore_summary *summary,
+                      struct error *error)
 {
     struct install_paths paths;
     int rc = install_begin_work(dir, command, error);
@@ -183,21 +167,17 @@ static int make_state(const struct restore_options *options,
     if (rc == 0 && finished != 0)
         rc = error_set(error, finished, "%s", finish.text);
     if (rc == 0)
-        rc = members_file_write(
-            dir, &(struct members_file){.node_id = options->node_id}, error);
+        rc = members_file_write(dir, &(struct members_file){.node_id = options->node_id}, error);
     /* After a failure the mark stays if a log exists, because that state is incomplete. */
     if (rc == 0 || access(dir->log, F_OK) != 0)
         finished = install_end_work(dir, &finish);
-    return rc == 0 && finished != 0
-               ? error_set(error, finished, "%s", finish.text)
-               : rc;
+    return rc == 0 && finished != 0 ? error_set(error, finished, "%s", finish.text) : rc;
 }
 
 /* Returns the free disk space, which bounds the size of a backup from a pipe. */
 static uint64_t free_bytes(const struct data_dir *dir)
 {
-    const uint64_t most = UINT64_C(1)
-                          << 40; /* Some file systems claim exabytes. */
+    const uint64_t most = UINT64_C(1) << 40; /* Some file systems claim exabytes. */
     struct statvfs disk;
     if (statvfs(dir->root, &disk) != 0)
         return most;
@@ -205,8 +185,8 @@ static uint64_t free_bytes(const struct data_dir *dir)
     return bytes < most ? bytes : most;
 }
 
-int restore_backup(const struct restore_options *options,
-                   struct restore_summary *ret_summary, struct error *error)
+int restore_backup(const struct restore_options *options, struct restore_summary *ret_summary,
+                   struct error *error)
 {
     struct data_dir dir = {0};
     struct source source = {.file = -1};

@@ -14,10 +14,8 @@
 
 typedef void backup_progress(void *context, struct copy_progress progress);
 
-/* Feeds the file to the loader up to its end, and finishes the loader. `progress` may be
- * NULL. */
-int backup_file_read(int file, struct copy_loader *loader,
-                     backup_progress *progress, void *context,
+/* Feeds the file to the loader up to its end, and finishes the loader. `progress` may be NULL. */
+int backup_file_read(int file, struct copy_loader *loader, backup_progress *progress, void *context,
                      struct error *error);
 
 struct restore_options {
@@ -25,9 +23,9 @@ struct restore_options {
     const char *data_dir;
     uint32_t node_id;
     const char *raft_address; /* The address that other members connect to. */
-    bool hold; /* Pauses publishers and recovery (storage/restore.h). */
-    /* May be NULL. It is called after each read. A file is read twice, and the progress starts
-     * at zero both times. */
+    bool hold;                /* Pauses publishers and recovery (storage/restore.h). */
+    /* May be NULL. It is called after each read. A file is read twice, and the progress starts at
+     * zero both times. */
     backup_progress *progress;
     void *context;
 };
@@ -42,7 +40,7 @@ struct restore_summary {
 
 /* Errors: ERR_CORRUPT, ERR_VERSION (the file); ERR_EXISTS (the directory holds a state);
  * ERR_LOCKED, ERR_IO, ERR_NO_SPACE, ERR_INVALID. */
-int restore_backup(const struct restore_options *options,
-                   struct restore_summary *ret_summary, struct error *error);
+int restore_backup(const struct restore_options *options, struct restore_summary *ret_summary,
+                   struct error *error);
 
 #endif

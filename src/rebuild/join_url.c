@@ -20,19 +20,16 @@ static size_t take_some(char *bytes, size_t size, size_t count, void *context)
     return size * count;
 }
 
-static int take_members(const struct encoder *answer, struct address_file *add,
-                        struct error *error)
+static int take_members(const struct encoder *answer, struct address_file *add, struct error *error)
 {
-    json_t *root =
-        json_loadb((const char *)answer->data, answer->length, 0, NULL);
+    json_t *root = json_loadb((const char *)answer->data, answer->length, 0, NULL);
     json_t *members = json_object_get(json_object_get(root, "data"), "members");
     unsigned before = add->count;
     size_t i;
     json_t *member;
     json_array_foreach(members, i, member)
     {
-        const char *address =
-            json_string_value(json_object_get(member, "raft"));
+        const char *address = json_string_value(json_object_get(member, "raft"));
         if (address != NULL)
             address_file_add(add, address);
     }
@@ -40,8 +37,7 @@ static int take_members(const struct encoder *answer, struct address_file *add,
     json_decref(root);
     return found ? 0
                  : error_set(error, ERR_INVALID,
-                             "its answer names no members: is it the URL of a "
-                             "Postoffice node?");
+                             "its answer names no members: is it the URL of a Postoffice node?");
 }
 
 /* Credentials in the URL replace the token. */
@@ -57,8 +53,7 @@ static CURLcode add_authorities(CURL *easy, void *tls, void *context)
 {
     const struct join_url *join = context;
     (void)easy;
-    for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities;
-         i++)
+    for (size_t i = 0; i < sizeof join->authorities / sizeof *join->authorities; i++)
         if (join->authorities[i] != NULL)
             (void)SSL_CTX_load_verify_file(tls, join->authorities[i]);
     ERR_clear_error(); /* The TLS handshake reports a missing authority. */
@@ -71,13 +66,12 @@ static void set_way(CURL *easy, const struct join_url *join)
     curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, add_authorities);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, join);
-    if (endpoint_of_url(slice_text(join->url), &member) &&
-        endpoint_is_loopback(&member))
+    if (endpoint_of_url(slice_text(join->url), &member) && endpoint_is_loopback(&member))
         curl_easy_setopt(easy, CURLOPT_PROXY, "");
 }
 
-static int perform(CURL *easy, const char *url, const char *token,
-                   struct encoder *answer, struct error *error)
+static int perform(CURL *easy, const char *url, const char *token, struct encoder *answer,
+                   struct error *error)
 {
     char words[CURL_ERROR_SIZE] = "";
     long status = 0;
@@ -100,16 +94,15 @@ static int perform(CURL *easy, const char *url, const char *token,
                          words[0] != '\0' ? words : curl_easy_strerror(code));
     if (status == 401 || status == 403)
         return error_set(error, ERR_INVALID,
-                         "it wants a token: give both nodes the same cluster "
-                         "secret, or a token in the URL (http://x:TOKEN@HOST)");
+                         "it wants a token: give both nodes the same cluster secret, or a token in "
+                         "the URL (http://x:TOKEN@HOST)");
     if (status != 200)
-        return error_set(error, ERR_UNAVAILABLE, "it answers with status %ld",
-                         status);
+        return error_set(error, ERR_UNAVAILABLE, "it answers with status %ld", status);
     return 0;
 }
 
-int join_url_ask(const struct join_url *join, const char *token,
-                 struct address_file *add, struct error *error)
+int join_url_ask(const struct join_url *join, const char *token, struct address_file *add,
+                 struct error *error)
 {
     struct encoder path = {0};
     struct encoder answer = {0};
@@ -121,10 +114,9 @@ int join_url_ask(const struct join_url *join, const char *token,
     CURL *easy = curl_easy_init();
     if (easy != NULL)
         set_way(easy, join);
-    int rc = easy == NULL
-                 ? error_set(error, ERR_NO_MEMORY, "ask --join")
-                 : perform(easy, encoder_text(&path),
-                           has_credentials(url) ? NULL : token, &answer, error);
+    int rc = easy == NULL ? error_set(error, ERR_NO_MEMORY, "ask --join")
+                          : perform(easy, encoder_text(&path), has_credentials(url) ? NULL : token,
+                                    &answer, error);
     if (rc == 0)
         rc = take_members(&answer, add, error);
     curl_easy_cleanup(easy);

@@ -6,14 +6,13 @@
 #include "src/home/address_file.h"
 
 struct join_url {
-    const char *url; /* NULL: none. */
-    const char
-        *authorities[3]; /* PEM files beside the system's; each may be NULL. */
+    const char *url;            /* NULL: none. */
+    const char *authorities[3]; /* PEM files beside the system's; each may be NULL. */
 };
 
 /* Adds the members' cluster addresses. Sends `token` unless the URL has credentials. Errors:
  * ERR_UNAVAILABLE, ERR_INVALID. */
-int join_url_ask(const struct join_url *join, const char *token,
-                 struct address_file *add, struct error *error);
+int join_url_ask(const struct join_url *join, const char *token, struct address_file *add,
+                 struct error *error);
 
 #endif

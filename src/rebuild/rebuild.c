@@ -39,14 +39,12 @@ struct rebuild {
     uint64_t next_ms; /* The node does not ask before. */
     struct address_file hints;
     struct members_file members; /* As in DIR/members. */
-    struct join_answer
-        last; /* Why the node still waits; verdict 0: it does not. */
+    struct join_answer last;     /* Why the node still waits; verdict 0: it does not. */
 };
 
 /* ---- Whom to ask ---- */
 
-void rebuild_add_members(const struct cluster *cluster, uint32_t node_id,
-                         struct address_file *to)
+void rebuild_add_members(const struct cluster *cluster, uint32_t node_id, struct address_file *to)
 {
     struct cluster_member members[ADDRESS_FILE_MAX];
     unsigned count = cluster_members(cluster, members, ADDRESS_FILE_MAX);
@@ -55,8 +53,7 @@ void rebuild_add_members(const struct cluster *cluster, uint32_t node_id,
             address_file_add(to, members[i].address);
 }
 
-bool rebuild_members(const struct cluster *cluster, uint32_t node_id,
-                     struct members_file *ret)
+bool rebuild_members(const struct cluster *cluster, uint32_t node_id, struct members_file *ret)
 {
     struct cluster_member members[ADDRESS_FILE_MAX];
     unsigned count = cluster_members(cluster, members, ADDRESS_FILE_MAX);
@@ -74,8 +71,7 @@ static void save_members(struct rebuild *rebuild)
 {
     struct members_file now;
     struct error error = {0};
-    if (!rebuild_members(rebuild->parts.cluster, rebuild->parts.node_id,
-                         &now) ||
+    if (!rebuild_members(rebuild->parts.cluster, rebuild->parts.node_id, &now) ||
         (now.node_id == rebuild->members.node_id &&
          memcmp(now.others.addresses, rebuild->members.others.addresses,
                 sizeof now.others.addresses) == 0))
@@ -100,35 +96,31 @@ static void on_removed(struct rebuild *rebuild)
     const char *successor = cluster_successor(parts->cluster);
     if (successor != NULL)
         LOG_ERROR("rebuild",
-                  "the cluster was recovered without this node, which stops: "
-                  "its data may have messages that the recovered cluster lacks",
+                  "the cluster was recovered without this node, which stops: its data may have "
+                  "messages that the recovered cluster lacks",
                   FIELD_TEXT("member", successor));
     bool joins_again = parts->removed(parts->context, parts->rejoin);
     if (!joins_again)
         LOG_WARN("rebuild",
-                 "this node was removed from its cluster: it does nothing "
-                 "until the cluster adds it again",
+                 "this node was removed from its cluster: it does nothing until the cluster adds "
+                 "it again",
                  FIELD_U64("node", parts->node_id));
     restart(rebuild, joins_again ? END_UNCHANGED : END_REMOVED);
 }
 
 /* Logs each new reason once. */
-static void note_reason(struct rebuild *rebuild,
-                        const struct join_answer *answer)
+static void note_reason(struct rebuild *rebuild, const struct join_answer *answer)
 {
     bool is_new = strcmp(rebuild->last.text, answer->text) != 0;
     rebuild->last = *answer;
     if (is_new && answer->verdict == JOIN_REFUSED)
-        LOG_ERROR("rebuild", "the cluster refuses this node",
-                  FIELD_TEXT("reason", answer->text));
+        LOG_ERROR("rebuild", "the cluster refuses this node", FIELD_TEXT("reason", answer->text));
     else if (is_new)
-        LOG_INFO(
-            "rebuild",
-            rebuild->fetch.request.empty
-                ? "waiting to join the cluster"
-                : "waiting for a member that can say whether this node has "
-                  "to be rebuilt",
-            FIELD_TEXT("reason", answer->text));
+        LOG_INFO("rebuild",
+                 rebuild->fetch.request.empty
+                     ? "waiting to join the cluster"
+                     : "waiting for a member that can say whether this node has to be rebuilt",
+                 FIELD_TEXT("reason", answer->text));
 }
 
 static void on_fetched(uv_async_t *async)
@@ -147,15 +139,12 @@ static void on_fetched(uv_async_t *async)
         restart(rebuild, END_INSTALL);
     } else if (verdict == JOIN_REMOVED && !request->empty) {
         on_removed(rebuild);
-    } else if (verdict == JOIN_REMOVED ||
-               (verdict == JOIN_ACCEPTED && is_probe)) {
-        cluster_join(rebuild->parts.cluster,
-                     "another first member has a cluster");
+    } else if (verdict == JOIN_REMOVED || (verdict == JOIN_ACCEPTED && is_probe)) {
+        cluster_join(rebuild->parts.cluster, "another first member has a cluster");
         rebuild->next_ms = 0;
     } else if (verdict == JOIN_ACCEPTED) {
         rebuild->last = (struct join_answer){0};
-    } else if (
-        !is_probe) { /* A bootstrapping node logs by itself what it waits for. */
+    } else if (!is_probe) { /* A bootstrapping node logs by itself what it waits for. */
         note_reason(rebuild, &rebuild->fetch.answer);
     }
 }
@@ -199,8 +188,7 @@ static void on_timer(uv_timer_t *timer)
     save_members(rebuild);
     /* A node that has met a leader was a member when it started. */
     rebuild->parts.rejoin &= cluster_leader_id(cluster) == 0;
-    if (rebuild->parts.rejoin &&
-        cluster_status(cluster).state == MEMBER_REMOVED)
+    if (rebuild->parts.rejoin && cluster_status(cluster).state == MEMBER_REMOVED)
         on_removed(rebuild);
     else if (!cluster_join_request(cluster, &request))
         rebuild->last = (struct join_answer){0};
@@ -227,8 +215,7 @@ struct rebuild_status rebuild_status(const struct rebuild *rebuild)
         .reason = has_reason ? rebuild->last.text : NULL,
     };
     if (rebuild->step != WAITING)
-        status.progress =
-            snapshot_meter_read(&rebuild->fetch.meter, rebuild->parts.node_id);
+        status.progress = snapshot_meter_read(&rebuild->fetch.meter, rebuild->parts.node_id);
     return status;
 }
 
@@ -245,10 +232,9 @@ static bool covers_set_aside(const struct snapshot_fetch *fetch)
         return false;
     snprintf(path, sizeof path, "%.4000s/set-aside/log/log", fetch->dir->root);
     int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool all =
-        directory >= 0 &&
-        log_inspect(directory, fetch->log_id, UINT64_MAX, &found, NULL) == 0 &&
-        found.base.index + found.count <= fetch->base.index;
+    bool all = directory >= 0 &&
+               log_inspect(directory, fetch->log_id, UINT64_MAX, &found, NULL) == 0 &&
+               found.base.index + found.count <= fetch->base.index;
     log_found_close(&found);
     if (directory >= 0)
         close(directory);
@@ -267,16 +253,13 @@ static int install(const struct snapshot_fetch *fetch, struct error *error)
                  .incarnation = (uint32_t)(fetch->request.raft_id >> 16),
                  .nonce = disk_random() | 1},
     };
-    if (!fetch->request.empty && (!vote_peek(fetch->dir->log, &seed.vote) ||
-                                  seed.vote.log_id != fetch->log_id))
-        return error_set(
-            error, ERR_CORRUPT,
-            "the vote file does not belong to the cluster that the "
-            "state came from");
+    if (!fetch->request.empty &&
+        (!vote_peek(fetch->dir->log, &seed.vote) || seed.vote.log_id != fetch->log_id))
+        return error_set(error, ERR_CORRUPT,
+                         "the vote file does not belong to the cluster that the state came from");
     snprintf(path, sizeof path, "%.4000s/incoming/log", fetch->dir->root);
     int rc = cluster_dir_create(path, &seed, error);
-    return rc == 0 ? install_commit(fetch->dir, covers_set_aside(fetch), error)
-                   : rc;
+    return rc == 0 ? install_commit(fetch->dir, covers_set_aside(fetch), error) : rc;
 }
 
 int rebuild_finish(struct rebuild *rebuild, struct error *error)
@@ -284,8 +267,7 @@ int rebuild_finish(struct rebuild *rebuild, struct error *error)
     if (rebuild->step == END_REMOVED)
         return cluster_dir_mark_removed(rebuild->parts.dir->log, error);
     if (rebuild->step == END_INSTALL)
-        return error_wrap(error, install(&rebuild->fetch, error),
-                          "install the copied state");
+        return error_wrap(error, install(&rebuild->fetch, error), "install the copied state");
     return 0;
 }
 
@@ -317,9 +299,8 @@ void rebuild_stop(struct rebuild *rebuild)
     /* The log may have caught up meanwhile. From here on it acknowledges nothing more. */
     if (rebuild->step == END_INSTALL &&
         cluster_has_entry(rebuild->parts.cluster, base->index, base->term)) {
-        LOG_ERROR(
-            "rebuild", "the copied state is not used",
-            FIELD_TEXT("error", "the state is older than this node's own"));
+        LOG_ERROR("rebuild", "the copied state is not used",
+                  FIELD_TEXT("error", "the state is older than this node's own"));
         rebuild->step = END_UNCHANGED;
     }
 }

@@ -23,13 +23,11 @@ struct rebuild_parts {
     struct cluster *cluster;
     const struct data_dir *dir;
     uint32_t node_id;
-    uint64_t map_bytes; /* Of the store. */
-    const struct address_file
-        *known; /* Whom to ask besides the log's members. */
+    uint64_t map_bytes;               /* Of the store. */
+    const struct address_file *known; /* Whom to ask besides the log's members. */
     struct join_url join;
     const struct session_keys *keys; /* For the API at that URL. */
-    bool
-        rejoin; /* A node that was removed before this start joins again, empty. */
+    bool rejoin; /* A node that was removed before this start joins again, empty. */
     /* The node was removed. Returns whether it has given up its state in order to join again:
      * because that is damaged, or because of `rejoin`. */
     bool (*removed)(void *context, bool rejoin);
@@ -58,11 +56,9 @@ int rebuild_finish(struct rebuild *rebuild, struct error *error);
 void rebuild_close(struct rebuild *rebuild);
 
 /* Adds the addresses of the other members in the log. */
-void rebuild_add_members(const struct cluster *cluster, uint32_t node_id,
-                         struct address_file *to);
-/* Lists who could send this node a snapshot: nobody, if it is the only voter. Returns false
- * while the node has no log. */
-bool rebuild_members(const struct cluster *cluster, uint32_t node_id,
-                     struct members_file *ret);
+void rebuild_add_members(const struct cluster *cluster, uint32_t node_id, struct address_file *to);
+/* Lists who could send this node a snapshot: nobody, if it is the only voter. Returns false while
+ * the node has no log. */
+bool rebuild_members(const struct cluster *cluster, uint32_t node_id, struct members_file *ret);
 
 #endif

@@ -13,8 +13,7 @@
 enum {
     READ_BYTES = 1024 * 1024,
     REDIRECTS_MAX = 3,
-    SPACE_PERCENT =
-        120, /* Size of the loaded store, relative to its records. */
+    SPACE_PERCENT = 120, /* Size of the loaded store, relative to its records. */
 };
 
 /* ---- Loading ---- */
@@ -27,9 +26,8 @@ static int check_space(const char *root, uint64_t about, struct error *error)
         (uint64_t)disk.f_bavail * disk.f_frsize > about / 100 * SPACE_PERCENT)
         return 0;
     return error_set(error, ERR_NO_SPACE,
-                     "the disk has too little space for a second state of "
-                     "about %llu MiB beside what is in %.100s; check whether "
-                     "set-aside can be deleted there",
+                     "the disk has too little space for a second state of about %llu MiB beside "
+                     "what is in %.100s; check whether set-aside can be deleted there",
                      (unsigned long long)(about >> 20), root);
 }
 
@@ -41,11 +39,9 @@ static int read_stream(struct snapshot_fetch *fetch, struct copy_loader *loader,
     while (rc == 0 && !copy_loader_ended(loader)) {
         size_t length = 0;
         if (!fetch->stopping)
-            rc =
-                wire_read_some(&fetch->wire, bytes, READ_BYTES, &length, error);
+            rc = wire_read_some(&fetch->wire, bytes, READ_BYTES, &length, error);
         if (rc == 0 && length == 0)
-            rc = error_set(error, ERR_UNAVAILABLE,
-                           "the other node has aborted the copy");
+            rc = error_set(error, ERR_UNAVAILABLE, "the other node has aborted the copy");
         if (rc == 0)
             rc = copy_loader_take(loader, slice_of(bytes, length), error);
         const struct copy_head *head = copy_loader_head(loader);
@@ -73,11 +69,9 @@ static int load(struct snapshot_fetch *fetch, struct error *error)
         rc = copy_loader_finish(loader, error);
     if (rc == 0) {
         const struct copy_head *head = copy_loader_head(loader);
-        rc = snapshot_meta_decode(head->origin, head->applied, &fetch->log_id,
-                                  &fetch->base);
+        rc = snapshot_meta_decode(head->origin, head->applied, &fetch->log_id, &fetch->base);
         if (rc != 0)
-            error_set(error, rc,
-                      "the copied state does not say where the log continues");
+            error_set(error, rc, "the copied state does not say where the log continues");
     }
     copy_loader_free(loader);
     return rc;
@@ -86,41 +80,35 @@ static int load(struct snapshot_fetch *fetch, struct error *error)
 /* ---- Asking ---- */
 
 /* Asks at one address and follows its redirects. */
-static int ask(struct snapshot_fetch *fetch, const char *address,
-               struct join_answer *answer, struct error *error)
+static int ask(struct snapshot_fetch *fetch, const char *address, struct join_answer *answer,
+               struct error *error)
 {
     int rc = 0;
     answer->verdict = JOIN_REDIRECT;
-    for (int i = 0; i < REDIRECTS_MAX && rc == 0 && !fetch->stopping &&
-                    answer->verdict == JOIN_REDIRECT;
+    for (int i = 0;
+         i < REDIRECTS_MAX && rc == 0 && !fetch->stopping && answer->verdict == JOIN_REDIRECT;
          i++) {
         char next[MEMBER_ADDRESS_SIZE];
         snprintf(next, sizeof next, "%s", i == 0 ? address : answer->text);
-        rc = join_ask(&fetch->client, next, &fetch->request, &fetch->wire,
-                      answer, error);
+        rc = join_ask(&fetch->client, next, &fetch->request, &fetch->wire, answer, error);
     }
     return rc;
 }
 
 /* Keeps the most useful JOIN_RETRY. A node without a log knows nothing of the cluster. */
-static void keep_best(char best[JOIN_TEXT_SIZE], const char *text,
-                      const char *address)
+static void keep_best(char best[JOIN_TEXT_SIZE], const char *text, const char *address)
 {
-    if (strncmp(best, JOIN_TEXT_MAJORITY_LOST,
-                strlen(JOIN_TEXT_MAJORITY_LOST)) == 0)
+    if (strncmp(best, JOIN_TEXT_MAJORITY_LOST, strlen(JOIN_TEXT_MAJORITY_LOST)) == 0)
         return;
     if (strcmp(text, JOIN_TEXT_NO_LOG) != 0)
         snprintf(best, JOIN_TEXT_SIZE, "%s", text);
     else if (best[0] == '\0')
         snprintf(best, JOIN_TEXT_SIZE,
-                 "no member with a leader answers, and the node at %.150s has "
-                 "no data",
-                 address);
+                 "no member with a leader answers, and the node at %.150s has no data", address);
 }
 
 /* Returns whether a member has decided. If not, `best` or else `error` says why. */
-static bool ask_all(struct snapshot_fetch *fetch, char best[JOIN_TEXT_SIZE],
-                    struct error *error)
+static bool ask_all(struct snapshot_fetch *fetch, char best[JOIN_TEXT_SIZE], struct error *error)
 {
     struct join_answer *answer = &fetch->answer;
     for (unsigned i = 0; i < fetch->members.count && !fetch->stopping; i++) {
@@ -134,8 +122,7 @@ static bool ask_all(struct snapshot_fetch *fetch, char best[JOIN_TEXT_SIZE],
         if (answer->verdict == JOIN_RETRY)
             keep_best(best, answer->text, address);
         else if (answer->verdict == JOIN_REDIRECT)
-            error_set(error, ERR_UNAVAILABLE,
-                      "the members disagree about the leader");
+            error_set(error, ERR_UNAVAILABLE, "the members disagree about the leader");
         else
             return true;
     }
@@ -145,8 +132,7 @@ static bool ask_all(struct snapshot_fetch *fetch, char best[JOIN_TEXT_SIZE],
 static void *run(void *argument)
 {
     struct snapshot_fetch *fetch = argument;
-    struct error error = {.code = ERR_UNAVAILABLE,
-                          .text = "no other member is known"};
+    struct error error = {.code = ERR_UNAVAILABLE, .text = "no other member is known"};
     char best[JOIN_TEXT_SIZE] = "";
     thread_give_way("snapshot fetch");
     if (fetch->join.url != NULL)

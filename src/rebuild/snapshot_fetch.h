@@ -1,5 +1,5 @@
-/* snapshot_fetch.h - one attempt to get a place in the cluster. A thread asks one member after
- * the other until one decides, and loads the snapshot, if one comes, into DIR/incoming/store.
+/* snapshot_fetch.h - one attempt to get a place in the cluster. A thread asks one member after the
+ * other until one decides, and loads the snapshot, if one comes, into DIR/incoming/store.
  *
  * The thread owns the struct from snapshot_fetch_start() to snapshot_fetch_join(). Meanwhile the
  * loop may only read the meter and call snapshot_fetch_interrupt(). */
@@ -24,7 +24,7 @@ struct snapshot_fetch {
     struct join_url join;
     char token[SESSION_TEXT_SIZE]; /* For the API at that URL. */
     struct address_file members;   /* Whom to ask, in this order. */
-    uv_async_t *ended; /* Signalled when the thread can be joined. */
+    uv_async_t *ended;             /* Signalled when the thread can be joined. */
     /* Results. A failure is a JOIN_RETRY with the reason. */
     struct join_answer answer;
     uint64_t log_id;      /* After JOIN_SNAPSHOT, like the base. */

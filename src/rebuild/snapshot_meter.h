@@ -11,8 +11,8 @@ struct snapshot_meter {
     _Atomic uint64_t about; /* Estimated total; 0: not known yet. */
 };
 
-static inline struct state_progress
-snapshot_meter_read(const struct snapshot_meter *meter, uint32_t node_id)
+static inline struct state_progress snapshot_meter_read(const struct snapshot_meter *meter,
+                                                        uint32_t node_id)
 {
     uint64_t began_ms = meter->began_ms;
     uint64_t ms = clock_ms() - began_ms;
@@ -20,8 +20,7 @@ snapshot_meter_read(const struct snapshot_meter *meter, uint32_t node_id)
     return (struct state_progress){.node_id = node_id,
                                    .bytes = bytes,
                                    .about = meter->about,
-                                   .bytes_per_second =
-                                       ms == 0 ? 0 : bytes * 1000 / ms};
+                                   .bytes_per_second = ms == 0 ? 0 : bytes * 1000 / ms};
 }
 
 #endif

@@ -10,8 +10,7 @@
 #include <stdlib.h>
 
 enum {
-    KEEP_LOG_MS =
-        120000, /* After a snapshot: the member restarts and connects. */
+    KEEP_LOG_MS = 120000, /* After a snapshot: the member restarts and connects. */
     CHECK_EVERY_BYTES = 16 * 1024 * 1024,
 };
 
@@ -66,13 +65,11 @@ static int write_some(void *context, struct slice bytes, struct error *error)
     /* The view keeps old pages from being reused, so the store grows. */
     snapshot->next_check = sent + CHECK_EVERY_BYTES;
     struct writer_statistics now = writer_statistics(parts->writer);
-    const char *reason =
-        watermarks_pin_reason(&now, snapshot->file_bytes, &parts->watermarks);
+    const char *reason = watermarks_pin_reason(&now, snapshot->file_bytes, &parts->watermarks);
     return reason == NULL ? 0 : error_set(error, ERR_NO_SPACE, "%s", reason);
 }
 
-static int send_view(struct snapshot *snapshot, struct view *view,
-                     struct error *error)
+static int send_view(struct snapshot *snapshot, struct view *view, struct error *error)
 {
     if (view_applied_index(view) < snapshot->index)
         return error_set(error, ERR_CANCELLED, "this node is stopping");
@@ -81,14 +78,13 @@ static int send_view(struct snapshot *snapshot, struct view *view,
     uv_async_send(&snapshot->sender->async);
     uv_sem_wait(&snapshot->resume);
     if (snapshot->meta.length == 0)
-        return error_set(error, ERR_UNAVAILABLE,
-                         "the log no longer has entry %llu",
+        return error_set(error, ERR_UNAVAILABLE, "the log no longer has entry %llu",
                          (unsigned long long)snapshot->index);
     int rc = join_reply(&snapshot->wire, JOIN_SNAPSHOT, "", error);
     if (rc != 0)
         return rc;
-    return copy_send(view, clock_wall_ms(), encoder_slice(&snapshot->meta),
-                     write_some, snapshot, error);
+    return copy_send(view, clock_wall_ms(), encoder_slice(&snapshot->meta), write_some, snapshot,
+                     error);
 }
 
 static void *run(void *argument)
@@ -97,8 +93,7 @@ static void *run(void *argument)
     const struct snapshot_sender_parts *parts = &snapshot->sender->parts;
     struct view *view = NULL;
     thread_give_way("snapshot sender");
-    snapshot->waiter =
-        (struct writer_waiter){.index = snapshot->index, .ready = on_applied};
+    snapshot->waiter = (struct writer_waiter){.index = snapshot->index, .ready = on_applied};
     writer_wait(parts->writer, &snapshot->waiter);
     uv_sem_wait(&snapshot->resume);
     struct writer_statistics now = writer_statistics(parts->writer);
@@ -138,14 +133,11 @@ static void finish(struct snapshot *snapshot)
     pthread_join(snapshot->thread, NULL);
     if (snapshot->rc == 0)
         LOG_INFO("rebuild", "the state was copied to another member",
-                 FIELD_U64("node", snapshot->node_id),
-                 FIELD_U64("bytes", snapshot->meter.bytes),
+                 FIELD_U64("node", snapshot->node_id), FIELD_U64("bytes", snapshot->meter.bytes),
                  FIELD_U64("ms", clock_ms() - snapshot->meter.began_ms));
     else if (snapshot->rc != ERR_CANCELLED)
-        LOG_WARN("rebuild",
-                 "a copy of the state failed; the other node will retry",
-                 FIELD_U64("node", snapshot->node_id),
-                 FIELD_U64("bytes", snapshot->meter.bytes),
+        LOG_WARN("rebuild", "a copy of the state failed; the other node will retry",
+                 FIELD_U64("node", snapshot->node_id), FIELD_U64("bytes", snapshot->meter.bytes),
                  FIELD_TEXT("error", snapshot->error.text));
     uv_timer_start(&snapshot->sender->timer, on_keep_over, KEEP_LOG_MS, 0);
     free_snapshot(snapshot);
@@ -159,8 +151,7 @@ static void take_turns(uv_async_t *async)
     LIST_FOREACH_SAFE(snapshot, &sender->snapshots, link, next)
     {
         if (snapshot->turn == LOOP_ENCODES_META) {
-            (void)cluster_snapshot_meta(sender->parts.cluster, snapshot->index,
-                                        &snapshot->meta);
+            (void)cluster_snapshot_meta(sender->parts.cluster, snapshot->index, &snapshot->meta);
             snapshot->turn = THREAD_RUNS;
             uv_sem_post(&snapshot->resume);
         } else if (snapshot->turn == LOOP_JOINS) {
@@ -169,8 +160,8 @@ static void take_turns(uv_async_t *async)
     }
 }
 
-void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id,
-                           struct wire *wire, uint64_t index)
+void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id, struct wire *wire,
+                           uint64_t index)
 {
     struct snapshot *snapshot = memory_new(sizeof *snapshot);
     *snapshot = (struct snapshot){.sender = sender,
@@ -180,8 +171,7 @@ void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id,
                                   .meter = {.began_ms = clock_ms()}};
     uv_sem_init(&snapshot->resume, 0);
     LIST_INSERT_HEAD(&sender->snapshots, snapshot, link);
-    LOG_INFO("rebuild", "copying the state to another member",
-             FIELD_U64("node", node_id));
+    LOG_INFO("rebuild", "copying the state to another member", FIELD_U64("node", node_id));
     if (index < sender->keep_from)
         sender->keep_from = index;
     cluster_keep_from(sender->parts.cluster, sender->keep_from);
@@ -191,22 +181,20 @@ void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id,
     free_snapshot(snapshot);
 }
 
-unsigned snapshot_sender_progress(const struct snapshot_sender *sender,
-                                  struct state_progress *ret, unsigned capacity)
+unsigned snapshot_sender_progress(const struct snapshot_sender *sender, struct state_progress *ret,
+                                  unsigned capacity)
 {
     const struct snapshot *snapshot;
     unsigned count = 0;
     LIST_FOREACH(snapshot, &sender->snapshots, link)
     {
         if (count < capacity)
-            ret[count++] =
-                snapshot_meter_read(&snapshot->meter, snapshot->node_id);
+            ret[count++] = snapshot_meter_read(&snapshot->meter, snapshot->node_id);
     }
     return count;
 }
 
-struct snapshot_sender *
-snapshot_sender_new(const struct snapshot_sender_parts *parts)
+struct snapshot_sender *snapshot_sender_new(const struct snapshot_sender_parts *parts)
 {
     struct snapshot_sender *sender = memory_new_zeroed(1, sizeof *sender);
     sender->parts = *parts;
@@ -225,8 +213,7 @@ void snapshot_sender_stop(struct snapshot_sender *sender)
     LIST_FOREACH(snapshot, &sender->snapshots, link)
     {
         wire_interrupt(&snapshot->wire);
-        writer_hurry(
-            sender->parts.writer); /* The thread may wait for its entry. */
+        writer_hurry(sender->parts.writer); /* The thread may wait for its entry. */
     }
     while (!LIST_EMPTY(&sender->snapshots)) {
         take_turns(&sender->async);

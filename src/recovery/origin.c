@@ -8,14 +8,12 @@
 #include <stdlib.h>
 
 enum {
-    TURN_BYTES =
-        1024 *
-        1024, /* Bytes of the answer that are parsed per turn of the loop. */
+    TURN_BYTES = 1024 * 1024, /* Bytes of the answer that are parsed per turn of the loop. */
     /* A poll sends no more DELETEs after this many without an answer: each may last until a
      * timeout. */
     UNANSWERED_MAX = 3,
-    /* After this time a host is asked again for a limit that was too large: it may have failed
-     * for another reason. */
+    /* After this time a host is asked again for a limit that was too large: it may have failed for
+     * another reason. */
     CEILING_MS = 10 * 60 * 1000,
 };
 
@@ -24,8 +22,7 @@ enum {
 static size_t path_end(struct slice url)
 {
     size_t length = 0;
-    while (length < url.length && url.data[length] != '?' &&
-           url.data[length] != '#')
+    while (length < url.length && url.data[length] != '?' && url.data[length] != '#')
         length++;
     return length;
 }
@@ -37,8 +34,7 @@ static void make_list_url(struct origin *origin)
     origin->url.length = 0;
     encoder_bytes(&origin->url, origin->host);
     if (origin->limit > 0)
-        encoder_print(&origin->url, "%climit=%u", has_query ? '&' : '?',
-                      origin->limit);
+        encoder_print(&origin->url, "%climit=%u", has_query ? '&' : '?', origin->limit);
 }
 
 /* Builds HOST/ID/, followed by the host's query if it has one. */
@@ -57,8 +53,7 @@ static void make_entry_url(struct origin *origin)
 
 /* ---- The end of a poll ---- */
 
-static enum origin_action wait_until(struct origin *origin,
-                                     uint64_t next_poll_ms)
+static enum origin_action wait_until(struct origin *origin, uint64_t next_poll_ms)
 {
     origin->next_poll_ms = next_poll_ms;
     memcpy(origin->last_error, origin->error, sizeof origin->last_error);
@@ -69,12 +64,10 @@ static enum origin_action wait_until(struct origin *origin,
     return ORIGIN_WAIT;
 }
 
-enum origin_action origin_failed(struct origin *origin, const char *reason,
-                                 uint64_t now_ms)
+enum origin_action origin_failed(struct origin *origin, const char *reason, uint64_t now_ms)
 {
     uint64_t wait_ms = ORIGIN_POLL_MS;
-    for (uint32_t i = 0; i < origin->failures && wait_ms < ORIGIN_POLL_MS_MAX;
-         i++)
+    for (uint32_t i = 0; i < origin->failures && wait_ms < ORIGIN_POLL_MS_MAX; i++)
         wait_ms *= 2;
     if (wait_ms > ORIGIN_POLL_MS_MAX)
         wait_ms = ORIGIN_POLL_MS_MAX;
@@ -88,16 +81,16 @@ static uint32_t asked_for(const struct origin *origin)
     return origin->limit > 0 ? origin->limit : ORIGIN_LIST_DEFAULT;
 }
 
-/* Returns whether the host has listed all that it keeps. Some hosts list no more
- * than the default, whatever they are asked for. */
+/* Returns whether the host has listed all that it keeps. Some hosts list no more than the default,
+ * whatever they are asked for. */
 static bool is_complete(const struct origin *origin)
 {
     return !origin->truncated && origin->seen < asked_for(origin) &&
            origin->seen != ORIGIN_LIST_DEFAULT;
 }
 
-/* Asks for more entries, because those that stay at the host may hide later ones. Stays below
- * the ceiling. */
+/* Asks for more entries, because those that stay at the host may hide later ones. Stays below the
+ * ceiling. */
 static void raise_limit(struct origin *origin)
 {
     uint32_t asked = asked_for(origin);
@@ -122,9 +115,7 @@ static enum origin_action finish(struct origin *origin, uint64_t now_ms)
     }
     origin->failures = 0;
     if (origin->truncated)
-        return wait_until(origin, origin->deleted > 0
-                                      ? now_ms
-                                      : origin->began_ms + ORIGIN_POLL_MS);
+        return wait_until(origin, origin->deleted > 0 ? now_ms : origin->began_ms + ORIGIN_POLL_MS);
     if (is_complete(origin)) {
         origin->ceiling = 0;
         if (origin->waiting < ORIGIN_LIST_DEFAULT / 2)
@@ -132,10 +123,8 @@ static enum origin_action finish(struct origin *origin, uint64_t now_ms)
         return wait_until(origin, origin->began_ms + ORIGIN_POLL_MS);
     }
     raise_limit(origin);
-    bool more = origin->deleted > 0 ||
-                (origin->seen >= asked && asked_for(origin) > asked);
-    return wait_until(origin,
-                      more ? now_ms : origin->began_ms + ORIGIN_POLL_MS);
+    bool more = origin->deleted > 0 || (origin->seen >= asked && asked_for(origin) > asked);
+    return wait_until(origin, more ? now_ms : origin->began_ms + ORIGIN_POLL_MS);
 }
 
 /* ---- Keys ---- */
@@ -152,21 +141,18 @@ static void find_gone(struct origin *origin)
     origin->gone_at = 0;
     for (uint32_t i = 0; i < origin->known_count; i++)
         if (!origin->listed[i] && is_complete(origin))
-            encoder_bytes(&origin->gone,
-                          slice_of(&origin->known[i], sizeof *origin->known));
+            encoder_bytes(&origin->gone, slice_of(&origin->known[i], sizeof *origin->known));
 }
 
 static enum origin_action forget_some(struct origin *origin, uint64_t now_ms)
 {
-    size_t count =
-        (origin->gone.length - origin->gone_at) / sizeof(struct recovered_key);
+    size_t count = (origin->gone.length - origin->gone_at) / sizeof(struct recovered_key);
     if (count == 0)
         return finish(origin, now_ms);
     if (count > RECOVERY_FORGET_MAX)
         count = RECOVERY_FORGET_MAX;
     origin->forget = (struct command_recovery_forget){
-        .count = (uint32_t)count,
-        .keys = (const void *)(origin->gone.data + origin->gone_at)};
+        .count = (uint32_t)count, .keys = (const void *)(origin->gone.data + origin->gone_at)};
     origin->gone_at += count * sizeof(struct recovered_key);
     return ORIGIN_FORGET;
 }
@@ -180,8 +166,8 @@ static void note_kept(struct origin *origin, const char *reason)
     if (origin->error[0] != '\0')
         return;
     if (id.length > 0)
-        snprintf(origin->error, sizeof origin->error, "entry %.*s: %s",
-                 (int)id.length, id.data, reason);
+        snprintf(origin->error, sizeof origin->error, "entry %.*s: %s", (int)id.length, id.data,
+                 reason);
     else
         snprintf(origin->error, sizeof origin->error, "an entry %s", reason);
 }
@@ -194,8 +180,8 @@ static bool may_delete(struct origin *origin)
         char reason[ORIGIN_ERROR_SIZE];
         if (message->published)
             continue;
-        snprintf(reason, sizeof reason, "message %u of %u: %s", i + 1,
-                 origin->entry.count, message->problem);
+        snprintf(reason, sizeof reason, "message %u of %u: %s", i + 1, origin->entry.count,
+                 message->problem);
         note_kept(origin, origin->entry.count == 1 ? message->problem : reason);
         return false;
     }
@@ -213,10 +199,9 @@ static bool find_new(struct origin *origin)
         if (message->problem != NULL)
             continue;
         const struct recovered_key *known =
-            origin->known_count == 0
-                ? NULL
-                : bsearch(&message->key, origin->known, origin->known_count,
-                          sizeof *origin->known, compare_keys);
+            origin->known_count == 0 ? NULL
+                                     : bsearch(&message->key, origin->known, origin->known_count,
+                                               sizeof *origin->known, compare_keys);
         message->published = known != NULL;
         if (known != NULL)
             origin->listed[known - origin->known] = true;
@@ -252,16 +237,13 @@ static enum origin_action next_entry(struct origin *origin, uint64_t now_ms)
     if (origin->truncated && origin->seen == 0) {
         origin->limit = 0;
         origin->ceiling = 0;
-        return origin_failed(
-            origin, "the answer is too long, even with ?limit=1", now_ms);
+        return origin_failed(origin, "the answer is too long, even with ?limit=1", now_ms);
     }
     if (origin->list.scan.failure != NULL && !origin->truncated) {
         char reason[160];
-        snprintf(
-            reason, sizeof reason,
-            "the answer is not a list of messages in JSON: %s, at byte %td",
-            origin->list.scan.failure,
-            origin->list.scan.at - origin->list.scan.start);
+        snprintf(reason, sizeof reason,
+                 "the answer is not a list of messages in JSON: %s, at byte %td",
+                 origin->list.scan.failure, origin->list.scan.at - origin->list.scan.start);
         return origin_failed(origin, reason, now_ms);
     }
     find_gone(origin);
@@ -286,10 +268,9 @@ enum origin_action origin_poll(struct origin *origin, uint64_t now_ms)
     return ORIGIN_LIST;
 }
 
-/* A host may refuse to list more entries than usual, or need too long for them. The
- * next poll asks for fewer, and the one after it for the default. */
-static void lower_limit(struct origin *origin, const struct attempt *attempt,
-                        uint64_t now_ms)
+/* A host may refuse to list more entries than usual, or need too long for them. The next poll asks
+ * for fewer, and the one after it for the default. */
+static void lower_limit(struct origin *origin, const struct attempt *attempt, uint64_t now_ms)
 {
     uint32_t asked = asked_for(origin);
     bool was_asked = attempt->status != 0 || attempt_may_have_arrived(attempt);
@@ -297,12 +278,11 @@ static void lower_limit(struct origin *origin, const struct attempt *attempt,
         return;
     origin->ceiling = asked;
     origin->ceiling_ms = now_ms;
-    origin->limit =
-        origin->failures == 0 ? (ORIGIN_LIST_DEFAULT + asked) / 2 : 0;
+    origin->limit = origin->failures == 0 ? (ORIGIN_LIST_DEFAULT + asked) / 2 : 0;
 }
 
-/* Asks for fewer entries. If the answer is too long even with limit 1, reads as much of it as
- * there is. */
+/* Asks for fewer entries. If the answer is too long even with limit 1, reads as much of it as there
+ * is. */
 static enum origin_action shrink(struct origin *origin, uint64_t now_ms)
 {
     uint32_t asked = asked_for(origin);
@@ -314,8 +294,7 @@ static enum origin_action shrink(struct origin *origin, uint64_t now_ms)
     origin->ceiling_ms = now_ms;
     origin->limit = asked / 4 > 0 ? asked / 4 : 1;
     snprintf(origin->error, sizeof origin->error,
-             "the answer was too long: the next poll asks for %u entries",
-             origin->limit);
+             "the answer was too long: the next poll asks for %u entries", origin->limit);
     return wait_until(origin, now_ms);
 }
 
@@ -329,8 +308,7 @@ static void describe(const struct attempt *attempt, char *text, size_t size)
         snprintf(text, size, "the answer was %u", attempt->status);
 }
 
-enum origin_action origin_listed(struct origin *origin,
-                                 const struct attempt *attempt, bool is_long,
+enum origin_action origin_listed(struct origin *origin, const struct attempt *attempt, bool is_long,
                                  uint64_t now_ms)
 {
     char reason[ORIGIN_ERROR_SIZE];
@@ -342,8 +320,7 @@ enum origin_action origin_listed(struct origin *origin,
     return is_long ? shrink(origin, now_ms) : ORIGIN_READ;
 }
 
-enum origin_action origin_known(struct origin *origin,
-                                const struct recovered_key *known,
+enum origin_action origin_known(struct origin *origin, const struct recovered_key *known,
                                 uint32_t count, uint64_t now_ms)
 {
     origin->known = arena_take(&origin->keys, (count + 1) * sizeof *known);
@@ -352,8 +329,8 @@ enum origin_action origin_known(struct origin *origin,
         memcpy(origin->known, known, count * sizeof *known);
     origin->listed = arena_take(&origin->keys, count + 1);
     memset(origin->listed, 0, count + 1);
-    origin->list = origin_list_of(encoder_slice(&origin->answer), origin->key,
-                                  origin->message_bytes_max);
+    origin->list =
+        origin_list_of(encoder_slice(&origin->answer), origin->key, origin->message_bytes_max);
     return next_entry(origin, now_ms);
 }
 
@@ -362,22 +339,19 @@ enum origin_action origin_published(struct origin *origin, uint64_t now_ms)
     return may_delete(origin) ? ORIGIN_DELETE : next_entry(origin, now_ms);
 }
 
-/* An entry that is already gone counts as deleted. After any other answer it stays, and the
- * next poll deletes it without publishing again. */
-enum origin_action origin_deleted(struct origin *origin,
-                                  const struct attempt *attempt,
+/* An entry that is already gone counts as deleted. After any other answer it stays, and the next
+ * poll deletes it without publishing again. */
+enum origin_action origin_deleted(struct origin *origin, const struct attempt *attempt,
                                   uint64_t now_ms)
 {
     char why[ORIGIN_ERROR_SIZE / 2];
     char reason[ORIGIN_ERROR_SIZE];
-    if (attempt->class == ATTEMPT_OK || attempt->status == 404 ||
-        attempt->status == 410) {
+    if (attempt->class == ATTEMPT_OK || attempt->status == 404 || attempt->status == 410) {
         origin->deleted++;
         return next_entry(origin, now_ms);
     }
     describe(attempt, why, sizeof why);
-    snprintf(reason, sizeof reason,
-             "it is published, but cannot be deleted at the host: %s", why);
+    snprintf(reason, sizeof reason, "it is published, but cannot be deleted at the host: %s", why);
     note_kept(origin, reason);
     origin->unanswered += attempt->status == 0;
     return next_entry(origin, now_ms);
@@ -385,8 +359,7 @@ enum origin_action origin_deleted(struct origin *origin,
 
 enum origin_action origin_continue(struct origin *origin, uint64_t now_ms)
 {
-    return origin->gone_at > 0 ? forget_some(origin, now_ms)
-                               : next_entry(origin, now_ms);
+    return origin->gone_at > 0 ? forget_some(origin, now_ms) : next_entry(origin, now_ms);
 }
 
 /* ---- Opening and closing ---- */
@@ -395,8 +368,7 @@ void origin_open(struct origin *origin, struct slice host, struct slice place,
                  size_t message_bytes_max)
 {
     uint8_t hash[REQUEST_HASH_SIZE];
-    *origin =
-        (struct origin){.host = host, .message_bytes_max = message_bytes_max};
+    *origin = (struct origin){.host = host, .message_bytes_max = message_bytes_max};
     idempotency_hash(place, hash);
     memcpy(origin->key, hash, sizeof origin->key);
 }

@@ -5,13 +5,13 @@
  *          --> forget the keys of messages that the host no longer lists
  *          --> wait, longer after each failure
  *
- * This order neither loses nor duplicates a message: an entry is deleted only when all its
- * messages are committed, and a key is forgotten only when its message cannot come back. An
- * entry with a message that cannot be published stays at the host; its other messages are
- * published once. No entry blocks the later ones, nor does a host that does not answer DELETE.
+ * This order neither loses nor duplicates a message: an entry is deleted only when all its messages
+ * are committed, and a key is forgotten only when its message cannot come back. An entry with a
+ * message that cannot be published stays at the host; its other messages are published once. No
+ * entry blocks the later ones, nor does a host that does not answer DELETE.
  *
- * Each call returns one action. The caller carries it out, and calls the function
- * that takes its result. Thread: any; plain data. */
+ * Each call returns one action. The caller carries it out, and calls the function that takes its
+ * result. Thread: any; plain data. */
 #ifndef POSTOFFICE_RECOVERY_ORIGIN_H
 #define POSTOFFICE_RECOVERY_ORIGIN_H
 
@@ -60,9 +60,8 @@ struct origin {
 
     /* The rest is private. */
     uint64_t began_ms;
-    uint32_t limit; /* Entries to ask for; 0: the host's default. */
-    uint32_t
-        ceiling; /* A limit that was too large for the host; 0: none is known. */
+    uint32_t limit;      /* Entries to ask for; 0: the host's default. */
+    uint32_t ceiling;    /* A limit that was too large for the host; 0: none is known. */
     uint64_t ceiling_ms; /* When that was found. */
     struct origin_list list;
     struct arena arena; /* For the current entry. */
@@ -85,22 +84,17 @@ void origin_open(struct origin *origin, struct slice host, struct slice place,
 void origin_close(struct origin *origin);
 
 enum origin_action origin_poll(struct origin *origin, uint64_t now_ms);
-/* `is_long`: the answer was longer than the caller reads, and `answer` is its
- * beginning. */
-enum origin_action origin_listed(struct origin *origin,
-                                 const struct attempt *attempt, bool is_long,
+/* `is_long`: the answer was longer than the caller reads, and `answer` is its beginning. */
+enum origin_action origin_listed(struct origin *origin, const struct attempt *attempt, bool is_long,
                                  uint64_t now_ms);
 /* `known` is in ascending order, and copied. */
-enum origin_action origin_known(struct origin *origin,
-                                const struct recovered_key *known,
+enum origin_action origin_known(struct origin *origin, const struct recovered_key *known,
                                 uint32_t count, uint64_t now_ms);
 enum origin_action origin_published(struct origin *origin, uint64_t now_ms);
-enum origin_action origin_deleted(struct origin *origin,
-                                  const struct attempt *attempt,
+enum origin_action origin_deleted(struct origin *origin, const struct attempt *attempt,
                                   uint64_t now_ms);
 enum origin_action origin_continue(struct origin *origin, uint64_t now_ms);
 /* Ends the poll and schedules a retry. */
-enum origin_action origin_failed(struct origin *origin, const char *reason,
-                                 uint64_t now_ms);
+enum origin_action origin_failed(struct origin *origin, const char *reason, uint64_t now_ms);
 
 #endif

@@ -9,26 +9,23 @@
 enum {
     ID_BYTES_MAX = 200,
     PROBLEM_SIZE = 320,
-    /* More than applications send in one bulk. Each message costs some hundred bytes, even if
-     * it is only a digit. */
+    /* More than applications send in one bulk. Each message costs some hundred bytes, even if it is
+     * only a digit. */
     BULK_MESSAGES_MAX = 100 * 1000,
 };
 
 /* ---- Errors ---- */
 
 /* Returns the first error of a message as one phrase. */
-static const char *problem_phrase(const struct problem *problem,
-                                  struct arena *arena)
+static const char *problem_phrase(const struct problem *problem, struct arena *arena)
 {
     const struct problem_error *first = &problem->errors[0];
     char text[PROBLEM_SIZE];
     if (problem->error_count == 0)
         return problem->detail;
-    snprintf(text, sizeof text, "%s%s%.*s %s", first->field,
-             first->element.length > 0 ? "." : "",
+    snprintf(text, sizeof text, "%s%s%.*s %s", first->field, first->element.length > 0 ? "." : "",
              first->element.length < 100 ? (int)first->element.length : 100,
-             first->element.length > 0 ? (const char *)first->element.data : "",
-             first->text);
+             first->element.length > 0 ? (const char *)first->element.data : "", first->text);
     return (const char *)arena_copy(arena, slice_text(text)).data;
 }
 
@@ -62,8 +59,8 @@ static struct slice id_of(const struct json_value *value, struct arena *arena)
 
 /* ---- Messages ---- */
 
-static void identify(const struct origin_list *list, struct slice id,
-                     uint32_t index, struct origin_message *recovered)
+static void identify(const struct origin_list *list, struct slice id, uint32_t index,
+                     struct origin_message *recovered)
 {
     const struct message *message = &recovered->message;
     uint8_t payload[REQUEST_HASH_SIZE];
@@ -80,18 +77,16 @@ static void identify(const struct origin_list *list, struct slice id,
     encoder_close(&text);
 }
 
-static void read_message(const struct origin_list *list, struct slice json,
-                         struct slice id, uint32_t index, struct arena *arena,
-                         struct origin_message *ret)
+static void read_message(const struct origin_list *list, struct slice json, struct slice id,
+                         uint32_t index, struct arena *arena, struct origin_message *ret)
 {
-    const struct body_limits limits = {.message_bytes_max =
-                                           list->message_bytes_max};
+    const struct body_limits limits = {.message_bytes_max = list->message_bytes_max};
     struct encoder attributes = {0};
     struct problem problem = {0};
     struct backend_publish publish = {0};
     *ret = (struct origin_message){.problem = NULL};
-    request_body_message(json, BODY_NOW_OR_LATER, &limits, arena, &attributes,
-                         &problem, &ret->message, &publish);
+    request_body_message(json, BODY_NOW_OR_LATER, &limits, arena, &attributes, &problem,
+                         &ret->message, &publish);
     ret->topic = publish.topic;
     ret->message.attributes = arena_copy(arena, encoder_slice(&attributes));
     encoder_close(&attributes);
@@ -101,9 +96,8 @@ static void read_message(const struct origin_list *list, struct slice json,
         identify(list, id, index, ret);
 }
 
-static void read_bulk(const struct origin_list *list,
-                      const struct json_value *payload, struct arena *arena,
-                      struct origin_entry *entry)
+static void read_bulk(const struct origin_list *list, const struct json_value *payload,
+                      struct arena *arena, struct origin_entry *entry)
 {
     struct json_scan scan = json_scan_of(payload->span);
     struct json_value item;
@@ -122,8 +116,7 @@ static void read_bulk(const struct origin_list *list,
             return;
         }
         messages = memory_grow(messages, &capacity, count, sizeof *messages);
-        read_message(list, item.span, entry->id, count, arena,
-                     &messages[count]);
+        read_message(list, item.span, entry->id, count, arena, &messages[count]);
         count++;
     }
     entry->count = count;
@@ -135,8 +128,8 @@ static void read_bulk(const struct origin_list *list,
 
 /* ---- Entries ---- */
 
-static void read_entry(const struct origin_list *list, struct slice json,
-                       struct arena *arena, struct origin_entry *entry)
+static void read_entry(const struct origin_list *list, struct slice json, struct arena *arena,
+                       struct origin_entry *entry)
 {
     static const char *const names[] = {"id", "bulk", "payload", NULL};
     struct problem problem = {0};
@@ -176,17 +169,15 @@ static bool is_empty_answer(struct slice answer)
 struct origin_list origin_list_of(struct slice answer, const uint8_t *origin,
                                   size_t message_bytes_max)
 {
-    struct origin_list list = {.scan = json_scan_foreign(is_empty_answer(answer)
-                                                             ? slice_text("[]")
-                                                             : answer),
-                               .origin = origin,
-                               .message_bytes_max = message_bytes_max};
+    struct origin_list list = {
+        .scan = json_scan_foreign(is_empty_answer(answer) ? slice_text("[]") : answer),
+        .origin = origin,
+        .message_bytes_max = message_bytes_max};
     json_scan_enter(&list.scan, KIND_ARRAY);
     return list;
 }
 
-bool origin_list_next(struct origin_list *list, struct arena *arena,
-                      struct origin_entry *ret_entry)
+bool origin_list_next(struct origin_list *list, struct arena *arena, struct origin_entry *ret_entry)
 {
     struct json_value item;
     *ret_entry = (struct origin_entry){.problem = NULL};

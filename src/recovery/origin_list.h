@@ -1,12 +1,12 @@
-/* origin_list.h - reads what an origin host returns: the list of messages that it
- * could not publish and has kept.
+/* origin_list.h - reads what an origin host returns: the list of messages that it could not publish
+ * and has kept.
  *
  *     [{"id": 5, "topic": "orders", "payload": {...}, "attributes": null},
  *      {"id": 6, "bulk": true, "payload": [{"topic": "orders", "payload": ...,
  *                                           "attributes": {...}}, ...]}]
  *
- * The entries are read one by one, so that a damaged one does not hide those
- * before it. Thread: any; plain data. */
+ * The entries are read one by one, so that a damaged one does not hide those before it. Thread:
+ * any; plain data. */
 #ifndef POSTOFFICE_RECOVERY_ORIGIN_LIST_H
 #define POSTOFFICE_RECOVERY_ORIGIN_LIST_H
 
@@ -38,8 +38,8 @@ struct origin_list {
 /* Borrows the answer and `origin`. */
 struct origin_list origin_list_of(struct slice answer, const uint8_t *origin,
                                   size_t message_bytes_max);
-/* Reads the next entry, whose texts borrow from the answer or live in the arena.
- * Returns false at the end, and if the list cannot be read. */
+/* Reads the next entry, whose texts borrow from the answer or live in the arena. Returns false at
+ * the end, and if the list cannot be read. */
 bool origin_list_next(struct origin_list *list, struct arena *arena,
                       struct origin_entry *ret_entry);
 

@@ -41,14 +41,14 @@ struct host {
     const char *fault;     /* Why it cannot be polled, or NULL. */
     bool wanted;           /* A topic names it. */
     struct caller *caller; /* While it is polled. */
-    bool changed; /* One of its topics has changed since the poll began. */
+    bool changed;          /* One of its topics has changed since the poll began. */
     enum origin_action action;
     struct read_job read;
     struct recovered_key *known; /* The result of the read. */
     uint32_t known_count;
-    uint32_t pending;   /* Pending reads and proposals. */
-    bool dropped;       /* It is freed once nothing is pending. */
-    uint64_t recovered; /* The count when the poll began. */
+    uint32_t pending;                     /* Pending reads and proposals. */
+    bool dropped;                         /* It is freed once nothing is pending. */
+    uint64_t recovered;                   /* The count when the poll began. */
     char logged_error[ORIGIN_ERROR_SIZE]; /* The last error that was logged. */
 };
 
@@ -81,8 +81,8 @@ static struct caller *caller_take(struct recovery *recovery, struct host *host)
     if (caller == recovery->callers + POLLS_MAX)
         return NULL;
     if (!caller->open) {
-        http_call_open(&caller->call, recovery->calls, &recovery->rules,
-                       recovery->parts.resolver, on_answer);
+        http_call_open(&caller->call, recovery->calls, &recovery->rules, recovery->parts.resolver,
+                       on_answer);
         caller->call.exchange.body_bytes_max = recovery->parts.answer_bytes_max;
         caller->call.exchange.timeout_ms = TIMEOUT_MS;
         caller->open = true;
@@ -143,14 +143,13 @@ static void set_headers(struct host *host, struct slice credentials)
     }
     host->fault = NULL;
     memcpy(host->authorization, basic, sizeof basic);
-    EVP_EncodeBlock((uint8_t *)host->authorization + sizeof basic - 1,
-                    credentials.data, (int)credentials.length);
+    EVP_EncodeBlock((uint8_t *)host->authorization + sizeof basic - 1, credentials.data,
+                    (int)credentials.length);
     headers[2] = (struct curl_slist){.data = host->authorization};
     headers[1].next = &headers[2];
 }
 
-static int run_read(struct read_job *read, struct view *view,
-                    struct error *error);
+static int run_read(struct read_job *read, struct view *view, struct error *error);
 static void on_read(struct read_job *read);
 
 /* A topic's parsed origin_host. */
@@ -164,8 +163,7 @@ static struct address read_address(struct slice text, struct arena *arena)
 {
     struct address address = {.target.url = text};
     address.fault = target_read(text, arena, &address.target);
-    address.place =
-        address.fault == NULL ? target_place(address.target.url, arena) : text;
+    address.place = address.fault == NULL ? target_place(address.target.url, arena) : text;
     return address;
 }
 
@@ -186,8 +184,7 @@ static struct host *host_new(struct recovery *recovery, struct slice text)
     return host;
 }
 
-static struct host *find_host(struct recovery *recovery,
-                              const struct address *address)
+static struct host *find_host(struct recovery *recovery, const struct address *address)
 {
     struct origin wanted;
     struct host *host;
@@ -201,8 +198,7 @@ static struct host *find_host(struct recovery *recovery,
 }
 
 /* Finds or creates the topic's host. A host uses the newest credentials that its topics name. */
-static struct host *host_of(struct recovery *recovery,
-                            const struct topic *topic)
+static struct host *host_of(struct recovery *recovery, const struct topic *topic)
 {
     struct arena arena = {0};
     struct address address = read_address(topic->options.origin_host, &arena);
@@ -218,8 +214,7 @@ static struct host *host_of(struct recovery *recovery,
 static void assign(struct recovery *recovery, const struct topic *topic)
 {
     struct host *host = NULL;
-    if (topic->options.recovery_enabled &&
-        topic->options.origin_host.length > 0)
+    if (topic->options.recovery_enabled && topic->options.origin_host.length > 0)
         host = host_of(recovery, topic);
     table_set(&recovery->topics, topic->id, host);
 }
@@ -289,22 +284,18 @@ static void on_proposed(void *context, uint64_t token, int code, uint64_t index,
 static const char *refuse(struct host *host, struct origin_message *message)
 {
     const struct recovery_parts *parts = &host->recovery->parts;
-    const struct topic *topic =
-        catalog_topic_named(parts->catalog, message->topic);
+    const struct topic *topic = catalog_topic_named(parts->catalog, message->topic);
     struct encoder text = {0};
-    if (topic != NULL &&
-        table_get(&host->recovery->topics, topic->id) == host) {
+    if (topic != NULL && table_get(&host->recovery->topics, topic->id) == host) {
         message->message.topic_id = topic->id;
         return proposer_check(parts->proposer,
-                              COMMAND_ENVELOPE_SIZE +
-                                  message_encoded_size(&message->message)) == 0
+                              COMMAND_ENVELOPE_SIZE + message_encoded_size(&message->message)) == 0
                    ? NULL
                    : "too much is waiting to be written";
     }
     encoder_print(&text,
-                  topic == NULL
-                      ? "there is no topic %.*s"
-                      : "the topic %.*s is not recovered from this host",
+                  topic == NULL ? "there is no topic %.*s"
+                                : "the topic %.*s is not recovered from this host",
                   (int)message->topic.length, message->topic.data);
     struct slice kept = arena_copy(&host->origin.arena, encoder_slice(&text));
     encoder_close(&text);
@@ -317,8 +308,7 @@ static void propose(struct host *host, uint32_t i)
     struct proposer *proposer = host->recovery->parts.proposer;
     const struct idempotency request = idempotency_recovered(&message->key);
     struct encoder *out = proposer_begin(proposer);
-    size_t begun =
-        command_messages_begin_once(out, clock_wall_ms(), &request, 1);
+    size_t begun = command_messages_begin_once(out, clock_wall_ms(), &request, 1);
     message_encode(out, &message->message);
     command_end(out, begun);
     host->pending++;
@@ -355,26 +345,23 @@ static void forget(struct host *host)
 {
     struct proposer *proposer = host->recovery->parts.proposer;
     const struct command_recovery_forget *forget = &host->origin.forget;
-    if (proposer_check(proposer, COMMAND_ENVELOPE_SIZE + 4 +
-                                     forget->count * sizeof *forget->keys) !=
-        0) {
+    if (proposer_check(proposer,
+                       COMMAND_ENVELOPE_SIZE + 4 + forget->count * sizeof *forget->keys) != 0) {
         yield(host); /* The next poll finds them again. */
         return;
     }
-    command_recovery_forget_encode(proposer_begin(proposer), clock_wall_ms(),
-                                   forget);
+    command_recovery_forget_encode(proposer_begin(proposer), clock_wall_ms(), forget);
     host->pending++;
     proposer_end(proposer, on_proposed, host, 0);
 }
 
 /* ---- Reads ---- */
 
-static int run_read(struct read_job *read, struct view *view,
-                    struct error *error)
+static int run_read(struct read_job *read, struct view *view, struct error *error)
 {
     struct host *host = container_of(read, struct host, read);
-    return query_recovered(view, host->origin.key, &read->arena, &host->known,
-                           &host->known_count, error);
+    return query_recovered(view, host->origin.key, &read->arena, &host->known, &host->known_count,
+                           error);
 }
 
 static void on_read(struct read_job *read)
@@ -403,8 +390,7 @@ static void on_read(struct read_job *read)
 static void read_known(struct host *host)
 {
     host->pending++;
-    host->read.waiter.index =
-        catalog_applied_index(host->recovery->parts.catalog);
+    host->read.waiter.index = catalog_applied_index(host->recovery->parts.catalog);
     reads_submit(host->recovery->parts.reads, &host->read);
 }
 
@@ -450,8 +436,7 @@ static void on_answer(struct http_call *call)
 static void ask(struct host *host, enum http_method method)
 {
     if (host->origin.url.length > BOUND_TARGET) {
-        act(host, origin_failed(&host->origin, "the URL is too long",
-                                clock_wall_ms()));
+        act(host, origin_failed(&host->origin, "the URL is too long", clock_wall_ms()));
         return;
     }
     struct http_exchange *exchange = &host->caller->call.exchange;
@@ -478,8 +463,7 @@ static void log_result(struct host *host)
     memcpy(host->logged_error, origin->last_error, sizeof host->logged_error);
     if (origin->last_error[0] != '\0')
         LOG_WARN("recovery", "messages may wait at an origin host",
-                 FIELD_TEXT("host", endpoint.host),
-                 FIELD_TEXT("error", origin->last_error));
+                 FIELD_TEXT("host", endpoint.host), FIELD_TEXT("error", origin->last_error));
     else
         LOG_INFO("recovery", "an origin host has no more problems",
                  FIELD_TEXT("host", endpoint.host));
@@ -526,8 +510,7 @@ static bool is_due(const struct host *host, uint64_t now_ms)
 
 static bool waits_for_level(const struct recovery *recovery)
 {
-    return catalog_identity(recovery->parts.catalog)->level <
-           FEATURE_LEVEL_RECOVERY;
+    return catalog_identity(recovery->parts.catalog)->level < FEATURE_LEVEL_RECOVERY;
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -564,11 +547,10 @@ bool recovery_status(const struct recovery *recovery, uint32_t topic_id,
     if (host == NULL)
         return false;
     const struct origin *origin = &host->origin;
-    *ret = (struct recovery_status){
-        .backing_off = origin->failures > 0 || host->fault != NULL,
-        .next_poll_ms = host->fault == NULL ? origin->next_poll_ms : 0,
-        .waiting = origin->waiting,
-        .recovered = origin->recovered};
+    *ret = (struct recovery_status){.backing_off = origin->failures > 0 || host->fault != NULL,
+                                    .next_poll_ms = host->fault == NULL ? origin->next_poll_ms : 0,
+                                    .waiting = origin->waiting,
+                                    .recovered = origin->recovered};
     if (waits_for_level(recovery))
         ret->last_error = "it begins when all members run this version";
     else if (host->fault != NULL)
@@ -585,8 +567,7 @@ struct recovery_figures recovery_figures(const struct recovery *recovery)
     TAILQ_FOREACH(host, &recovery->hosts, link)
     {
         figures.hosts++;
-        figures.hosts_failing +=
-            host->origin.failures > 0 || host->fault != NULL;
+        figures.hosts_failing += host->origin.failures > 0 || host->fault != NULL;
         figures.waiting += host->origin.waiting;
     }
     return figures;
@@ -625,14 +606,12 @@ struct recovery *recovery_new(const struct recovery_parts *parts)
 {
     struct recovery *recovery = memory_new_zeroed(1, sizeof *recovery);
     recovery->parts = *parts;
-    recovery->rules =
-        (struct http_rules){.context = recovery,
-                            .refuses = refuses,
-                            .allows = allows,
-                            .ca_store = parts->ca_store,
-                            .http2_targets = &recovery->http2_targets};
-    recovery->calls =
-        curl_loop_new(parts->loop, POLLS_MAX, http_call_finished, NULL);
+    recovery->rules = (struct http_rules){.context = recovery,
+                                          .refuses = refuses,
+                                          .allows = allows,
+                                          .ca_store = parts->ca_store,
+                                          .http2_targets = &recovery->http2_targets};
+    recovery->calls = curl_loop_new(parts->loop, POLLS_MAX, http_call_finished, NULL);
     TAILQ_INIT(&recovery->hosts);
     uv_timer_init(parts->loop, &recovery->timer);
     recovery->timer.data = recovery;
@@ -643,8 +622,7 @@ void recovery_lead(struct recovery *recovery)
 {
     const struct topic *topic;
     recovery->leading = true;
-    for (uint32_t id = 0;
-         (topic = catalog_next_topic(recovery->parts.catalog, &id)) != NULL;)
+    for (uint32_t id = 0; (topic = catalog_next_topic(recovery->parts.catalog, &id)) != NULL;)
         assign(recovery, topic);
     uv_timer_start(&recovery->timer, on_tick, 0, TICK_MS);
 }
@@ -676,8 +654,7 @@ static void on_calls_closed(void *context)
     uv_close((uv_handle_t *)&recovery->timer, on_timer_closed);
 }
 
-void recovery_close(struct recovery *recovery, void (*closed)(void *context),
-                    void *context)
+void recovery_close(struct recovery *recovery, void (*closed)(void *context), void *context)
 {
     recovery_stop(recovery);
     recovery->closed = closed;

@@ -1,9 +1,9 @@
-/* recovery.h - fetches messages that the applications could not publish, from
- * where they kept them (docs/recovery.md): the leader polls the origin host of each
- * topic with recovery_enabled, and each host once, however many topics name it.
+/* recovery.h - fetches messages that the applications could not publish, from where they kept them
+ * (docs/recovery.md): the leader polls the origin host of each topic with recovery_enabled, and
+ * each host once, however many topics name it.
  *
- * origin.h decides what to do with a host; this module does it. Addresses are
- * checked like those of publishers. Thread: the loop. */
+ * origin.h decides what to do with a host; this module does it. Addresses are checked like those of
+ * publishers. Thread: the loop. */
 #ifndef POSTOFFICE_RECOVERY_RECOVERY_H
 #define POSTOFFICE_RECOVERY_RECOVERY_H
 
@@ -38,8 +38,7 @@ struct recovery *recovery_new(const struct recovery_parts *parts);
 void recovery_lead(struct recovery *recovery);
 void recovery_stop(struct recovery *recovery);
 
-/* Polls the host of a topic that was created or changed at once. Call it while
- * leading. */
+/* Polls the host of a topic that was created or changed at once. Call it while leading. */
 void recovery_applied(struct recovery *recovery, const struct applied *applied);
 
 struct recovery_status {
@@ -61,9 +60,7 @@ struct recovery_figures {
 };
 struct recovery_figures recovery_figures(const struct recovery *recovery);
 
-/* Frees everything, then calls closed(). All reads and proposals must have
- * returned. */
-void recovery_close(struct recovery *recovery, void (*closed)(void *context),
-                    void *context);
+/* Frees everything, then calls closed(). All reads and proposals must have returned. */
+void recovery_close(struct recovery *recovery, void (*closed)(void *context), void *context);
 
 #endif

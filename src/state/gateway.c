@@ -9,8 +9,7 @@
 enum gateway_kind { GATEWAY_API = 1, GATEWAY_REPORT = 2 };
 
 enum {
-    /* Longer than a client waits: the leader answers, or its connection breaks.
-     */
+    /* Longer than a client waits: the leader answers, or its connection breaks. */
     FORWARD_TIMEOUT_MS = 60000,
     REPORT_TIMEOUT_MS = 2000,
 };
@@ -48,8 +47,7 @@ static void give_result(struct waiting *waiting, struct slice answer)
     free(waiting);
 }
 
-static void on_answer(void *context, int rc,
-                      const struct cluster_answer *answer)
+static void on_answer(void *context, int rc, const struct cluster_answer *answer)
 {
     struct waiting *waiting = context;
     waiting->code = rc;
@@ -89,8 +87,7 @@ bool gateway_leader_is_elsewhere(const struct gateway *gateway)
     return leader != 0 && leader != gateway->node_id;
 }
 
-void gateway_forward(struct gateway *gateway, uint64_t ticket,
-                     struct slice request)
+void gateway_forward(struct gateway *gateway, uint64_t ticket, struct slice request)
 {
     struct waiting *waiting = memory_new_zeroed(1, sizeof *waiting);
     waiting->gateway = gateway;
@@ -99,8 +96,8 @@ void gateway_forward(struct gateway *gateway, uint64_t ticket,
     int rc = body == NULL ? ERR_NO_MEMORY : ERR_UNAVAILABLE;
     if (body != NULL && gateway->cluster != NULL) {
         uint32_t leader = cluster_leader_id(gateway->cluster);
-        rc = cluster_request(gateway->cluster, leader, body, FORWARD_TIMEOUT_MS,
-                             on_answer, waiting);
+        rc =
+            cluster_request(gateway->cluster, leader, body, FORWARD_TIMEOUT_MS, on_answer, waiting);
     }
     buffer_unref(body);
     if (rc == 0)
@@ -132,8 +129,8 @@ static void on_served(void *context, uint64_t id, struct slice answer)
     free(serving);
 }
 
-static void take_report(struct gateway *gateway,
-                        const struct cluster_call *asked, struct slice report)
+static void take_report(struct gateway *gateway, const struct cluster_call *asked,
+                        struct slice report)
 {
     peers_receive(&gateway->peers, report, clock_ms(), clock_wall_ms());
     struct buffer *body = buffer_new(0);
@@ -142,8 +139,7 @@ static void take_report(struct gateway *gateway,
     buffer_unref(body);
 }
 
-void gateway_requested(struct gateway *gateway,
-                       const struct cluster_call *asked)
+void gateway_requested(struct gateway *gateway, const struct cluster_call *asked)
 {
     if (gateway->http == NULL || asked->body.length == 0)
         return; /* The other member's request times out. */
@@ -152,24 +148,21 @@ void gateway_requested(struct gateway *gateway,
         take_report(gateway, asked, rest);
     } else if (asked->body.data[0] == GATEWAY_API) {
         struct serving *serving = memory_new(sizeof *serving);
-        *serving =
-            (struct serving){.gateway = gateway, .caller = asked->caller};
+        *serving = (struct serving){.gateway = gateway, .caller = asked->caller};
         http_server_serve(gateway->http, rest, on_served, serving, 0);
     }
 }
 
 /* ---- Reports ---- */
 
-static void on_report_answered(void *context, int rc,
-                               const struct cluster_answer *answer)
+static void on_report_answered(void *context, int rc, const struct cluster_answer *answer)
 {
     (void)context;
     (void)rc;
     (void)answer;
 }
 
-static struct buffer *make_report(const struct peer_report *report,
-                                  uint32_t level)
+static struct buffer *make_report(const struct peer_report *report, uint32_t level)
 {
     struct encoder bytes = {0};
     peer_report_encode(&bytes, report, level);
@@ -187,16 +180,14 @@ static void on_timer(uv_timer_t *timer)
     unsigned count = cluster_members(gateway->cluster, members, PEERS_MAX);
     if (count < 2)
         return;
-    struct peer_report report = {.node_id = gateway->node_id,
-                                 .wall_ms = clock_wall_ms()};
+    struct peer_report report = {.node_id = gateway->node_id, .wall_ms = clock_wall_ms()};
     gateway->report(gateway->report_context, &report);
     for (unsigned i = 0; i < count; i++) {
-        struct buffer *body = members[i].node_id == gateway->node_id
-                                  ? NULL
-                                  : make_report(&report, members[i].level);
+        struct buffer *body =
+            members[i].node_id == gateway->node_id ? NULL : make_report(&report, members[i].level);
         if (body != NULL)
-            cluster_request(gateway->cluster, members[i].node_id, body,
-                            REPORT_TIMEOUT_MS, on_report_answered, NULL);
+            cluster_request(gateway->cluster, members[i].node_id, body, REPORT_TIMEOUT_MS,
+                            on_report_answered, NULL);
         buffer_unref(body);
     }
 }
@@ -208,8 +199,7 @@ const struct peers *gateway_peers(const struct gateway *gateway)
 
 /* ---- Life ---- */
 
-struct gateway *gateway_new(uv_loop_t *loop, uint32_t node_id,
-                            gateway_report report, void *context)
+struct gateway *gateway_new(uv_loop_t *loop, uint32_t node_id, gateway_report report, void *context)
 {
     struct gateway *gateway = memory_new_zeroed(1, sizeof *gateway);
     gateway->node_id = node_id;
@@ -224,8 +214,7 @@ struct gateway *gateway_new(uv_loop_t *loop, uint32_t node_id,
     return gateway;
 }
 
-void gateway_attach(struct gateway *gateway, struct cluster *cluster,
-                    struct http_server *http)
+void gateway_attach(struct gateway *gateway, struct cluster *cluster, struct http_server *http)
 {
     gateway->cluster = cluster;
     gateway->http = http;
@@ -251,8 +240,7 @@ static void on_handle_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void gateway_close(struct gateway *gateway, void (*closed)(void *context),
-                   void *context)
+void gateway_close(struct gateway *gateway, void (*closed)(void *context), void *context)
 {
     gateway_detach(gateway);
     gateway->closed = closed;

@@ -1,15 +1,15 @@
 /* log_clock.h - limits what a leader's wall clock can do to the log's clock.
  *
- * The log's clock is the latest time that any command carried. It never goes back,
- * and messages, retention and idempotency keys count by it. So a clock that is years
- * ahead for a moment must not get into a command:
+ * The log's clock is the latest time that any command carried. It never goes back, and messages,
+ * retention and idempotency keys count by it. So a clock that is years ahead for a moment must not
+ * get into a command:
  *
  *     wall clock at most some minutes ahead of the time that has passed --> used
  *     further ahead --> the time that has passed, until the wall clock has stood by
  *                       its own time for some minutes
  *
- * While nobody led, or the node was off, nobody knows how much time has passed: then
- * a leader's first command may add up to a month.
+ * While nobody led, or the node was off, nobody knows how much time has passed: then a leader's
+ * first command may add up to a month.
  * Thread: plain data; the proposer's. */
 #ifndef POSTOFFICE_STATE_LOG_CLOCK_H
 #define POSTOFFICE_STATE_LOG_CLOCK_H
@@ -37,7 +37,6 @@ struct log_clock {
 void log_clock_note(struct log_clock *clock, uint64_t log_ms, uint64_t now_ms);
 
 /* Returns the time for a command that is proposed now, and notes it. */
-uint64_t log_clock_time(struct log_clock *clock, uint64_t wall_ms,
-                        uint64_t now_ms);
+uint64_t log_clock_time(struct log_clock *clock, uint64_t wall_ms, uint64_t now_ms);
 
 #endif

@@ -57,8 +57,8 @@ static void figures_serialize(struct serializer *s, struct peer_report *report)
     }
 }
 
-/* Accepts only printable ASCII without quotes, because the text is shown to users and put
- * into JSON unescaped. */
+/* Accepts only printable ASCII without quotes, because the text is shown to users and put into JSON
+ * unescaped. */
 static void text_serialize(struct serializer *s, char *text, size_t size)
 {
     struct slice bytes = slice_text(text);
@@ -66,8 +66,7 @@ static void text_serialize(struct serializer *s, char *text, size_t size)
     serialize_check(s, bytes.length < size);
     for (size_t i = 0; s->in != NULL && i < bytes.length && i < size - 1; i++) {
         uint8_t byte = bytes.data[i];
-        serialize_check(s, byte > ' ' && byte < 127 && byte != '"' &&
-                               byte != '\\');
+        serialize_check(s, byte > ' ' && byte < 127 && byte != '"' && byte != '\\');
         text[i] = (char)byte;
     }
 }
@@ -89,8 +88,7 @@ static void report_serialize(struct serializer *s, struct peer_report *report)
         serialize_u32(s, &report->stranded[i]);
 }
 
-void peer_report_encode(struct encoder *out, const struct peer_report *report,
-                        uint32_t level)
+void peer_report_encode(struct encoder *out, const struct peer_report *report, uint32_t level)
 {
     struct serializer measure = {0};
     report_serialize(&(struct serializer){.out = out}, serialize_const(report));
@@ -98,8 +96,7 @@ void peer_report_encode(struct encoder *out, const struct peer_report *report,
         return;
     figures_serialize(&measure, serialize_const(report));
     encoder_u32(out, (uint32_t)measure.size);
-    figures_serialize(&(struct serializer){.out = out},
-                      serialize_const(report));
+    figures_serialize(&(struct serializer){.out = out}, serialize_const(report));
 }
 
 static bool report_decode(struct slice content, struct peer_report *report)
@@ -127,8 +124,7 @@ static struct peer_report *slot_for(struct peers *peers, uint32_t node_id)
     return &peers->reports[peers->count++];
 }
 
-bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms,
-                   uint64_t wall_ms)
+bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms, uint64_t wall_ms)
 {
     struct peer_report received = {.received_ms = now_ms};
     if (!report_decode(report, &received))
@@ -140,8 +136,7 @@ bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms,
     return slot != NULL;
 }
 
-const struct peer_report *peers_find(const struct peers *peers,
-                                     uint32_t node_id)
+const struct peer_report *peers_find(const struct peers *peers, uint32_t node_id)
 {
     for (uint32_t i = 0; i < peers->count; i++) {
         if (peers->reports[i].node_id == node_id)
@@ -169,9 +164,8 @@ static int compare(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters,
-                       uint32_t count, uint32_t own_id, uint64_t now_ms,
-                       int64_t *ret_ahead_ms)
+bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
+                       uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms)
 {
     int64_t ahead_ms[PEERS_MAX];
     uint32_t known = 0;

@@ -1,5 +1,5 @@
-/* peers.h - status reports of the other nodes, for GET /api/cluster. Every node
- * sends its report to all others twice a second.
+/* peers.h - status reports of the other nodes, for GET /api/cluster. Every node sends its report to
+ * all others twice a second.
  *
  *     report  node u32 | applied index u64 | hash low u64 | hash high u64 |
  *             wall clock ms u64 | writable u8 | url | version |
@@ -12,8 +12,7 @@
  *             full u8 | hashes of the state: count u8, entry, hash low and high
  *             u64 each | whatever later versions add
  *
- * Members that do not know FEATURE_LEVEL_FIGURES refuse a report with figures,
- * and send none.
+ * Members that do not know FEATURE_LEVEL_FIGURES refuse a report with figures, and send none.
  *
  * No I/O. Thread: the loop. */
 #ifndef POSTOFFICE_STATE_PEERS_H
@@ -79,21 +78,17 @@ struct peers {
 };
 
 /* `level` is the feature level that the receiver knows. */
-void peer_report_encode(struct encoder *out, const struct peer_report *report,
-                        uint32_t level);
+void peer_report_encode(struct encoder *out, const struct peer_report *report, uint32_t level);
 /* Decodes and stores a report. Ignores a malformed one and returns false. */
-bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms,
-                   uint64_t wall_ms);
+bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms, uint64_t wall_ms);
 /* Returns NULL for a node that has never reported. */
-const struct peer_report *peers_find(const struct peers *peers,
-                                     uint32_t node_id);
+const struct peer_report *peers_find(const struct peers *peers, uint32_t node_id);
 bool peer_report_strands(const struct peer_report *report, uint32_t node_id);
 bool peer_report_is_fresh(const struct peer_report *report, uint64_t now_ms);
 
-/* Computes how far the median clock of these nodes, ours included, is ahead of
- * ours. False: too few reports are fresh. */
-bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters,
-                       uint32_t count, uint32_t own_id, uint64_t now_ms,
-                       int64_t *ret_ahead_ms);
+/* Computes how far the median clock of these nodes, ours included, is ahead of ours. False: too few
+ * reports are fresh. */
+bool peers_clock_ahead(const struct peers *peers, const uint32_t *voters, uint32_t count,
+                       uint32_t own_id, uint64_t now_ms, int64_t *ret_ahead_ms);
 
 #endif

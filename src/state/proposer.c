@@ -10,8 +10,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* How long a deposed leader waits for the log to decide its submitted commands:
- * a new leader is elected by then, or the clients have waited long enough. */
+/* How long a deposed leader waits for the log to decide its submitted commands: a new leader is
+ * elected by then, or the clients have waited long enough. */
 enum { UNDECIDED_MS = 2000 };
 
 struct proposal {
@@ -123,8 +123,7 @@ static struct batch *batch_new(struct proposer *proposer)
 static void batch_done(struct proposer *proposer, struct batch *batch)
 {
     proposer->takers -= batch->takers;
-    if (proposer->spare == NULL &&
-        batch->bytes.capacity <= 4 * BOUND_ENTRY_BYTES_TARGET)
+    if (proposer->spare == NULL && batch->bytes.capacity <= 4 * BOUND_ENTRY_BYTES_TARGET)
         proposer->spare = batch;
     else
         batch_free(batch);
@@ -171,20 +170,17 @@ static struct command last_command(const struct proposer *proposer)
 static void limit_time(struct proposer *proposer, uint64_t wall_ms)
 {
     bool was_ahead = proposer->clock.ahead;
-    uint64_t time_ms =
-        log_clock_time(&proposer->clock, wall_ms, proposer->now_ms);
+    uint64_t time_ms = log_clock_time(&proposer->clock, wall_ms, proposer->now_ms);
     if (time_ms != wall_ms)
         command_set_time(&proposer->open->bytes, proposer->begun, time_ms);
     if (proposer->clock.ahead && !was_ahead)
         LOG_WARN("clock",
-                 "this node's clock has jumped ahead: the time that has passed "
-                 "is used in its place, until it has stood by the new time for "
-                 "five minutes",
+                 "this node's clock has jumped ahead: the time that has passed is used in its "
+                 "place, until it has stood by the new time for five minutes",
                  FIELD_U64("ahead_ms", wall_ms - time_ms));
 }
 
-void proposer_end(struct proposer *proposer, proposal_done done, void *context,
-                  uint64_t token)
+void proposer_end(struct proposer *proposer, proposal_done done, void *context, uint64_t token)
 {
     struct batch *batch = proposer->open;
     assert(batch->bytes.length > proposer->begun);
@@ -195,14 +191,14 @@ void proposer_end(struct proposer *proposer, proposal_done done, void *context,
         batch->takers++;
         proposer->takers++;
     }
-    batch->proposals = memory_grow(batch->proposals, &batch->capacity,
-                                   batch->count, sizeof *batch->proposals);
+    batch->proposals =
+        memory_grow(batch->proposals, &batch->capacity, batch->count, sizeof *batch->proposals);
     batch->proposals[batch->count++] =
         (struct proposal){.done = done, .context = context, .token = token};
 }
 
-static void ignore_result(void *context, uint64_t token, int code,
-                          uint64_t index, const struct command_result *result)
+static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
+                          const struct command_result *result)
 {
     (void)context;
     (void)token;
@@ -211,8 +207,8 @@ static void ignore_result(void *context, uint64_t token, int code,
     (void)result;
 }
 
-void proposer_add(struct proposer *proposer, struct slice commands,
-                  proposal_done done, void *context, uint64_t token)
+void proposer_add(struct proposer *proposer, struct slice commands, proposal_done done,
+                  void *context, uint64_t token)
 {
     while (commands.length > 0) {
         struct slice rest = commands;
@@ -222,14 +218,12 @@ void proposer_add(struct proposer *proposer, struct slice commands,
         (void)rc;
         encoder_bytes(proposer_begin(proposer),
                       slice_of(commands.data, commands.length - rest.length));
-        proposer_end(proposer, rest.length == 0 ? done : ignore_result, context,
-                     token);
+        proposer_end(proposer, rest.length == 0 ? done : ignore_result, context, token);
         commands = rest;
     }
 }
 
-bool proposer_can_grant_early(const struct proposer *proposer,
-                              struct command *ret_command)
+bool proposer_can_grant_early(const struct proposer *proposer, struct command *ret_command)
 {
     if (proposer->open == NULL || proposer->takers != 1)
         return false;
@@ -246,25 +240,23 @@ static void refuse(struct proposer *proposer, struct batch *batch, int code)
     batch_done(proposer, batch);
 }
 
-/* Returns whether the next entry must wait. Clients that were just answered
- * usually send again at once, so a batch waits until it is as large as the last
- * entry or that one is applied. Nothing is submitted while the store lags behind
- * the log: the log could come to hold more than the store has space for. */
+/* Returns whether the next entry must wait. Clients that were just answered usually send again at
+ * once, so a batch waits until it is as large as the last entry or that one is applied. Nothing is
+ * submitted while the store lags behind the log: the log could come to hold more than the store has
+ * space for. */
 static bool is_held(const struct proposer *proposer)
 {
     const struct batch *batch = STAILQ_FIRST(&proposer->waiting);
     if (proposer->submitted_bytes >= BOUND_APPLY_BYTES)
         return true;
-    return !STAILQ_EMPTY(&proposer->submitted) &&
-           proposer->last_count >= proposer->crowd &&
-           batch->count < proposer->last_count &&
-           batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
+    return !STAILQ_EMPTY(&proposer->submitted) && proposer->last_count >= proposer->crowd &&
+           batch->count < proposer->last_count && batch->bytes.length < BOUND_ENTRY_BYTES_TARGET;
 }
 
 void proposer_pump(struct proposer *proposer)
 {
-    while (!STAILQ_EMPTY(&proposer->waiting) &&
-           cluster_can_submit(proposer->cluster) && !is_held(proposer)) {
+    while (!STAILQ_EMPTY(&proposer->waiting) && cluster_can_submit(proposer->cluster) &&
+           !is_held(proposer)) {
         struct batch *batch = STAILQ_FIRST(&proposer->waiting);
         struct buffer *entry = buffer_new(batch->bytes.length);
         if (entry == NULL)
@@ -298,12 +290,11 @@ static struct batch *take_submitted(struct proposer *proposer)
     return batch;
 }
 
-/* Rejects submitted entries below this index: another leader's entries have
- * replaced them in the log. */
+/* Rejects submitted entries below this index: another leader's entries have replaced them in the
+ * log. */
 static void refuse_replaced(struct proposer *proposer, uint64_t index)
 {
-    while (!STAILQ_EMPTY(&proposer->submitted) &&
-           STAILQ_FIRST(&proposer->submitted)->index < index)
+    while (!STAILQ_EMPTY(&proposer->submitted) && STAILQ_FIRST(&proposer->submitted)->index < index)
         refuse(proposer, take_submitted(proposer), ERR_UNAVAILABLE);
 }
 
@@ -312,8 +303,7 @@ void proposer_applied(struct proposer *proposer, uint64_t index, uint64_t term,
 {
     refuse_replaced(proposer, index);
     if (count > 0)
-        log_clock_note(&proposer->clock, results[count - 1].time_ms,
-                       proposer->now_ms);
+        log_clock_note(&proposer->clock, results[count - 1].time_ms, proposer->now_ms);
     struct batch *batch = STAILQ_FIRST(&proposer->submitted);
     if (batch == NULL || batch->index != index)
         return;
@@ -325,8 +315,7 @@ void proposer_applied(struct proposer *proposer, uint64_t index, uint64_t term,
     assert(batch->count == count);
     for (uint32_t i = 0; i < count; i++) {
         struct proposal *proposal = &batch->proposals[i];
-        proposal->done(proposal->context, proposal->token, 0, index,
-                       &results[i]);
+        proposal->done(proposal->context, proposal->token, 0, index, &results[i]);
     }
     batch_done(proposer, batch);
 }

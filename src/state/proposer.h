@@ -4,11 +4,10 @@
  *                                                                 |
  *   done(result) <-- proposer_applied() <-- store <-- committed --+
  *
- * Commands that arrive while an entry is in flight form the next entry (group
- * commit); a lone command is submitted at once. With many clients, a batch
- * smaller than the last entry waits until that one is applied: the clients
- * answered then send again, which makes fewer and larger entries. Results match
- * commands by their order. The queue is bounded in bytes.
+ * Commands that arrive while an entry is in flight form the next entry (group commit); a lone
+ * command is submitted at once. With many clients, a batch smaller than the last entry waits until
+ * that one is applied: the clients answered then send again, which makes fewer and larger entries.
+ * Results match commands by their order. The queue is bounded in bytes.
  * A command with a wrong time gets a better one (log_clock.h).
  * Thread: the loop. */
 #ifndef POSTOFFICE_STATE_PROPOSER_H
@@ -21,17 +20,15 @@
 
 struct proposer;
 
-/* Reports one command. `code` is 0 when it was applied (result->code is then
- * the result of apply), ERR_UNAVAILABLE when it certainly was not, and
- * ERR_UNKNOWN_OUTCOME when it may have been. `result` is NULL unless code is 0.
- */
-typedef void (*proposal_done)(void *context, uint64_t token, int code,
-                              uint64_t index,
+/* Reports one command. `code` is 0 when it was applied (result->code is then the result of apply),
+ * ERR_UNAVAILABLE when it certainly was not, and ERR_UNKNOWN_OUTCOME when it may have been.
+ * `result` is NULL unless code is 0. */
+typedef void (*proposal_done)(void *context, uint64_t token, int code, uint64_t index,
                               const struct command_result *result);
 
-/* `crowd` is the number of commands in an entry from which on smaller batches
- * wait. PROPOSER_CROWD: an entry costs the members as much CPU as some twenty
- * messages, so for smaller entries waiting costs more than it saves. */
+/* `crowd` is the number of commands in an entry from which on smaller batches wait. PROPOSER_CROWD:
+ * an entry costs the members as much CPU as some twenty messages, so for smaller entries waiting
+ * costs more than it saves. */
 enum { PROPOSER_CROWD = 16 };
 struct proposer *proposer_new(uint32_t crowd);
 void proposer_free(struct proposer *proposer); /* NULL is fine. */
@@ -39,55 +36,51 @@ void proposer_free(struct proposer *proposer); /* NULL is fine. */
 /* Sets the log. Call it once, before the first proposal. */
 void proposer_attach(struct proposer *proposer, struct cluster *cluster);
 
-/* Returns 0 if a command of `size` bytes can be proposed now. Errors:
- * ERR_NOT_LEADER, ERR_BUSY, ERR_TOO_LARGE (no log entry can hold it). */
+/* Returns 0 if a command of `size` bytes can be proposed now. Errors: ERR_NOT_LEADER, ERR_BUSY,
+ * ERR_TOO_LARGE (no log entry can hold it). */
 int proposer_check(const struct proposer *proposer, size_t size);
 
-/* Returns the encoder to append exactly one command to. Call proposer_end()
- * next, and nothing else but proposer_sign() in between. */
+/* Returns the encoder to append exactly one command to. Call proposer_end() next, and nothing else
+ * but proposer_sign() in between. */
 struct encoder *proposer_begin(struct proposer *proposer);
-/* Does the same for a command that must be in the same log entry as the one that was
- * just proposed: both are committed, or neither is. */
+/* Does the same for a command that must be in the same log entry as the one that was just proposed:
+ * both are committed, or neither is. */
 struct encoder *proposer_begin_joined(struct proposer *proposer);
 /* Adds the author to the appended command, for the audit log. */
 void proposer_sign(struct proposer *proposer, const struct author *author);
-/* Completes the proposal. done() is called later, exactly once, with `context`
- * and `token`. */
-void proposer_end(struct proposer *proposer, proposal_done done, void *context,
-                  uint64_t token);
+/* Completes the proposal. done() is called later, exactly once, with `context` and `token`. */
+void proposer_end(struct proposer *proposer, proposal_done done, void *context, uint64_t token);
 
 /* Proposes one or more encoded commands. Only the last one's result is reported. */
-void proposer_add(struct proposer *proposer, struct slice commands,
-                  proposal_done done, void *context, uint64_t token);
+void proposer_add(struct proposer *proposer, struct slice commands, proposal_done done,
+                  void *context, uint64_t token);
 
-/* Returns whether the ids of the last proposed command's messages are certain:
- * it publishes, and no other command in flight allots ids. Sets *ret_command,
- * borrowed until the next proposer_begin(). */
-bool proposer_can_grant_early(const struct proposer *proposer,
-                              struct command *ret_command);
+/* Returns whether the ids of the last proposed command's messages are certain: it publishes, and no
+ * other command in flight allots ids. Sets *ret_command, borrowed until the next
+ * proposer_begin(). */
+bool proposer_can_grant_early(const struct proposer *proposer, struct command *ret_command);
 
-/* Submits the open batch if no entry is in flight. Call it once, at the end of
- * each turn of the loop. */
+/* Submits the open batch if no entry is in flight. Call it once, at the end of each turn of the
+ * loop. */
 void proposer_pump(struct proposer *proposer);
 
-/* Takes the results of an applied log entry, also of other leaders' entries.
- * Calls done() for commands that were proposed here, in their order. */
+/* Takes the results of an applied log entry, also of other leaders' entries. Calls done() for
+ * commands that were proposed here, in their order. */
 void proposer_applied(struct proposer *proposer, uint64_t index, uint64_t term,
                       const struct command_result *results, uint32_t count);
 
 /* Tells the log's clock, if it is later than the applied results have told. */
 void proposer_know_clock(struct proposer *proposer, uint64_t log_ms);
 
-/* Accepts commands from now on: this node leads this term, and has applied
- * everything that was committed before. */
+/* Accepts commands from now on: this node leads this term, and has applied everything that was
+ * committed before. */
 void proposer_lead(struct proposer *proposer, uint64_t term);
-/* Rejects waiting commands (ERR_UNAVAILABLE), because this node was deposed. The
- * next leader may still commit submitted ones: this node sees them as a
- * follower, and calls done() then. */
+/* Rejects waiting commands (ERR_UNAVAILABLE), because this node was deposed. The next leader may
+ * still commit submitted ones: this node sees them as a follower, and calls done() then. */
 void proposer_deposed(struct proposer *proposer, uint64_t now_ms);
-/* Reports submitted commands with ERR_UNKNOWN_OUTCOME when the log has not
- * decided them for too long after that. Call it once a second, from which the
- * proposer knows the time, and with UINT64_MAX at shutdown. */
+/* Reports submitted commands with ERR_UNKNOWN_OUTCOME when the log has not decided them for too
+ * long after that. Call it once a second, from which the proposer knows the time, and with
+ * UINT64_MAX at shutdown. */
 void proposer_expire(struct proposer *proposer, uint64_t now_ms);
 
 size_t proposer_waiting_bytes(const struct proposer *proposer);

@@ -14,9 +14,9 @@ struct reads {
     void *closed_context;
 };
 
-/* Returns the next finished job, or NULL. Takes more from the pool only when its
- * own queue is empty: the pool counts finished jobs that were not taken, and
- * refuses new ones beyond its bound. */
+/* Returns the next finished job, or NULL. Takes more from the pool only when its own queue is
+ * empty: the pool counts finished jobs that were not taken, and refuses new ones beyond its
+ * bound. */
 static struct read_job *take_next(struct reads *reads)
 {
     if (STAILQ_EMPTY(&reads->done))
@@ -25,8 +25,8 @@ static struct read_job *take_next(struct reads *reads)
     return item == NULL ? NULL : container_of(item, struct read_job, link);
 }
 
-/* Handles results for as long as the turn lasts: those with large messages take
- * milliseconds to copy, and hundreds may be ready at once. */
+/* Handles results for as long as the turn lasts: those with large messages take milliseconds to
+ * copy, and hundreds may be ready at once. */
 static void on_async(uv_async_t *async)
 {
     uint64_t began_us = clock_us();
@@ -46,15 +46,14 @@ static void wake(void *context)
     uv_async_send(&reads->async);
 }
 
-struct reads *reads_new(uv_loop_t *loop, struct store *store,
-                        struct writer *writer, unsigned threads, int niceness)
+struct reads *reads_new(uv_loop_t *loop, struct store *store, struct writer *writer,
+                        unsigned threads, int niceness)
 {
     struct reads *reads = memory_new_zeroed(1, sizeof *reads);
     STAILQ_INIT(&reads->done);
     uv_async_init(loop, &reads->async, on_async);
     reads->async.data = reads;
-    reads->readers =
-        readers_start(store, writer, threads, niceness, wake, reads);
+    reads->readers = readers_start(store, writer, threads, niceness, wake, reads);
     return reads;
 }
 
@@ -93,8 +92,7 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void reads_close(struct reads *reads, void (*closed)(void *context),
-                 void *context)
+void reads_close(struct reads *reads, void (*closed)(void *context), void *context)
 {
     reads->closed = closed;
     reads->closed_context = context;

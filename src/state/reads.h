@@ -1,9 +1,8 @@
-/* reads.h - runs read jobs on a thread pool and returns their results on the
- * loop.
+/* reads.h - runs read jobs on a thread pool and returns their results on the loop.
  *
- * done() is called exactly once for every job, never before the submitting call
- * returns, also when the pool is full. Many results at once are spread over
- * several turns of the loop. Thread: the loop. */
+ * done() is called exactly once for every job, never before the submitting call returns, also when
+ * the pool is full. Many results at once are spread over several turns of the loop. Thread: the
+ * loop. */
 #ifndef POSTOFFICE_STATE_READS_H
 #define POSTOFFICE_STATE_READS_H
 
@@ -14,21 +13,20 @@
 struct reads;
 
 /* `niceness` is the scheduling priority of the pool's threads. */
-struct reads *reads_new(uv_loop_t *loop, struct store *store,
-                        struct writer *writer, unsigned threads, int niceness);
+struct reads *reads_new(uv_loop_t *loop, struct store *store, struct writer *writer,
+                        unsigned threads, int niceness);
 
-/* Submits a job with run, done and waiter.index set. With too many jobs in
- * flight done() gets ERR_BUSY, and run() is not called. */
+/* Submits a job with run, done and waiter.index set. With too many jobs in flight done() gets
+ * ERR_BUSY, and run() is not called. */
 void reads_submit(struct reads *reads, struct read_job *job);
 
 /* Calls done() later without running the job; job->code stays as set. */
 void reads_return(struct reads *reads, struct read_job *job);
 
-/* Joins the threads and calls done() for all jobs, with ERR_BUSY for those that
- * have not run. Call it after writer_stop(). */
+/* Joins the threads and calls done() for all jobs, with ERR_BUSY for those that have not run. Call
+ * it after writer_stop(). */
 void reads_stop(struct reads *reads);
 /* Frees stopped reads, then calls closed(). */
-void reads_close(struct reads *reads, void (*closed)(void *context),
-                 void *context);
+void reads_close(struct reads *reads, void (*closed)(void *context), void *context);
 
 #endif

@@ -17,16 +17,16 @@
 enum {
     STEP_BYTES = 512 * 1024,
     REST_MS = 150, /* Between two steps. */
-    /* And at least so many times as long as the step took: a disk or processor that is
-     * busy makes it longer. */
+    /* And at least so many times as long as the step took: a disk or processor that is busy makes
+     * it longer. */
     REST_TIMES = 50,
     ERROR_REST_MS = 60 * 1000, /* When the store cannot be read now. */
     NICENESS = 19,
     PASS_MS = 24 * 3600 * 1000, /* From one beginning to the next. */
 };
 
-/* The loop must not wait for a thread that gets a processor so seldom: what both use
- * has no lock. */
+/* The loop must not wait for a thread that gets a processor so seldom: what both use has no
+ * lock. */
 struct scrubber {
     struct store *store;
     void (*damaged)(void *context, const struct error *error);
@@ -57,8 +57,7 @@ static bool rest(struct scrubber *scrubber, uint64_t ms)
     until.tv_nsec %= 1000000000;
     pthread_mutex_lock(&scrubber->mutex);
     while (!scrubber->ending &&
-           pthread_cond_timedwait(&scrubber->changed, &scrubber->mutex,
-                                  &until) == 0)
+           pthread_cond_timedwait(&scrubber->changed, &scrubber->mutex, &until) == 0)
         ;
     bool ending = scrubber->ending;
     pthread_mutex_unlock(&scrubber->mutex);
@@ -127,8 +126,7 @@ static void on_async(uv_async_t *async)
 }
 
 struct scrubber *scrubber_start(uv_loop_t *loop, struct store *store,
-                                void (*damaged)(void *context,
-                                                const struct error *error),
+                                void (*damaged)(void *context, const struct error *error),
                                 void *context)
 {
     struct scrubber *scrubber = memory_new_zeroed(1, sizeof *scrubber);
@@ -153,8 +151,7 @@ struct scrub_figures scrubber_figures(const struct scrubber *scrubber)
 {
     return (struct scrub_figures){.bytes = atomic_load(&scrubber->bytes),
                                   .errors = atomic_load(&scrubber->errors),
-                                  .completed_ms =
-                                      atomic_load(&scrubber->completed_ms)};
+                                  .completed_ms = atomic_load(&scrubber->completed_ms)};
 }
 
 void scrubber_stop(struct scrubber *scrubber)
@@ -180,8 +177,7 @@ static void on_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void scrubber_close(struct scrubber *scrubber, void (*closed)(void *context),
-                    void *context)
+void scrubber_close(struct scrubber *scrubber, void (*closed)(void *context), void *context)
 {
     scrubber->closed = closed;
     scrubber->closed_context = context;

@@ -2,8 +2,7 @@
 
 #include "storage/state_hash.h"
 
-static const struct state_mark *find(const struct state_marks *marks,
-                                     uint64_t index)
+static const struct state_mark *find(const struct state_marks *marks, uint64_t index)
 {
     for (int i = 0; i < STATE_MARKS; i++)
         if (marks->marks[i].index == index)
@@ -12,8 +11,7 @@ static const struct state_mark *find(const struct state_marks *marks,
 }
 
 /* How many of the others had this hash at that entry. */
-static uint32_t supporters(const struct state_mark *mark,
-                           const struct state_marks *const *others,
+static uint32_t supporters(const struct state_mark *mark, const struct state_marks *const *others,
                            uint32_t count)
 {
     uint32_t found = 0;
@@ -25,8 +23,8 @@ static uint32_t supporters(const struct state_mark *mark,
 }
 
 static enum state_verdict check_mark(const struct state_mark *own, bool votes,
-                                     const struct state_marks *const *others,
-                                     uint32_t count, uint32_t voters)
+                                     const struct state_marks *const *others, uint32_t count,
+                                     uint32_t voters)
 {
     bool differs = false;
     for (uint32_t i = 0; i < count; i++) {
@@ -43,16 +41,14 @@ static enum state_verdict check_mark(const struct state_mark *own, bool votes,
 }
 
 enum state_verdict state_check(const struct state_marks *own, bool votes,
-                               const struct state_marks *const *others,
-                               uint32_t count, uint32_t voters,
-                               uint64_t *ret_index)
+                               const struct state_marks *const *others, uint32_t count,
+                               uint32_t voters, uint64_t *ret_index)
 {
     enum state_verdict verdict = STATE_FITS;
     for (int i = 0; i < STATE_MARKS && verdict != STATE_WRONG; i++) {
         const struct state_mark *mark = &own->marks[i];
         enum state_verdict found =
-            mark->index == 0 ? STATE_FITS
-                             : check_mark(mark, votes, others, count, voters);
+            mark->index == 0 ? STATE_FITS : check_mark(mark, votes, others, count, voters);
         if (found == STATE_FITS)
             continue;
         verdict = found;

@@ -7,8 +7,7 @@ static struct sync_count minus(struct sync_count a, struct sync_count b)
     return (struct sync_count){.syncs = a.syncs - b.syncs, .us = a.us - b.us};
 }
 
-void sync_time_update(struct sync_time *time, uint64_t now_ms,
-                      struct sync_count count)
+void sync_time_update(struct sync_time *time, uint64_t now_ms, struct sync_count count)
 {
     time->now = count;
     struct sync_count window = minus(time->now, time->begin);

@@ -5,18 +5,16 @@
 #include <sys/mman.h>
 
 enum {
-    /* The disk needs this even when the store's file has free pages: a large
-     * body that fits into none of the gaps makes the file grow. */
+    /* The disk needs this even when the store's file has free pages: a large body that fits into
+     * none of the gaps makes the file grow. */
     FREE_BYTES_LEAST = BOUND_DISK_ROOM_BYTES / 2,
-    /* A delivery's result and its index by time, with their share of partly
-     * filled pages. */
+    /* A delivery's result and its index by time, with their share of partly filled pages. */
     DELIVERY_BYTES = 96,
     MAP_TIMES = 8,
 };
 
-/* Even a small store must hold everything that is in flight when it becomes
- * full: entries that wait for the log or are in it, and the pages of a commit.
- */
+/* Even a small store must hold everything that is in flight when it becomes full: entries that wait
+ * for the log or are in it, and the pages of a commit. */
 static const uint64_t map_bytes_min = UINT64_C(1) << 30;
 static const uint64_t map_bytes_max = UINT64_C(64) << 40;
 
@@ -30,26 +28,22 @@ uint64_t watermarks_map_bytes(uint64_t store_bytes_max)
 {
     if (store_bytes_max < map_bytes_min / MAP_TIMES)
         return map_bytes_min;
-    return store_bytes_max < map_bytes_max / MAP_TIMES
-               ? store_bytes_max * MAP_TIMES
-               : map_bytes_max;
+    return store_bytes_max < map_bytes_max / MAP_TIMES ? store_bytes_max * MAP_TIMES
+                                                       : map_bytes_max;
 }
 
 static bool address_space_has(uint64_t bytes)
 {
-    void *map = mmap(NULL, bytes, PROT_NONE,
-                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    void *map = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (map == MAP_FAILED)
         return false;
     munmap(map, bytes);
     return true;
 }
 
-int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes,
-                        struct error *error)
+int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes, struct error *error)
 {
-    uint64_t least =
-        store_bytes_max > map_bytes_min ? store_bytes_max : map_bytes_min;
+    uint64_t least = store_bytes_max > map_bytes_min ? store_bytes_max : map_bytes_min;
     /* The search index has a map of store_bytes_max. */
     uint64_t others = store_bytes_max + heap_bytes;
     uint64_t bytes = watermarks_map_bytes(store_bytes_max);
@@ -57,23 +51,20 @@ int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes,
         bytes = bytes / 2 > least ? bytes / 2 : least;
     if (bytes <= least && !address_space_has(bytes))
         return error_set(error, ERR_NO_MEMORY,
-                         "this process has no address space for a store of "
-                         "%llu bytes: lower --max-store-bytes, or raise the "
-                         "limit (ulimit -v)",
+                         "this process has no address space for a store of %llu bytes: lower "
+                         "--max-store-bytes, or raise the limit (ulimit -v)",
                          (unsigned long long)bytes);
     *ret_map_bytes = bytes;
     return 0;
 }
 
-bool watermarks_has_space(const struct store_space *space,
-                          uint64_t disk_free_bytes, uint64_t wanted)
+bool watermarks_has_space(const struct store_space *space, uint64_t disk_free_bytes,
+                          uint64_t wanted)
 {
-    return disk_free_bytes >= FREE_BYTES_LEAST &&
-           disk_free_bytes + space->reusable_bytes >= wanted;
+    return disk_free_bytes >= FREE_BYTES_LEAST && disk_free_bytes + space->reusable_bytes >= wanted;
 }
 
-uint64_t watermarks_room(const struct writer_statistics *now,
-                         const struct watermarks *limits)
+uint64_t watermarks_room(const struct writer_statistics *now, const struct watermarks *limits)
 {
     uint64_t wanted = limits->free_bytes_min + now->backlog * DELIVERY_BYTES;
     return watermarks_has_space(&now->space, now->disk_free_bytes, wanted)
@@ -81,29 +72,23 @@ uint64_t watermarks_room(const struct writer_statistics *now,
                : 0;
 }
 
-const char *watermarks_reason(const struct writer_statistics *now,
-                              const struct watermarks *limits)
+const char *watermarks_reason(const struct writer_statistics *now, const struct watermarks *limits)
 {
     const struct store_space *space = &now->space;
     uint64_t owed = now->backlog * DELIVERY_BYTES;
-    uint64_t used = space->file_bytes > space->reusable_bytes
-                        ? space->file_bytes - space->reusable_bytes
-                        : 0;
-    if (!watermarks_has_space(space, now->disk_free_bytes,
-                              limits->free_bytes_min))
+    uint64_t used =
+        space->file_bytes > space->reusable_bytes ? space->file_bytes - space->reusable_bytes : 0;
+    if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min))
         return "the disk has less free space than --min-free-bytes";
-    if (!watermarks_has_space(space, now->disk_free_bytes,
-                              limits->free_bytes_min + owed))
-        return "the disk has no more free space than --min-free-bytes and what "
-               "waits to be delivered need";
-    if (used > limits->store_bytes_max / 10 * 9 ||
-        used + owed > space->map_bytes / 10 * 9)
+    if (!watermarks_has_space(space, now->disk_free_bytes, limits->free_bytes_min + owed))
+        return "the disk has no more free space than --min-free-bytes and what waits to be "
+               "delivered need";
+    if (used > limits->store_bytes_max / 10 * 9 || used + owed > space->map_bytes / 10 * 9)
         return "the store has reached --max-store-bytes";
     return NULL;
 }
 
-const char *watermarks_pin_reason(const struct writer_statistics *now,
-                                  uint64_t file_bytes,
+const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t file_bytes,
                                   const struct watermarks *limits)
 {
     uint64_t free_bytes = now->disk_free_bytes;
@@ -111,17 +96,15 @@ const char *watermarks_pin_reason(const struct writer_statistics *now,
         return NULL;
     uint64_t grown = now->space.file_bytes - file_bytes;
     if (grown > pinned_bytes_max && grown > file_bytes)
-        return "the receiver is too slow: the store's file has more than "
-               "doubled "
-               "meanwhile, and grown by more than 4 GiB";
+        return "the receiver is too slow: the store's file has more than doubled meanwhile, and "
+               "grown by more than 4 GiB";
     /* Some growth is nothing, even where --min-free-bytes was reached long ago. */
     if (free_bytes < FREE_BYTES_LEAST ||
         (grown > FREE_BYTES_LEAST && free_bytes < limits->free_bytes_min))
-        return "the store's file grew meanwhile, and the disk has less free "
-               "space than --min-free-bytes";
+        return "the store's file grew meanwhile, and the disk has less free space than "
+               "--min-free-bytes";
     if (grown > limits->store_bytes_max / 10 &&
         now->space.file_bytes > limits->store_bytes_max / 10 * 9)
-        return "the store's file grew meanwhile, and is near to "
-               "--max-store-bytes";
+        return "the store's file grew meanwhile, and is near to --max-store-bytes";
     return NULL;
 }

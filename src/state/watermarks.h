@@ -1,10 +1,9 @@
 /* watermarks.h - disk and store limits for publishing.
  *
- * Every delivery is recorded, which takes as much space as a small message
- * itself. Publishing stops early enough to leave space for the deliveries of
- * all waiting messages, on the disk and in the store, so that a full store goes
- * on delivering. The store's file never shrinks: free pages in it count like
- * free space on the disk. Thread: any; no state. */
+ * Every delivery is recorded, which takes as much space as a small message itself. Publishing stops
+ * early enough to leave space for the deliveries of all waiting messages, on the disk and in the
+ * store, so that a full store goes on delivering. The store's file never shrinks: free pages in it
+ * count like free space on the disk. Thread: any; no state. */
 #ifndef POSTOFFICE_STATE_WATERMARKS_H
 #define POSTOFFICE_STATE_WATERMARKS_H
 
@@ -15,34 +14,30 @@ struct watermarks {
     uint64_t free_bytes_min;  /* --min-free-bytes */
 };
 
-/* Returns the size of the store's memory map, far above what publishing may
- * fill. It costs only address space. */
+/* Returns the size of the store's memory map, far above what publishing may fill. It costs only
+ * address space. */
 uint64_t watermarks_map_bytes(uint64_t store_bytes_max);
 
-/* Halves that size until it fits into the process's address space beside
- * everything else, but not below `store_bytes_max`: processes may be limited
- * (ulimit -v), and some machines have 512 GiB in all. Errors: ERR_NO_MEMORY. */
-int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes,
-                        struct error *error);
+/* Halves that size until it fits into the process's address space beside everything else, but not
+ * below `store_bytes_max`: processes may be limited (ulimit -v), and some machines have 512 GiB in
+ * all. Errors: ERR_NO_MEMORY. */
+int watermarks_find_map(uint64_t store_bytes_max, uint64_t *ret_map_bytes, struct error *error);
 
 /* Returns whether the disk and the store's file have `wanted` free bytes. */
-bool watermarks_has_space(const struct store_space *space,
-                          uint64_t disk_free_bytes, uint64_t wanted);
+bool watermarks_has_space(const struct store_space *space, uint64_t disk_free_bytes,
+                          uint64_t wanted);
 
-/* Returns how much more messages may take of the disk and of the store's file. 0: the
- * disk is full, and watermarks_reason() says so. */
-uint64_t watermarks_room(const struct writer_statistics *now,
-                         const struct watermarks *limits);
+/* Returns how much more messages may take of the disk and of the store's file. 0: the disk is full,
+ * and watermarks_reason() says so. */
+uint64_t watermarks_room(const struct writer_statistics *now, const struct watermarks *limits);
 
 /* Returns why publishing must stop, or NULL while there is space. */
-const char *watermarks_reason(const struct writer_statistics *now,
-                              const struct watermarks *limits);
+const char *watermarks_reason(const struct writer_statistics *now, const struct watermarks *limits);
 
-/* Returns why a reader who has kept the store from using old pages again, since its
- * file had `file_bytes`, must end; NULL: it may go on. The file grows by what is kept,
- * which counts as free pages above. */
-const char *watermarks_pin_reason(const struct writer_statistics *now,
-                                  uint64_t file_bytes,
+/* Returns why a reader who has kept the store from using old pages again, since its file had
+ * `file_bytes`, must end; NULL: it may go on. The file grows by what is kept, which counts as free
+ * pages above. */
+const char *watermarks_pin_reason(const struct writer_statistics *now, uint64_t file_bytes,
                                   const struct watermarks *limits);
 
 #endif

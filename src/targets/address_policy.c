@@ -22,14 +22,13 @@ static bool bits_equal(const uint8_t *a, const uint8_t *b, unsigned bits)
     return (a[whole] & mask) == (b[whole] & mask);
 }
 
-bool address_range_has(const struct address_range *range,
-                       const struct ip_address *address)
+bool address_range_has(const struct address_range *range, const struct ip_address *address)
 {
     return bits_equal(address->bytes, range->address.bytes, range->bits);
 }
 
-static bool in_any(const struct ip_address *address,
-                   const struct address_range *ranges, uint32_t count)
+static bool in_any(const struct ip_address *address, const struct address_range *ranges,
+                   uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (address_range_has(&ranges[i], address))
@@ -38,8 +37,7 @@ static bool in_any(const struct ip_address *address,
     return false;
 }
 
-int address_range_parse(const char *text, struct address_range *ret_range,
-                        struct error *error)
+int address_range_parse(const char *text, struct address_range *ret_range, struct error *error)
 {
     char host[INET6_ADDRSTRLEN];
     struct address_range range = {.bits = 0};
@@ -54,24 +52,21 @@ int address_range_parse(const char *text, struct address_range *ret_range,
     if (is_v4)
         range.address = ip_address_of_v4((const uint8_t *)&v4);
     else if (inet_pton(AF_INET6, host, range.address.bytes) != 1)
-        return error_set(error, ERR_INVALID,
-                         "%s is no address range, such as 10.0.0.0/8", text);
+        return error_set(error, ERR_INVALID, "%s is no address range, such as 10.0.0.0/8", text);
     unsigned most = is_v4 ? 32 : 128;
     unsigned bits = most;
     if (slash != NULL) {
         char *end;
         unsigned long number = strtoul(slash + 1, &end, 10);
         if (slash[1] < '0' || slash[1] > '9' || *end != '\0' || number > most)
-            return error_set(error, ERR_INVALID,
-                             "%s: after the slash comes a number up to %u",
+            return error_set(error, ERR_INVALID, "%s: after the slash comes a number up to %u",
                              text, most);
         bits = (unsigned)number;
     }
     range.bits = (uint8_t)(is_v4 ? MAPPED_BITS + bits : bits);
     for (unsigned i = range.bits; i < 128; i++) {
         if ((range.address.bytes[i / 8] & 0x80 >> i % 8) != 0)
-            return error_set(error, ERR_INVALID,
-                             "%s has bits behind its prefix", text);
+            return error_set(error, ERR_INVALID, "%s has bits behind its prefix", text);
     }
     *ret_range = range;
     return 0;
@@ -92,31 +87,21 @@ struct special {
     uint8_t bytes[16];
 };
 
-#define V4(a, b, c, d, prefix)                                                 \
-    .bits = MAPPED_BITS + (prefix),                                            \
-    .bytes = {[10] = 0xff, [11] = 0xff, [12] = (a),                            \
-              [13] = (b),  [14] = (c),  [15] = (d)}
+#define V4(a, b, c, d, prefix)                                                                     \
+    .bits = MAPPED_BITS + (prefix),                                                                \
+    .bytes = {[10] = 0xff, [11] = 0xff, [12] = (a), [13] = (b), [14] = (c), [15] = (d)}
 
-/* The IANA registries of special addresses (RFC 6890 and its successors), and the
- * metadata services of clouds. The first match decides. */
+/* The IANA registries of special addresses (RFC 6890 and its successors), and the metadata services
+ * of clouds. The first match decides. */
 static const struct special specials[] = {
     {"cloud metadata", SPECIAL_NEVER, V4(169, 254, 169, 254, 32)},
     {"cloud metadata", SPECIAL_NEVER, V4(169, 254, 170, 2, 32)},
     {"cloud metadata", SPECIAL_NEVER, V4(100, 100, 100, 200, 32)},
     {"cloud metadata", SPECIAL_NEVER, V4(168, 63, 129, 16, 32)},
     {"cloud metadata", SPECIAL_NEVER, V4(192, 0, 0, 192, 32)},
-    {"cloud metadata",
-     SPECIAL_NEVER,
-     128,
-     {0xfd, 0x00, 0x0e, 0xc2, [14] = 0x02, [15] = 0x54}},
-    {"cloud metadata",
-     SPECIAL_NEVER,
-     128,
-     {0xfd, 0x00, 0x0e, 0xc2, [15] = 0x23}},
-    {"cloud metadata",
-     SPECIAL_NEVER,
-     128,
-     {0xfd, 0x20, 0x00, 0xce, [14] = 0x02, [15] = 0x54}},
+    {"cloud metadata", SPECIAL_NEVER, 128, {0xfd, 0x00, 0x0e, 0xc2, [14] = 0x02, [15] = 0x54}},
+    {"cloud metadata", SPECIAL_NEVER, 128, {0xfd, 0x00, 0x0e, 0xc2, [15] = 0x23}},
+    {"cloud metadata", SPECIAL_NEVER, 128, {0xfd, 0x20, 0x00, 0xce, [14] = 0x02, [15] = 0x54}},
     {"an unspecified address", SPECIAL_NEVER, V4(0, 0, 0, 0, 8)},
     {"an unspecified address", SPECIAL_NEVER, 128, {0}},
     {"link-local", SPECIAL_NEVER, V4(169, 254, 0, 0, 16)},
@@ -124,10 +109,7 @@ static const struct special specials[] = {
     {"multicast", SPECIAL_NEVER, V4(224, 0, 0, 0, 4)},
     {"multicast", SPECIAL_NEVER, 8, {0xff}},
     {"a reserved address", SPECIAL_NEVER, V4(240, 0, 0, 0, 4)},
-    {"a locally translated address",
-     SPECIAL_NEVER,
-     48,
-     {0x00, 0x64, 0xff, 0x9b, 0x00, 0x01}},
+    {"a locally translated address", SPECIAL_NEVER, 48, {0x00, 0x64, 0xff, 0x9b, 0x00, 0x01}},
     {"a discarded address", SPECIAL_NEVER, 64, {0x01}},
     {"loopback (see --target-allow)", SPECIAL_LOOPBACK, V4(127, 0, 0, 0, 8)},
     {"loopback (see --target-allow)", SPECIAL_LOOPBACK, 128, {[15] = 1}},
@@ -178,8 +160,7 @@ static const char *refuses_plain(const struct address_policy *policy,
         const struct special *special = &specials[i];
         if (!bits_equal(address->bytes, special->bytes, special->bits))
             continue;
-        bool allowed = special->kind == SPECIAL_LOOPBACK
-                           ? policy->loopback && !policy->strict
+        bool allowed = special->kind == SPECIAL_LOOPBACK  ? policy->loopback && !policy->strict
                        : special->kind == SPECIAL_PRIVATE ? !policy->strict
                                                           : false;
         return allowed ? NULL : special->words;
@@ -187,25 +168,23 @@ static const char *refuses_plain(const struct address_policy *policy,
     return NULL;
 }
 
-/* Checks the address and every IPv4 address inside it, because a translator would
- * connect to that one. */
+/* Checks the address and every IPv4 address inside it, because a translator would connect to that
+ * one. */
 static const char *refuses_address(const struct address_policy *policy,
                                    const struct ip_address *address)
 {
     const char *words = refuses_plain(policy, address);
     if (words != NULL || ip_address_is_v4(address))
         return words;
-    bool loopback =
-        bits_equal(address->bytes, (const uint8_t[16]){[15] = 1}, 128);
+    bool loopback = bits_equal(address->bytes, (const uint8_t[16]){[15] = 1}, 128);
     for (size_t i = 0; i < sizeof wrappings / sizeof *wrappings; i++) {
         const struct wrapping *wrapping = &wrappings[i];
         uint8_t inner[4];
-        if (loopback ||
-            !bits_equal(address->bytes, wrapping->bytes, wrapping->bits))
+        if (loopback || !bits_equal(address->bytes, wrapping->bytes, wrapping->bits))
             continue;
         for (int k = 0; k < 4; k++)
-            inner[k] = (uint8_t)(address->bytes[wrapping->offset + k] ^
-                                 (wrapping->inverted ? 0xff : 0));
+            inner[k] =
+                (uint8_t)(address->bytes[wrapping->offset + k] ^ (wrapping->inverted ? 0xff : 0));
         struct ip_address wrapped = ip_address_of_v4(inner);
         words = refuses_plain(policy, &wrapped);
         if (words != NULL)
@@ -225,11 +204,9 @@ static bool is_this_machine(const struct ip_address *address)
     bool found = false;
     if (getifaddrs(&all) != 0)
         return true; /* Unknown: refuse. */
-    for (struct ifaddrs *one = all; one != NULL && !found;
-         one = one->ifa_next) {
+    for (struct ifaddrs *one = all; one != NULL && !found; one = one->ifa_next) {
         struct ip_address mine;
-        found = one->ifa_addr != NULL &&
-                ip_address_of_socket(one->ifa_addr, &mine, NULL) &&
+        found = one->ifa_addr != NULL && ip_address_of_socket(one->ifa_addr, &mine, NULL) &&
                 ip_address_equal(&mine, address);
     }
     freeifaddrs(all);
@@ -237,23 +214,22 @@ static bool is_this_machine(const struct ip_address *address)
 }
 
 /* Reads the interfaces only if the port is one of the cluster's. */
-static bool is_own(const struct address_policy *policy,
-                   const struct ip_address *address, uint16_t port)
+static bool is_own(const struct address_policy *policy, const struct ip_address *address,
+                   uint16_t port)
 {
     for (uint32_t i = 0; i < policy->own_count; i++) {
         const struct own_port *own = &policy->own[i];
         if (own->port != port)
             continue;
         if (own->any ? is_this_machine(address)
-                     : ip_address_equal(&own->address, address) ||
-                           ip_address_is_wildcard(address))
+                     : ip_address_equal(&own->address, address) || ip_address_is_wildcard(address))
             return true;
     }
     return false;
 }
 
-static const char *refuses(const struct address_policy *policy,
-                           const struct ip_address *address, uint16_t port)
+static const char *refuses(const struct address_policy *policy, const struct ip_address *address,
+                           uint16_t port)
 {
     if (is_own(policy, address, port))
         return "a port of the cluster itself";
@@ -270,20 +246,17 @@ const char *address_policy_refuses(const struct address_policy *policy,
     return refuses(policy, &address, port);
 }
 
-bool address_policy_own(struct address_policy *policy,
-                        const struct ip_address *address, uint16_t port)
+bool address_policy_own(struct address_policy *policy, const struct ip_address *address,
+                        uint16_t port)
 {
     if (policy->own_count == BOUND_OWN_PORTS)
         return false;
-    policy->own[policy->own_count++] =
-        (struct own_port){.address = *address,
-                          .any = ip_address_is_wildcard(address),
-                          .port = port};
+    policy->own[policy->own_count++] = (struct own_port){
+        .address = *address, .any = ip_address_is_wildcard(address), .port = port};
     return true;
 }
 
-bool address_policy_own_endpoint(struct address_policy *policy,
-                                 const struct endpoint *endpoint)
+bool address_policy_own_endpoint(struct address_policy *policy, const struct endpoint *endpoint)
 {
     struct ip_address address;
     if (!endpoint_address(endpoint, &address))
@@ -301,13 +274,11 @@ void address_policy_own_none(struct address_policy *policy)
 
 /* ---- Literals in URLs ---- */
 
-const char *address_policy_refuses_url(const struct address_policy *policy,
-                                       struct slice url)
+const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url)
 {
     struct endpoint endpoint;
     struct ip_address address;
-    if (!endpoint_of_url(url, &endpoint) ||
-        !endpoint_address(&endpoint, &address))
+    if (!endpoint_of_url(url, &endpoint) || !endpoint_address(&endpoint, &address))
         return NULL;
     return refuses(policy, &address, endpoint.port);
 }

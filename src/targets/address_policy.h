@@ -1,13 +1,12 @@
-/* address_policy.h - the addresses that deliveries may reach, so that a target
- * cannot be used to explore an internal network (SSRF).
+/* address_policy.h - the addresses that deliveries may reach, so that a target cannot be used to
+ * explore an internal network (SSRF).
  *
- * The check applies to the address of each connection, after the name was
- * resolved; the socket is made for exactly that address, and kept connections
- * were checked when they were made. Literal addresses in URLs are also checked
- * when a publisher is created, to inform its author at once.
+ * The check applies to the address of each connection, after the name was resolved; the socket is
+ * made for exactly that address, and kept connections were checked when they were made. Literal
+ * addresses in URLs are also checked when a publisher is created, to inform its author at once.
  *
- * The first rule that applies decides. An IPv4 address inside an IPv6 one
- * (mapped, compatible, NAT64, 6to4, Teredo, ISATAP) counts like the plain one.
+ * The first rule that applies decides. An IPv4 address inside an IPv6 one (mapped, compatible,
+ * NAT64, 6to4, Teredo, ISATAP) counts like the plain one.
  *
  *   a port of the cluster itself        refused
  *   --target-deny                       refused
@@ -49,29 +48,24 @@ struct address_policy {
 };
 
 /* Parses "10.0.0.0/8", "fd00::/8" or a single address. Errors: ERR_INVALID. */
-int address_range_parse(const char *text, struct address_range *ret_range,
-                        struct error *error);
-bool address_range_has(const struct address_range *range,
-                       const struct ip_address *address);
+int address_range_parse(const char *text, struct address_range *ret_range, struct error *error);
+bool address_range_has(const struct address_range *range, const struct ip_address *address);
 
-/* Adds an address on which a member of the cluster listens. Returns false if
- * there is no room for it. */
-bool address_policy_own(struct address_policy *policy,
-                        const struct ip_address *address, uint16_t port);
-/* Does that for an endpoint that needs no lookup; localhost has an IPv4 and an
- * IPv6 address. Returns false for other names. */
-bool address_policy_own_endpoint(struct address_policy *policy,
-                                 const struct endpoint *endpoint);
+/* Adds an address on which a member of the cluster listens. Returns false if there is no room for
+ * it. */
+bool address_policy_own(struct address_policy *policy, const struct ip_address *address,
+                        uint16_t port);
+/* Does that for an endpoint that needs no lookup; localhost has an IPv4 and an IPv6 address.
+ * Returns false for other names. */
+bool address_policy_own_endpoint(struct address_policy *policy, const struct endpoint *endpoint);
 void address_policy_own_none(struct address_policy *policy);
 
 /* Returns why the address may not be reached (static), or NULL if it may. */
 const char *address_policy_refuses(const struct address_policy *policy,
                                    const struct sockaddr *socket);
 
-/* The same for a URL, if its host is a literal address in any notation or names
- * this machine ("localhost"). Returns NULL for other names, which are checked when
- * they are resolved. */
-const char *address_policy_refuses_url(const struct address_policy *policy,
-                                       struct slice url);
+/* The same for a URL, if its host is a literal address in any notation or names this machine
+ * ("localhost"). Returns NULL for other names, which are checked when they are resolved. */
+const char *address_policy_refuses_url(const struct address_policy *policy, struct slice url);
 
 #endif

@@ -40,15 +40,14 @@ const char *ca_store_system_file(void)
     return curl_version_info(CURLVERSION_NOW)->cainfo;
 }
 
-/* libcurl was built with the places where this system has them: a file, a
- * directory or both. A system without either trusts nobody. */
+/* libcurl was built with the places where this system has them: a file, a directory or both. A
+ * system without either trusts nobody. */
 static bool add_system(X509_STORE *x509)
 {
     const char *file = ca_store_system_file();
     const char *directory = curl_version_info(CURLVERSION_NOW)->capath;
     bool added = file != NULL && X509_STORE_load_file(x509, file) == 1;
-    return (directory != NULL && X509_STORE_load_path(x509, directory) == 1) ||
-           added;
+    return (directory != NULL && X509_STORE_load_path(x509, directory) == 1) || added;
 }
 
 static int add_own(X509_STORE *x509, const char *file, struct error *error)
@@ -58,13 +57,11 @@ static int add_own(X509_STORE *x509, const char *file, struct error *error)
     if (file == NULL || X509_STORE_load_file(x509, file) == 1)
         return 0;
     return error_set(error, ERR_INVALID, "%s: %s", file,
-                     errno != 0 ? strerror(errno)
-                                : "it holds no certificate in PEM");
+                     errno != 0 ? strerror(errno) : "it holds no certificate in PEM");
 }
 
 /* Finds the system's authorities even if `file` cannot be read. */
-static int read_all(const char *file, struct authorities *found,
-                    struct error *error)
+static int read_all(const char *file, struct authorities *found, struct error *error)
 {
     found->x509 = X509_STORE_new();
     if (found->x509 == NULL)
@@ -88,10 +85,8 @@ static void read_again(uv_work_t *work)
 /* Connections in progress keep a reference to the old authorities. */
 static void replace(struct ca_store *store, struct reading *reading)
 {
-    if (reading->rc == 0 && store->current.has_system &&
-        !reading->found.has_system)
-        reading->rc = error_set(&reading->error, ERR_NOT_FOUND,
-                                "those of the system are gone");
+    if (reading->rc == 0 && store->current.has_system && !reading->found.has_system)
+        reading->rc = error_set(&reading->error, ERR_NOT_FOUND, "those of the system are gone");
     if (reading->rc != 0) {
         LOG_ERROR("delivery", "the authorities of targets stay as they were",
                   FIELD_TEXT("error", reading->error.text));
@@ -136,8 +131,7 @@ void ca_store_reload(struct ca_store *store, uv_loop_t *loop)
 X509_STORE *ca_store_authorities(struct ca_store *store)
 {
     struct error error = {0};
-    if (store->current.x509 == NULL &&
-        read_all(store->file, &store->current, &error) != 0)
+    if (store->current.x509 == NULL && read_all(store->file, &store->current, &error) != 0)
         LOG_ERROR("delivery", "certificates of --target-ca cannot be read",
                   FIELD_TEXT("error", error.text));
     return store->current.x509;
@@ -157,8 +151,8 @@ void ca_store_install(struct ca_store *store, CURL *easy)
 {
     curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
     curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-    /* Otherwise libcurl caches the first X509_STORE that it sees, and installs it
-     * after on_tls() in place of ours. */
+    /* Otherwise libcurl caches the first X509_STORE that it sees, and installs it after on_tls() in
+     * place of ours. */
     curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, store);

@@ -1,10 +1,9 @@
-/* ca_store.h - the certificate authorities that https targets are checked
- * against: the system's, and those of --target-ca.
+/* ca_store.h - the certificate authorities that https targets are checked against: the system's,
+ * and those of --target-ca.
  *
- * libcurl would read and parse all of them for each connection, which takes
- * thirty milliseconds on the loop: connecting to thirty targets at once would
- * cost a leader its heartbeats. This module reads them once, and again on a
- * thread when the files have changed.
+ * libcurl would read and parse all of them for each connection, which takes thirty milliseconds on
+ * the loop: connecting to thirty targets at once would cost a leader its heartbeats. This module
+ * reads them once, and again on a thread when the files have changed.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_CA_STORE_H
 #define POSTOFFICE_TARGETS_CA_STORE_H
@@ -15,21 +14,19 @@
 
 struct ca_store;
 
-/* `file` (PEM) is trusted beside the system's authorities; NULL: only those. It
- * is borrowed until the loop has no more work. The files are first read for the
- * first connection. */
+/* `file` (PEM) is trusted beside the system's authorities; NULL: only those. It is borrowed until
+ * the loop has no more work. The files are first read for the first connection. */
 struct ca_store *ca_store_new(const char *file);
 void ca_store_free(struct ca_store *store); /* NULL is fine. */
 
-/* Reads the files again, for new connections. On an error the store stays as it
- * was. */
+/* Reads the files again, for new connections. On an error the store stays as it was. */
 void ca_store_reload(struct ca_store *store, uv_loop_t *loop);
-/* Returns the file of the system's authorities. NULL: there is none, or they are
- * in a directory, which OpenSSL searches for each connection. */
+/* Returns the file of the system's authorities. NULL: there is none, or they are in a directory,
+ * which OpenSSL searches for each connection. */
 const char *ca_store_system_file(void);
 
-/* Returns the authorities for a new connection; NULL: out of memory. Borrowed: take
- * a reference to keep them. */
+/* Returns the authorities for a new connection; NULL: out of memory. Borrowed: take a reference to
+ * keep them. */
 X509_STORE *ca_store_authorities(struct ca_store *store);
 /* Makes the connections of this handle use the store, which must outlive it. */
 void ca_store_install(struct ca_store *store, CURL *easy);

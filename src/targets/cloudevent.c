@@ -6,14 +6,13 @@
 
 #include <stdio.h>
 
-/* Returns whether an attribute may become an extension: its name has only
- * lower-case letters and digits (CloudEvents 1.0, naming conventions), and is not
- * one of the envelope's. */
+/* Returns whether an attribute may become an extension: its name has only lower-case letters and
+ * digits (CloudEvents 1.0, naming conventions), and is not one of the envelope's. */
 static bool is_extension(struct slice name)
 {
-    static const char *const taken[] = {
-        "data",   "database64",  "datacontenttype", "dataschema", "id",
-        "source", "specversion", "subject",         "time",       "type"};
+    static const char *const taken[] = {"data", "database64", "datacontenttype", "dataschema",
+                                        "id",   "source",     "specversion",     "subject",
+                                        "time", "type"};
     if (name.length == 0)
         return false;
     for (size_t i = 0; i < name.length; i++) {
@@ -40,8 +39,8 @@ static struct slice attribute_named(struct slice attributes, const char *wanted,
     return slice_text(otherwise);
 }
 
-/* Returns whether a string may contain this character (CloudEvents 1.0, type
- * system): no control characters and no Unicode noncharacters. */
+/* Returns whether a string may contain this character (CloudEvents 1.0, type system): no control
+ * characters and no Unicode noncharacters. */
 static bool is_allowed(const uint8_t *at, size_t length)
 {
     if (length == 1)
@@ -56,8 +55,8 @@ static bool is_allowed(const uint8_t *at, size_t length)
     return !(ends && (length == 3 ? at[0] == 0xef : (at[1] & 0x0f) == 0x0f));
 }
 
-/* Percent-encodes characters that are not allowed: a line feed becomes "%0A". So
- * different values stay different, and none is left out. */
+/* Percent-encodes characters that are not allowed: a line feed becomes "%0A". So different values
+ * stay different, and none is left out. */
 static void write_value(struct json_writer *json, struct slice value)
 {
     static const char digits[] = "0123456789ABCDEF";
@@ -78,16 +77,14 @@ static void write_value(struct json_writer *json, struct slice value)
         }
     }
     if (escaped.length > 0) {
-        encoder_bytes(&escaped,
-                      slice_of(value.data + done, value.length - done));
+        encoder_bytes(&escaped, slice_of(value.data + done, value.length - done));
         value = encoder_slice(&escaped);
     }
     json_write_text(json, value);
     encoder_close(&escaped);
 }
 
-void cloudevent_write(struct encoder *out, const struct delivery_send *send,
-                      const char *public_id)
+void cloudevent_write(struct encoder *out, const struct delivery_send *send, const char *public_id)
 {
     const struct message *message = &send->shared->message;
     struct json_writer json = json_writer_of(out);
@@ -102,8 +99,7 @@ void cloudevent_write(struct encoder *out, const struct delivery_send *send,
     json_member_string(&json, "id", public_id);
     json_member_string(&json, "source", source);
     json_write_name(&json, "type");
-    write_value(&json,
-                attribute_named(attributes, "type", "postoffice.message"));
+    write_value(&json, attribute_named(attributes, "type", "postoffice.message"));
     json_member_time(&json, "time", message->received_ms);
     if (message->key.length > 0) {
         json_write_name(&json, "subject");

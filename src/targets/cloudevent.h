@@ -6,7 +6,6 @@
 #include "base/codec.h"
 #include "src/delivery/target.h"
 
-void cloudevent_write(struct encoder *out, const struct delivery_send *send,
-                      const char *public_id);
+void cloudevent_write(struct encoder *out, const struct delivery_send *send, const char *public_id);
 
 #endif

@@ -55,8 +55,7 @@ struct connections {
     struct timer_heap timeouts;
     LIST_HEAD(, connection) alike[BUCKETS]; /* Idle, the last used one first. */
     TAILQ_HEAD(, connection) idle;          /* The last used one last. */
-    uint64_t
-        turn_ms; /* The turn of the loop in which handshakes took used_us. */
+    uint64_t turn_ms; /* The turn of the loop in which handshakes took used_us. */
     uint64_t used_us;
     bool closing;
     void (*closed)(void *context);
@@ -76,8 +75,7 @@ static bool watch(struct connection *connection, int events);
 static void on_handle_closed(uv_handle_t *handle)
 {
     struct connections *all = handle->data;
-    if (handle != (uv_handle_t *)&all->timer &&
-        handle != (uv_handle_t *)&all->idle_timer)
+    if (handle != (uv_handle_t *)&all->timer && handle != (uv_handle_t *)&all->idle_timer)
         free(handle);
     if (--all->open_handles > 0)
         return;
@@ -141,24 +139,18 @@ static void enter_idle(struct connection *connection, uint32_t idle_ms)
 static uint32_t bucket_of(const struct connection_goal *goal)
 {
     const struct endpoint *endpoint = goal->endpoint;
-    uint64_t seed = ((uint64_t)goal->moves << 32) |
-                    ((uint64_t)endpoint->port << 1) | goal->secure;
-    return (uint32_t)(XXH3_64bits_withSeed(endpoint->host,
-                                           strlen(endpoint->host), seed) %
-                      BUCKETS);
+    uint64_t seed = ((uint64_t)goal->moves << 32) | ((uint64_t)endpoint->port << 1) | goal->secure;
+    return (uint32_t)(XXH3_64bits_withSeed(endpoint->host, strlen(endpoint->host), seed) % BUCKETS);
 }
 
-static bool leads_to(const struct connection *connection,
-                     const struct connection_goal *goal)
+static bool leads_to(const struct connection *connection, const struct connection_goal *goal)
 {
-    return connection->moves == goal->moves &&
-           (connection->tls != NULL) == goal->secure &&
+    return connection->moves == goal->moves && (connection->tls != NULL) == goal->secure &&
            connection->endpoint.port == goal->endpoint->port &&
            strcmp(connection->endpoint.host, goal->endpoint->host) == 0;
 }
 
-static struct connection *take_idle(struct connections *all,
-                                    const struct connection_goal *goal)
+static struct connection *take_idle(struct connections *all, const struct connection_goal *goal)
 {
     struct connection *connection;
     LIST_FOREACH(connection, &all->alike[bucket_of(goal)], alike_link)
@@ -178,18 +170,16 @@ static void finish_request(struct connection *connection);
 
 static void on_timer(uv_timer_t *timer);
 
-/* Most requests end long before their timeouts, so the timer is set anew only if
- * one is earlier than it. */
+/* Most requests end long before their timeouts, so the timer is set anew only if one is earlier
+ * than it. */
 static void set_timer(struct connections *all)
 {
     uint64_t first_ms = timer_heap_first_ms(&all->timeouts);
-    if (first_ms == 0 ||
-        (all->timer_at_ms != 0 && all->timer_at_ms <= first_ms))
+    if (first_ms == 0 || (all->timer_at_ms != 0 && all->timer_at_ms <= first_ms))
         return;
     uint64_t now_ms = clock_ms();
     all->timer_at_ms = first_ms;
-    uv_timer_start(&all->timer, on_timer,
-                   first_ms > now_ms ? first_ms - now_ms : 0, 0);
+    uv_timer_start(&all->timer, on_timer, first_ms > now_ms ? first_ms - now_ms : 0, 0);
 }
 
 static void set_timeout(struct carried *carried, uint64_t at_ms)
@@ -209,8 +199,7 @@ static void on_timer(uv_timer_t *timer)
         if (carried->answered && clock_ms() < carried->until_ms)
             finish_request(carried->connection);
         else
-            end(carried, carried->code != CURLE_OK ? carried->code
-                                                   : CURLE_OPERATION_TIMEDOUT);
+            end(carried, carried->code != CURLE_OK ? carried->code : CURLE_OPERATION_TIMEDOUT);
     }
     set_timer(all);
 }
@@ -222,23 +211,21 @@ static bool is_written(const struct carried *carried)
     return carried->sent == carried->head.length + carried->body.length;
 }
 
-/* Returns whether the target has said more than its response. Without TLS that is seen
- * when it is read, but OpenSSL reads ahead. */
+/* Returns whether the target has said more than its response. Without TLS that is seen when it is
+ * read, but OpenSSL reads ahead. */
 static bool says_more(struct connection *connection)
 {
     return connection->tls != NULL && SSL_has_pending(connection->tls) == 1 &&
            read_bytes(connection) != READ_WAITS;
 }
 
-/* Returns whether a connection can carry another request: both sides have said
- * everything, or nothing. */
+/* Returns whether a connection can carry another request: both sides have said everything, or
+ * nothing. */
 static bool can_be_kept(const struct carried *carried, CURLcode code)
 {
     bool unused = code == CURLE_ABORTED_BY_CALLBACK && carried->sent == 0;
-    bool done =
-        code == CURLE_OK && carried->answer.keeps && is_written(carried);
-    return carried->idle_ms_max > 0 && (unused || done) &&
-           !says_more(carried->connection);
+    bool done = code == CURLE_OK && carried->answer.keeps && is_written(carried);
+    return carried->idle_ms_max > 0 && (unused || done) && !says_more(carried->connection);
 }
 
 /* Parts the request from its connection. */
@@ -282,8 +269,8 @@ static bool watch(struct connection *connection, int events)
     return uv_poll_start(&connection->poll, events, on_event) == 0;
 }
 
-/* Returns bytes that go out next: the head together with the body's beginning, then
- * the rest of the body. */
+/* Returns bytes that go out next: the head together with the body's beginning, then the rest of the
+ * body. */
 static struct slice next_bytes(const struct connection *connection)
 {
     const struct carried *carried = connection->carried;
@@ -305,23 +292,19 @@ static struct slice next_bytes(const struct connection *connection)
 }
 
 /* Returns the number of bytes; 0: it must wait; -1: the connection is broken. */
-static ssize_t write_bytes(const struct connection *connection,
-                           struct slice bytes)
+static ssize_t write_bytes(const struct connection *connection, struct slice bytes)
 {
     if (connection->tls == NULL) {
-        ssize_t sent = send(connection->descriptor, bytes.data, bytes.length,
-                            MSG_NOSIGNAL);
+        ssize_t sent = send(connection->descriptor, bytes.data, bytes.length, MSG_NOSIGNAL);
         return sent >= 0 ? sent : errno == EAGAIN || errno == EINTR ? 0 : -1;
     }
     ERR_clear_error();
-    int sent =
-        SSL_write(connection->tls, bytes.data,
-                  bytes.length < INT32_MAX ? (int)bytes.length : INT32_MAX);
+    int sent = SSL_write(connection->tls, bytes.data,
+                         bytes.length < INT32_MAX ? (int)bytes.length : INT32_MAX);
     if (sent > 0)
         return sent;
     int error = SSL_get_error(connection->tls, sent);
-    return error == SSL_ERROR_WANT_WRITE || error == SSL_ERROR_WANT_READ ? 0
-                                                                         : -1;
+    return error == SSL_ERROR_WANT_WRITE || error == SSL_ERROR_WANT_READ ? 0 : -1;
 }
 
 /* Returns false if the connection is broken. */
@@ -338,23 +321,21 @@ static bool write_request(struct connection *connection)
     return watch(connection, reads);
 }
 
-/* Bytes that the socket has taken are lost if the target closes the connection
- * before it has got them. */
+/* Bytes that the socket has taken are lost if the target closes the connection before it has got
+ * them. */
 bool carried_has_arrived(const struct carried *carried)
 {
     const struct connection *connection = carried->connection;
     int left = 0;
     return is_written(carried) &&
-           (connection == NULL ||
-            ioctl(connection->descriptor, SIOCOUTQ, &left) != 0 || left == 0);
+           (connection == NULL || ioctl(connection->descriptor, SIOCOUTQ, &left) != 0 || left == 0);
 }
 
 static bool is_broken(const struct connection *connection)
 {
     int error = 0;
     socklen_t size = sizeof error;
-    return getsockopt(connection->descriptor, SOL_SOCKET, SO_ERROR, &error,
-                      &size) != 0 ||
+    return getsockopt(connection->descriptor, SOL_SOCKET, SO_ERROR, &error, &size) != 0 ||
            error != 0;
 }
 
@@ -364,17 +345,16 @@ static void finish_request(struct connection *connection)
     struct carried *carried = connection->carried;
     carried->answered = true;
     if (is_broken(connection) || !write_request(connection)) {
-        snprintf(carried->error, CURL_ERROR_SIZE,
-                 "the target answered %u, and closed the connection before it "
-                 "had the whole request",
-                 carried->answer.status);
+        snprintf(
+            carried->error, CURL_ERROR_SIZE,
+            "the target answered %u, and closed the connection before it had the whole request",
+            carried->answer.status);
         end(carried, CURLE_SEND_ERROR);
     } else if (carried_has_arrived(carried)) {
         end(carried, CURLE_OK);
     } else {
         uint64_t at_ms = clock_ms() + ARRIVAL_CHECK_MS;
-        set_timeout(carried,
-                    at_ms < carried->until_ms ? at_ms : carried->until_ms);
+        set_timeout(carried, at_ms < carried->until_ms ? at_ms : carried->until_ms);
     }
 }
 
@@ -386,31 +366,26 @@ static ssize_t read_bytes(struct connection *connection)
     uint8_t *buffer = connection->all->received;
     if (connection->tls == NULL) {
         ssize_t got = recv(connection->descriptor, buffer, RECEIVE_BUFFER, 0);
-        return got >= 0                            ? got
-               : errno == EAGAIN || errno == EINTR ? READ_WAITS
-                                                   : READ_FAILS;
+        return got >= 0 ? got : errno == EAGAIN || errno == EINTR ? READ_WAITS : READ_FAILS;
     }
     ERR_clear_error();
     int got = SSL_read(connection->tls, buffer, RECEIVE_BUFFER);
     if (got > 0)
         return got;
     int error = SSL_get_error(connection->tls, got);
-    return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE
-               ? READ_WAITS
-           : error == SSL_ERROR_ZERO_RETURN ? 0
-                                            : READ_FAILS;
+    return error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? READ_WAITS
+           : error == SSL_ERROR_ZERO_RETURN                              ? 0
+                                                                         : READ_FAILS;
 }
 
 /* Says why reading failed. */
-static void describe_failure(const struct connection *connection,
-                             struct carried *carried)
+static void describe_failure(const struct connection *connection, struct carried *carried)
 {
     const char *reason = ERR_reason_error_string(ERR_peek_error());
     if (connection->tls != NULL && reason != NULL)
         snprintf(carried->error, CURL_ERROR_SIZE, "TLS: %s", reason);
     else
-        snprintf(carried->error, CURL_ERROR_SIZE, "Recv failure: %s",
-                 strerror(errno));
+        snprintf(carried->error, CURL_ERROR_SIZE, "Recv failure: %s", strerror(errno));
 }
 
 /* Takes the end of a response. */
@@ -447,8 +422,7 @@ static bool read_answer(struct connection *connection)
     struct carried *carried = connection->carried;
     if (got == READ_WAITS)
         return false;
-    if (carried ==
-        NULL) { /* The target closes it, or says something unasked. */
+    if (carried == NULL) { /* The target closes it, or says something unasked. */
         leave_idle(connection);
         connection_close(connection);
         return false;
@@ -457,8 +431,8 @@ static bool read_answer(struct connection *connection)
         end_early(connection, got != 0);
         return false;
     }
-    enum response_end ended = response_read(
-        &carried->answer, slice_of(connection->all->received, (size_t)got));
+    enum response_end ended =
+        response_read(&carried->answer, slice_of(connection->all->received, (size_t)got));
     if (ended == RESPONSE_MORE)
         return connection->tls != NULL && SSL_has_pending(connection->tls) == 1;
     if (ended == RESPONSE_COMPLETE) {
@@ -467,8 +441,7 @@ static bool read_answer(struct connection *connection)
     }
     if (ended == RESPONSE_INVALID)
         snprintf(carried->error, CURL_ERROR_SIZE, "%s", carried->answer.fault);
-    end(carried, ended == RESPONSE_REFUSED ? CURLE_WRITE_ERROR
-                                           : CURLE_WEIRD_SERVER_REPLY);
+    end(carried, ended == RESPONSE_REFUSED ? CURLE_WRITE_ERROR : CURLE_WEIRD_SERVER_REPLY);
     return false;
 }
 
@@ -511,14 +484,13 @@ static void join(struct connection *connection, struct carried *carried)
     connection->carried = carried;
 }
 
-bool connections_carry(struct connections *all,
-                       const struct connection_goal *goal,
+bool connections_carry(struct connections *all, const struct connection_goal *goal,
                        struct carried *carried)
 {
     struct connection *connection;
     while ((connection = take_idle(all, goal)) != NULL) {
-        /* Some receivers close after each response without saying so, and the loop has
-         * not seen it yet. A request that went out then would be in doubt. */
+        /* Some receivers close after each response without saying so, and the loop has not seen it
+         * yet. A request that went out then would be in doubt. */
         if (read_bytes(connection) != READ_WAITS) {
             connection_close(connection);
             continue;
@@ -533,8 +505,8 @@ bool connections_carry(struct connections *all,
 
 /* ---- Handshakes ---- */
 
-/* Returns whether a handshake must wait for the next turn of the loop. Each takes up
- * to a millisecond of CPU, and after an outage there may be a thousand. */
+/* Returns whether a handshake must wait for the next turn of the loop. Each takes up to a
+ * millisecond of CPU, and after an outage there may be a thousand. */
 static bool must_pause(struct connections *all)
 {
     uint64_t now_ms = uv_now(all->loop);
@@ -544,8 +516,8 @@ static bool must_pause(struct connections *all)
     return turn_is_over(now_ms, all->used_us);
 }
 
-/* The target has this long for its next word. The time that this node needs for a
- * thousand handshakes does not count. */
+/* The target has this long for its next word. The time that this node needs for a thousand
+ * handshakes does not count. */
 static void await_next_word(struct carried *carried)
 {
     uint64_t at_ms = clock_ms() + carried->silence_ms;
@@ -566,10 +538,9 @@ static void shake_hands(struct connection *connection)
     errno = 0;
     int rc = SSL_do_handshake(connection->tls);
     int error = SSL_get_error(connection->tls, rc);
-    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ &&
-        error != SSL_ERROR_WANT_WRITE)
-        tls_client_explain(connection->tls, &connection->endpoint,
-                           connection->carried->error, CURL_ERROR_SIZE);
+    if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
+        tls_client_explain(connection->tls, &connection->endpoint, connection->carried->error,
+                           CURL_ERROR_SIZE);
     all->used_us += clock_us() - began_us;
     if (rc == 1) {
         connection->handshakes = false;
@@ -620,8 +591,7 @@ static void drop_oldest(struct connections *all)
     connection_close(oldest);
 }
 
-void connections_add(struct connections *all, int descriptor,
-                     const struct connection_goal *goal,
+void connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
                      struct carried *carried)
 {
     drop_oldest(all);
@@ -640,11 +610,10 @@ void connections_add(struct connections *all, int descriptor,
     all->count++;
     join(connection, carried);
     if (goal->secure) {
-        connection->tls = tls_client_connect(
-            all->tls, descriptor, &connection->endpoint, &carried->resumes);
+        connection->tls =
+            tls_client_connect(all->tls, descriptor, &connection->endpoint, &carried->resumes);
         await_next_word(carried);
-        if (connection->tls == NULL ||
-            !watch(connection, UV_READABLE | UV_WRITABLE))
+        if (connection->tls == NULL || !watch(connection, UV_READABLE | UV_WRITABLE))
             end_later(carried, CURLE_SSL_CONNECT_ERROR);
     } else if (!begin(connection)) {
         end_later(carried, CURLE_SEND_ERROR);
@@ -673,8 +642,7 @@ struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
     return all;
 }
 
-void connections_close(struct connections *all, void (*closed)(void *context),
-                       void *context)
+void connections_close(struct connections *all, void (*closed)(void *context), void *context)
 {
     struct connection *connection;
     all->closed = closed;

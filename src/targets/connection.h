@@ -1,19 +1,18 @@
-/* connection.h - connections to targets, each of which carries one HTTP/1.1 request
- * after the other.
+/* connection.h - connections to targets, each of which carries one HTTP/1.1 request after the
+ * other.
  *
- * libcurl opens them (http_exchange.h); from then on a request costs one system call
- * to write and one to read, and a third of libcurl's CPU time. A connection that has
- * been idle for longer than its last response allows is closed, and so is the one
- * that has been idle for the longest if there are too many.
+ * libcurl opens them (http_exchange.h); from then on a request costs one system call to write and
+ * one to read, and a third of libcurl's CPU time. A connection that has been idle for longer than
+ * its last response allows is closed, and so is the one that has been idle for the longest if there
+ * are too many.
  *
  *     connections_carry()    over a connection that is there
  *     connections_add()      over a new one, after its TLS handshake
  *         allows()           immediately before the first byte goes out
  *         ended()            once, never before those two return
  *
- * Some receivers answer with success first and read the request afterwards. Such a
- * request goes on until TCP has acknowledged all of it. Any other status ends it at
- * once.
+ * Some receivers answer with success first and read the request afterwards. Such a request goes on
+ * until TCP has acknowledged all of it. Any other status ends it at once.
  *
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_CONNECTION_H
@@ -65,9 +64,8 @@ struct carried {
     uint64_t until_ms;    /* By clock_ms(). */
     uint32_t silence_ms;  /* In the TLS handshake, at most. */
     uint32_t idle_ms_max; /* The answer's port may set it. */
-    bool
-        resumes; /* A TLS session may be resumed; afterwards: one was offered. */
-    char *error; /* Gets the reason of a failure: CURL_ERROR_SIZE. */
+    bool resumes;         /* A TLS session may be resumed; afterwards: one was offered. */
+    char *error;          /* Gets the reason of a failure: CURL_ERROR_SIZE. */
 
     /* The result. */
     struct response_reader answer;
@@ -79,28 +77,23 @@ struct carried {
     struct connection *connection; /* NULL: it has ended. */
     struct timer timeout;
     CURLcode code; /* Other than CURLE_OK: how it ends in the next turn. */
-    bool
-        answered; /* The response was read, and the request must still arrive. */
+    bool answered; /* The response was read, and the request must still arrive. */
 };
 
 /* `connections_max` counts idle and busy ones. */
 struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
                                     struct ca_store *ca_store);
-/* Closes all connections and frees the struct, then calls closed(). Nothing may be
- * carried. */
-void connections_close(struct connections *all, void (*closed)(void *context),
-                       void *context);
+/* Closes all connections and frees the struct, then calls closed(). Nothing may be carried. */
+void connections_close(struct connections *all, void (*closed)(void *context), void *context);
 
 /* Returns false if there is no idle connection to this place. */
-bool connections_carry(struct connections *all,
-                       const struct connection_goal *goal,
+bool connections_carry(struct connections *all, const struct connection_goal *goal,
                        struct carried *carried);
 /* Takes over a connected, non-blocking socket. */
-void connections_add(struct connections *all, int descriptor,
-                     const struct connection_goal *goal,
+void connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
                      struct carried *carried);
-/* Returns whether the target has the whole request; once it has ended, whether all of
- * it was written. */
+/* Returns whether the target has the whole request; once it has ended, whether all of it was
+ * written. */
 bool carried_has_arrived(const struct carried *carried);
 /* Ends the request without a report, if it has not ended. */
 void carried_cancel(struct carried *carried);

@@ -19,8 +19,7 @@ void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
 {
     uint64_t began_us = clock_us();
     int running;
-    CURLMcode rc =
-        curl_multi_socket_action(loop->multi, descriptor, events, &running);
+    CURLMcode rc = curl_multi_socket_action(loop->multi, descriptor, events, &running);
     assert(rc == CURLM_OK);
     (void)rc;
     curl_sockets_continue_refused(loop);
@@ -41,14 +40,13 @@ static void collect_finished(struct curl_loop *loop)
         int left;
         while ((message = curl_multi_info_read(loop->multi, &left)) != NULL) {
             if (message->msg == CURLMSG_DONE)
-                loop->finished(loop->context, message->easy_handle,
-                               message->data.result);
+                loop->finished(loop->context, message->easy_handle, message->data.result);
         }
     }
 }
 
-/* Collects at once: libuv runs timers before it waits for events, and on_check()
- * only after that. */
+/* Collects at once: libuv runs timers before it waits for events, and on_check() only after
+ * that. */
 static void on_timer(uv_timer_t *timer)
 {
     curl_loop_act(timer->data, CURL_SOCKET_TIMEOUT, 0);
@@ -93,9 +91,7 @@ static void stop_waiting(struct curl_transfer *transfer)
 static void start_some(struct curl_loop *loop)
 {
     struct curl_transfer *transfer;
-    for (int i = 0;
-         i < START_AT_ONCE && (transfer = TAILQ_FIRST(&loop->waiting)) != NULL;
-         i++) {
+    for (int i = 0; i < START_AT_ONCE && (transfer = TAILQ_FIRST(&loop->waiting)) != NULL; i++) {
         stop_waiting(transfer);
         CURLMcode rc = curl_multi_add_handle(loop->multi, transfer->easy);
         assert(rc == CURLM_OK);
@@ -104,14 +100,12 @@ static void start_some(struct curl_loop *loop)
     curl_loop_act(loop, CURL_SOCKET_TIMEOUT, 0);
 }
 
-/* Starts transfers in portions, because libcurl handles everything that it was
- * given in one call, however long that takes. Postponed events of sockets go
- * first. */
+/* Starts transfers in portions, because libcurl handles everything that it was given in one call,
+ * however long that takes. Postponed events of sockets go first. */
 static void on_start_timer(uv_timer_t *timer)
 {
     struct curl_loop *loop = timer->data;
-    while (!TAILQ_EMPTY(&loop->waiting) && !curl_loop_must_pause(loop) &&
-           !loop->postponed)
+    while (!TAILQ_EMPTY(&loop->waiting) && !curl_loop_must_pause(loop) && !loop->postponed)
         start_some(loop);
     loop->postponed = false;
     if (!TAILQ_EMPTY(&loop->waiting))
@@ -142,9 +136,7 @@ int curl_loop_take_socket(struct curl_transfer *transfer)
 {
     curl_socket_t connected = CURL_SOCKET_BAD;
     curl_easy_getinfo(transfer->easy, CURLINFO_ACTIVESOCKET, &connected);
-    int taken = connected == CURL_SOCKET_BAD
-                    ? -1
-                    : fcntl(connected, F_DUPFD_CLOEXEC, 0);
+    int taken = connected == CURL_SOCKET_BAD ? -1 : fcntl(connected, F_DUPFD_CLOEXEC, 0);
     curl_loop_remove(transfer);
     return taken;
 }
@@ -165,8 +157,7 @@ static void open_timer(struct curl_loop *loop, uv_timer_t *timer)
 }
 
 struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max,
-                                void (*finished)(void *context, CURL *easy,
-                                                 CURLcode code),
+                                void (*finished)(void *context, CURL *easy, CURLcode code),
                                 void *context)
 {
     struct curl_loop *loop = memory_new_zeroed(1, sizeof *loop);
@@ -209,8 +200,7 @@ static void on_handle_closed(uv_handle_t *handle)
     curl_loop_handle_closed(handle->data);
 }
 
-void curl_loop_close(struct curl_loop *loop, void (*closed)(void *context),
-                     void *context)
+void curl_loop_close(struct curl_loop *loop, void (*closed)(void *context), void *context)
 {
     loop->closing = true;
     loop->closed = closed;

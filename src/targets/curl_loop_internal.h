@@ -1,5 +1,4 @@
-/* curl_loop_internal.h - what curl_loop.c (transfers) and curl_socket.c (their
- * sockets) share. */
+/* curl_loop_internal.h - what curl_loop.c (transfers) and curl_socket.c (their sockets) share. */
 #ifndef POSTOFFICE_TARGETS_CURL_LOOP_INTERNAL_H
 #define POSTOFFICE_TARGETS_CURL_LOOP_INTERNAL_H
 
@@ -29,11 +28,9 @@ struct curl_loop {
 };
 
 /* Lets libcurl handle events of a socket, or its timer (CURL_SOCKET_TIMEOUT). */
-void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor,
-                   int events);
-/* Returns whether libcurl must leave its work for the next turn of the loop. A TLS
- * handshake takes a millisecond of CPU, and a new leader with a thousand targets
- * starts a thousand at once. */
+void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events);
+/* Returns whether libcurl must leave its work for the next turn of the loop. A TLS handshake takes
+ * a millisecond of CPU, and a new leader with a thousand targets starts a thousand at once. */
 bool curl_loop_must_pause(const struct curl_loop *loop);
 /* Frees the loop after its last handle was closed. */
 void curl_loop_handle_closed(struct curl_loop *loop);

@@ -1,5 +1,4 @@
-/* The sockets of a curl_loop: each is registered with libuv, from its opening to
- * its closing. */
+/* The sockets of a curl_loop: each is registered with libuv, from its opening to its closing. */
 #include "curl_loop_internal.h"
 
 #include "base/memory.h"
@@ -9,18 +8,18 @@
 
 enum { IDLE_CHECK_MS = 250 };
 
-/* libcurl stops watching a connection's socket after each response and watches it
- * again for the next request. The poll handle stays active in between, which
- * saves those system calls. Sockets that libcurl opens for other purposes (its
- * resolver) are only registered while it watches them. */
+/* libcurl stops watching a connection's socket after each response and watches it again for the
+ * next request. The poll handle stays active in between, which saves those system calls. Sockets
+ * that libcurl opens for other purposes (its resolver) are only registered while it watches
+ * them. */
 struct curl_socket {
     uv_poll_t poll;
     struct curl_loop *loop;
     LIST_ENTRY(curl_socket) link;
     curl_socket_t descriptor;
     bool is_connection;
-    int polled; /* Events that the poll handle watches; 0: stopped. */
-    int wanted; /* Events that libcurl wants now. */
+    int polled;                     /* Events that the poll handle watches; 0: stopped. */
+    int wanted;                     /* Events that libcurl wants now. */
     struct curl_transfer *connects; /* For this one; NULL: it is connected. */
     LIST_ENTRY(curl_socket) connecting_link;
     uint64_t idle_until_ms; /* By the loop's clock; 0: it is in use. */
@@ -51,9 +50,9 @@ static void clear_refused(struct curl_transfer *transfer)
     transfer->is_refused = false;
 }
 
-/* When an address refuses the connection, libcurl 7.88 does not try the next one
- * before some timer expires, which may take half of the connect timeout. Pausing
- * and unpausing the transfer makes it continue at once. */
+/* When an address refuses the connection, libcurl 7.88 does not try the next one before some timer
+ * expires, which may take half of the connect timeout. Pausing and unpausing the transfer makes it
+ * continue at once. */
 void curl_sockets_continue_refused(struct curl_loop *loop)
 {
     struct curl_transfer *transfer;
@@ -64,8 +63,7 @@ void curl_sockets_continue_refused(struct curl_loop *loop)
     }
 }
 
-static void set_connecting(struct curl_socket *socket,
-                           struct curl_transfer *transfer)
+static void set_connecting(struct curl_socket *socket, struct curl_transfer *transfer)
 {
     socket->connects = transfer;
     LIST_INSERT_HEAD(&transfer->connecting, socket, connecting_link);
@@ -87,12 +85,9 @@ void curl_sockets_forget(struct curl_transfer *transfer)
 
 /* ---- Events ---- */
 
-static struct curl_socket *socket_of(struct curl_loop *loop,
-                                     curl_socket_t descriptor)
+static struct curl_socket *socket_of(struct curl_loop *loop, curl_socket_t descriptor)
 {
-    return descriptor >= 0
-               ? table_get(&loop->sockets_by_descriptor, (uint32_t)descriptor)
-               : NULL;
+    return descriptor >= 0 ? table_get(&loop->sockets_by_descriptor, (uint32_t)descriptor) : NULL;
 }
 
 static void on_event(uv_poll_t *poll, int status, int events);
@@ -105,8 +100,8 @@ static int set_poll(struct curl_socket *socket, int events)
     return uv_poll_start(&socket->poll, events, on_event);
 }
 
-/* Handles an error for which libuv has stopped the poll. libcurl first reads what
- * the peer sent before: there may be a response. */
+/* Handles an error for which libuv has stopped the poll. libcurl first reads what the peer sent
+ * before: there may be a response. */
 static void on_error(struct curl_socket *socket)
 {
     struct curl_loop *loop = socket->loop;
@@ -131,16 +126,16 @@ static void on_event(uv_poll_t *poll, int status, int events)
         return; /* libuv reports the event again in the next turn. */
     }
     if ((socket->wanted & events) == 0) {
-        /* For example, the peer has closed an idle connection. libcurl notices
-         * when it wants to reuse it. */
+        /* For example, the peer has closed an idle connection. libcurl notices when it wants to
+         * reuse it. */
         set_poll(socket, socket->wanted);
         return;
     }
     int flags = 0;
     if (events & UV_WRITABLE)
         flags |= CURL_CSELECT_OUT;
-    /* Let libcurl read before it writes: after a failed write it would not read a
-     * response that is already there. */
+    /* Let libcurl read before it writes: after a failed write it would not read a response that is
+     * already there. */
     if ((events | socket->wanted) & UV_READABLE)
         flags |= CURL_CSELECT_IN;
     curl_loop_act(loop, socket->descriptor, flags);
@@ -148,8 +143,8 @@ static void on_event(uv_poll_t *poll, int status, int events)
 
 /* ---- Idle connections ---- */
 
-/* libcurl has no function that closes a connection, but notices when it wants to
- * reuse one that was shut down. */
+/* libcurl has no function that closes a connection, but notices when it wants to reuse one that was
+ * shut down. */
 static void on_idle_timer(uv_timer_t *timer)
 {
     struct curl_loop *loop = timer->data;
@@ -169,13 +164,11 @@ static void on_idle_timer(uv_timer_t *timer)
         uv_timer_start(timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
 
-static void set_idle(struct curl_socket *socket,
-                     const struct curl_transfer *last)
+static void set_idle(struct curl_socket *socket, const struct curl_transfer *last)
 {
     struct curl_loop *loop = socket->loop;
     socket->wanted = 0;
-    socket->idle_until_ms =
-        uv_now(loop->uv) + (last == NULL ? 0 : last->idle_ms_max) + 1;
+    socket->idle_until_ms = uv_now(loop->uv) + (last == NULL ? 0 : last->idle_ms_max) + 1;
     if (!loop->closing && !uv_is_active((uv_handle_t *)&loop->idle_timer))
         uv_timer_start(&loop->idle_timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
@@ -183,8 +176,7 @@ static void set_idle(struct curl_socket *socket,
 /* ---- Registration with the loop ---- */
 
 /* Returns NULL if the kernel refuses to watch the socket. */
-static struct curl_socket *socket_register(struct curl_loop *loop,
-                                           curl_socket_t descriptor,
+static struct curl_socket *socket_register(struct curl_loop *loop, curl_socket_t descriptor,
                                            bool is_connection)
 {
     struct curl_socket *socket = memory_new_zeroed(1, sizeof *socket);
@@ -213,16 +205,15 @@ static void on_poll_closed(uv_handle_t *handle)
 static void socket_unregister(struct curl_socket *socket)
 {
     LIST_REMOVE(socket, link);
-    table_set(&socket->loop->sockets_by_descriptor,
-              (uint32_t)socket->descriptor, NULL);
+    table_set(&socket->loop->sockets_by_descriptor, (uint32_t)socket->descriptor, NULL);
     uv_poll_stop(&socket->poll);
     uv_close((uv_handle_t *)&socket->poll, on_poll_closed);
 }
 
 /* ---- Callbacks of libcurl ---- */
 
-/* Makes one transfer fail because the kernel does not watch its socket. If the
- * callback returned an error, libcurl would abort all transfers. */
+/* Makes one transfer fail because the kernel does not watch its socket. If the callback returned an
+ * error, libcurl would abort all transfers. */
 static int fail_transfer(CURL *easy, curl_socket_t descriptor)
 {
     shutdown(descriptor, SHUT_RDWR);
@@ -230,8 +221,7 @@ static int fail_transfer(CURL *easy, curl_socket_t descriptor)
     return 0;
 }
 
-static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
-                 void *unused)
+static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument, void *unused)
 {
     (void)unused;
     struct curl_loop *loop = argument;
@@ -257,9 +247,7 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
         socket->wanted |= UV_WRITABLE;
     if (socket->wanted == socket->polled)
         return 0;
-    return set_poll(socket, socket->wanted) == 0
-               ? 0
-               : fail_transfer(easy, descriptor);
+    return set_poll(socket, socket->wanted) == 0 ? 0 : fail_transfer(easy, descriptor);
 }
 
 static curl_socket_t open_socket(void *argument, curlsocktype purpose,
@@ -269,12 +257,11 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     (void)purpose;
     if (!transfer->allows(transfer, &address->addr))
         return CURL_SOCKET_BAD;
-    curl_socket_t descriptor = socket(
-        address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+    curl_socket_t descriptor =
+        socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
     if (descriptor < 0)
         return CURL_SOCKET_BAD;
-    struct curl_socket *made =
-        socket_register(transfer->loop, descriptor, true);
+    struct curl_socket *made = socket_register(transfer->loop, descriptor, true);
     if (made == NULL) {
         close(descriptor);
         return CURL_SOCKET_BAD;

@@ -17,8 +17,8 @@ enum {
 enum { FAMILY_V4, FAMILY_V6, FAMILIES };
 static const int families[FAMILIES] = {AF_INET, AF_INET6};
 
-/* A query for one kind of address. c-ares cannot cancel it, so it may outlive the
- * search that sent it. */
+/* A query for one kind of address. c-ares cannot cancel it, so it may outlive the search that sent
+ * it. */
 struct dns_query {
     struct dns_client *client;
     struct dns_search *search; /* NULL: its answer is ignored. */
@@ -44,21 +44,18 @@ struct dns_search {
 /* ---- Addresses ---- */
 
 /* Copies the addresses and returns their lowest TTL. */
-static uint64_t take_addresses(const struct ares_addrinfo *found,
-                               struct name_addresses *addresses)
+static uint64_t take_addresses(const struct ares_addrinfo *found, struct name_addresses *addresses)
 {
     uint64_t ttl_ms = NAME_FRESH_MS_MAX;
     for (const struct ares_addrinfo_node *node = found->nodes;
-         node != NULL && addresses->count < NAME_ADDRESSES;
-         node = node->ai_next) {
+         node != NULL && addresses->count < NAME_ADDRESSES; node = node->ai_next) {
         union name_address *address = &addresses->at[addresses->count];
         if (node->ai_addrlen > sizeof *address ||
             (node->ai_family != AF_INET && node->ai_family != AF_INET6))
             continue;
         memcpy(address, node->ai_addr, node->ai_addrlen);
         addresses->count++;
-        uint64_t node_ms =
-            node->ai_ttl < 0 ? 0 : (uint64_t)node->ai_ttl * 1000u;
+        uint64_t node_ms = node->ai_ttl < 0 ? 0 : (uint64_t)node->ai_ttl * 1000u;
         ttl_ms = node_ms < ttl_ms ? node_ms : ttl_ms;
     }
     return ttl_ms;
@@ -70,35 +67,31 @@ static bool has_route(const union name_address *address)
     struct sockaddr_in6 remote = address->v6;
     int probe = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     remote.sin6_port = htons(1); /* Any. */
-    bool connected = probe >= 0 && connect(probe, (struct sockaddr *)&remote,
-                                           sizeof remote) == 0;
+    bool connected = probe >= 0 && connect(probe, (struct sockaddr *)&remote, sizeof remote) == 0;
     if (probe >= 0)
         close(probe);
     return connected;
 }
 
-/* Returns whether an IPv6 address is tried before IPv4 ones. Unique local, 6to4
- * and Teredo addresses are not (RFC 6724). */
+/* Returns whether an IPv6 address is tried before IPv4 ones. Unique local, 6to4 and Teredo
+ * addresses are not (RFC 6724). */
 static bool is_preferred(const union name_address *address)
 {
     const uint8_t *bytes = address->v6.sin6_addr.s6_addr;
     bool local = (bytes[0] & 0xfe) == 0xfc;
     bool tunnel = bytes[0] == 0x20 &&
-                  ((bytes[1] == 0x02) ||
-                   (bytes[1] == 0x01 && bytes[2] == 0 && bytes[3] == 0));
+                  ((bytes[1] == 0x02) || (bytes[1] == 0x01 && bytes[2] == 0 && bytes[3] == 0));
     return !local && !tunnel && has_route(address);
 }
 
 /* Alternates between both kinds, so that each is tried early. */
-static void merge(const struct name_addresses found[FAMILIES],
-                  struct name_addresses *all)
+static void merge(const struct name_addresses found[FAMILIES], struct name_addresses *all)
 {
     uint32_t taken[FAMILIES] = {0};
-    unsigned next =
-        found[FAMILY_V6].count > 0 && (found[FAMILY_V4].count == 0 ||
-                                       is_preferred(&found[FAMILY_V6].at[0]))
-            ? FAMILY_V6
-            : FAMILY_V4;
+    unsigned next = found[FAMILY_V6].count > 0 &&
+                            (found[FAMILY_V4].count == 0 || is_preferred(&found[FAMILY_V6].at[0]))
+                        ? FAMILY_V6
+                        : FAMILY_V4;
     uint32_t both = found[FAMILY_V4].count + found[FAMILY_V6].count;
     while (all->count < both && all->count < NAME_ADDRESSES) {
         if (taken[next] < found[next].count)
@@ -138,8 +131,7 @@ static void ignore_queries(struct dns_search *search)
 
 static void finish(struct dns_search *search, enum dns_end end, int status)
 {
-    struct dns_answer answer = {
-        .end = end, .ttl_ms = search->ttl_ms, .reason = reason_of(status)};
+    struct dns_answer answer = {.end = end, .ttl_ms = search->ttl_ms, .reason = reason_of(status)};
     ignore_queries(search);
     merge(search->found, &answer.addresses);
     search->done(search->context, &answer);
@@ -156,8 +148,8 @@ static int count_dots(const char *host)
     return dots;
 }
 
-/* Writes the next name to look up, or returns false after the last one. A host
- * with at least `ndots` dots is tried without a domain first, others last. */
+/* Writes the next name to look up, or returns false after the last one. A host with at least
+ * `ndots` dots is tried without a domain first, others last. */
 static bool next_name(struct dns_search *search, char name[2 * NAME_SIZE])
 {
     const struct ares_options *settings = &search->client->settings;
@@ -165,21 +157,18 @@ static bool next_name(struct dns_search *search, char name[2 * NAME_SIZE])
     size_t length = strlen(host);
     bool absolute = length > 0 && host[length - 1] == '.';
     bool plain_first = absolute || count_dots(host) >= settings->ndots;
-    if (!search->tried_plain &&
-        (plain_first || search->next_domain >= settings->ndomains)) {
+    if (!search->tried_plain && (plain_first || search->next_domain >= settings->ndomains)) {
         search->tried_plain = true;
         snprintf(name, 2 * NAME_SIZE, "%s", host);
         return true;
     }
     if (absolute || search->next_domain >= settings->ndomains)
         return false;
-    snprintf(name, 2 * NAME_SIZE, "%s.%s", host,
-             settings->domains[search->next_domain++]);
+    snprintf(name, 2 * NAME_SIZE, "%s.%s", host, settings->domains[search->next_domain++]);
     return true;
 }
 
-static void on_answer(void *argument, int status, int timeouts,
-                      struct ares_addrinfo *found);
+static void on_answer(void *argument, int status, int timeouts, struct ares_addrinfo *found);
 
 /* c-ares may answer within the call, and the first answer may end the search. */
 static void query_next(struct dns_search *search)
@@ -188,14 +177,12 @@ static void query_next(struct dns_search *search)
     struct dns_query *queries[FAMILIES];
     char name[2 * NAME_SIZE];
     if (!next_name(search, name)) {
-        finish(search, search->failed ? DNS_FAILED : DNS_ANSWERED,
-               search->status);
+        finish(search, search->failed ? DNS_FAILED : DNS_ANSWERED, search->status);
         return;
     }
     for (unsigned i = 0; i < FAMILIES; i++) {
         queries[i] = memory_new(sizeof *queries[i]);
-        *queries[i] =
-            (struct dns_query){.client = client, .search = search, .family = i};
+        *queries[i] = (struct dns_query){.client = client, .search = search, .family = i};
         search->queries[i] = queries[i];
     }
     for (unsigned i = 0; i < FAMILIES; i++) {
@@ -206,19 +193,16 @@ static void query_next(struct dns_search *search)
             continue;
         }
         client->pending++;
-        ares_getaddrinfo(client->dns, name, NULL, &hints, on_answer,
-                         queries[i]);
+        ares_getaddrinfo(client->dns, name, NULL, &hints, on_answer, queries[i]);
     }
 }
 
-/* After an answer: ends the search, waits for the other answer, or tries the next
- * name. */
+/* After an answer: ends the search, waits for the other answer, or tries the next name. */
 static void continue_search(struct dns_search *search, unsigned family)
 {
     int status = search->status;
     bool other_pending = search->queries[1 - family] != NULL;
-    bool has_addresses = search->found[FAMILY_V4].count > 0 ||
-                         search->found[FAMILY_V6].count > 0;
+    bool has_addresses = search->found[FAMILY_V4].count > 0 || search->found[FAMILY_V6].count > 0;
     if (has_addresses && other_pending) {
         timer_heap_set(&search->client->deadlines, &search->deadline,
                        clock_ms() + SECOND_ANSWER_MS);
@@ -239,12 +223,11 @@ static void continue_search(struct dns_search *search, unsigned family)
 
 static bool is_answer(int status)
 {
-    return status == ARES_SUCCESS || status == ARES_ENOTFOUND ||
-           status == ARES_ENODATA || status == ARES_EBADNAME;
+    return status == ARES_SUCCESS || status == ARES_ENOTFOUND || status == ARES_ENODATA ||
+           status == ARES_EBADNAME;
 }
 
-static void on_answer(void *argument, int status, int timeouts,
-                      struct ares_addrinfo *found)
+static void on_answer(void *argument, int status, int timeouts, struct ares_addrinfo *found)
 {
     struct dns_query *query = argument;
     struct dns_search *search = query->search;
@@ -273,8 +256,7 @@ static void on_answer(void *argument, int status, int timeouts,
 /* ---- Queries ---- */
 
 /* Called within ares_getaddrinfo(), because no server is asked. */
-static void on_hosts(void *argument, int status, int timeouts,
-                     struct ares_addrinfo *found)
+static void on_hosts(void *argument, int status, int timeouts, struct ares_addrinfo *found)
 {
     struct dns_answer *answer = argument;
     (void)timeouts;
@@ -284,11 +266,9 @@ static void on_hosts(void *argument, int status, int timeouts,
         ares_freeaddrinfo(found);
 }
 
-void dns_client_query(struct dns_client *client, const char *host,
-                      dns_done done, void *context)
+void dns_client_query(struct dns_client *client, const char *host, dns_done done, void *context)
 {
-    const struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC,
-                                              .ai_socktype = SOCK_STREAM};
+    const struct ares_addrinfo_hints hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
     struct dns_answer answer = {.end = DNS_ANSWERED};
     ares_getaddrinfo(client->hosts, host, NULL, &hints, on_hosts, &answer);
     if (answer.addresses.count > 0) {
@@ -313,14 +293,12 @@ void dns_client_run(struct dns_client *client, uint64_t now_ms)
 {
     struct timer *timer;
     while ((timer = timer_heap_take(&client->deadlines, now_ms)) != NULL)
-        finish(container_of(timer, struct dns_search, deadline), DNS_ANSWERED,
-               ARES_SUCCESS);
+        finish(container_of(timer, struct dns_search, deadline), DNS_ANSWERED, ARES_SUCCESS);
 }
 
 /* ---- Life ---- */
 
-bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket,
-                     void *context)
+bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket, void *context)
 {
     static char files[] = "f";
     static char servers[] = "b";
@@ -332,20 +310,17 @@ bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket,
                                .ndomains = 0,
                                .sock_state_cb = on_socket,
                                .sock_state_cb_data = context};
-    if (ares_init_options(&client->hosts, &hosts, ARES_OPT_LOOKUPS) !=
-        ARES_SUCCESS)
+    if (ares_init_options(&client->hosts, &hosts, ARES_OPT_LOOKUPS) != ARES_SUCCESS)
         return false;
     if (ares_init_options(&client->dns, &dns,
-                          ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES |
-                              ARES_OPT_LOOKUPS | ARES_OPT_DOMAINS |
-                              ARES_OPT_SOCK_STATE_CB) != ARES_SUCCESS) {
+                          ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS |
+                              ARES_OPT_DOMAINS | ARES_OPT_SOCK_STATE_CB) != ARES_SUCCESS) {
         ares_destroy(client->hosts);
         return false;
     }
     /* Takes the search list from c-ares, which has parsed resolv.conf. */
     client->settings = (struct ares_options){.ndots = 1};
-    if (ares_save_options(client->hosts, &client->settings, &mask) !=
-        ARES_SUCCESS)
+    if (ares_save_options(client->hosts, &client->settings, &mask) != ARES_SUCCESS)
         client->settings = (struct ares_options){.ndots = 1};
     client->open = true;
     return true;

@@ -1,17 +1,16 @@
-/* dns_client.h - finds the addresses of one name with c-ares: in /etc/hosts, then
- * at the name servers.
+/* dns_client.h - finds the addresses of one name with c-ares: in /etc/hosts, then at the name
+ * servers.
  *
  *   host --in /etc/hosts--> addresses
  *     `--first name of the search list--> A and AAAA --none--> next name --> ...
  *                                             `--> addresses
  *
- * c-ares could search by itself, but stops when a server fails for one of the
- * names, though the next one may exist: in Kubernetes the plain host name comes
- * last. This client continues, as glibc does.
+ * c-ares could search by itself, but stops when a server fails for one of the names, though the
+ * next one may exist: in Kubernetes the plain host name comes last. This client continues, as glibc
+ * does.
  *
- * A and AAAA are separate queries, because some servers never answer AAAA. When
- * one of them has found addresses, the other gets another 50 ms (RFC 8305,
- * section 3).
+ * A and AAAA are separate queries, because some servers never answer AAAA. When one of them has
+ * found addresses, the other gets another 50 ms (RFC 8305, section 3).
  *
  * Times are milliseconds that never run back. Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_DNS_CLIENT_H
@@ -48,15 +47,12 @@ struct dns_client {
 };
 
 /* Reads /etc/resolv.conf. Returns false on failure. */
-bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket,
-                     void *context);
+bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket, void *context);
 /* Cancels all queries. */
 void dns_client_close(struct dns_client *client);
 
-/* Calls done() once, perhaps before this returns. `host` must stay valid until
- * then. */
-void dns_client_query(struct dns_client *client, const char *host,
-                      dns_done done, void *context);
+/* Calls done() once, perhaps before this returns. `host` must stay valid until then. */
+void dns_client_query(struct dns_client *client, const char *host, dns_done done, void *context);
 
 /* Returns when dns_client_run() must be called; 0: not at all. */
 uint64_t dns_client_due_ms(const struct dns_client *client);

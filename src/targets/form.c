@@ -5,10 +5,9 @@ void form_encode(struct encoder *out, struct slice value)
     static const char digits[] = "0123456789ABCDEF";
     for (size_t i = 0; i < value.length; i++) {
         uint8_t byte = value.data[i];
-        bool plain = (byte >= 'a' && byte <= 'z') ||
-                     (byte >= 'A' && byte <= 'Z') ||
-                     (byte >= '0' && byte <= '9') || byte == '-' ||
-                     byte == '_' || byte == '.' || byte == '~';
+        bool plain = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
+                     (byte >= '0' && byte <= '9') || byte == '-' || byte == '_' || byte == '.' ||
+                     byte == '~';
         if (plain) {
             encoder_u8(out, byte);
         } else {

@@ -1,5 +1,5 @@
-/* form.h - writes forms (application/x-www-form-urlencoded), as token servers take
- * them: RFC 6749, appendix B.
+/* form.h - writes forms (application/x-www-form-urlencoded), as token servers take them: RFC 6749,
+ * appendix B.
  * Thread: any. */
 #ifndef POSTOFFICE_TARGETS_FORM_H
 #define POSTOFFICE_TARGETS_FORM_H

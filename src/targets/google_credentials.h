@@ -1,5 +1,5 @@
-/* google_credentials.h - a file of credentials for Google Cloud, as the console
- * and gcloud write it; without I/O.
+/* google_credentials.h - a file of credentials for Google Cloud, as the console and gcloud write
+ * it; without I/O.
  *
  *     service_account     a key: a token is signed here, nobody is asked
  *     external_account    the token of another system, in a file, is exchanged
@@ -30,25 +30,23 @@ struct google_credentials {
     struct slice token_url;
     struct slice impersonation_url; /* Empty: none. */
     struct slice source_file;
-    struct slice
-        source_field; /* In a JSON file; empty: the file is the token. */
+    struct slice source_field; /* In a JSON file; empty: the file is the token. */
 };
 
-/* Reads the file's text into zeroed credentials. ERR_INVALID: it is not of a
- * type that is supported, or something is missing. */
-int google_credentials_read(struct google_credentials *credentials,
-                            struct slice json, struct error *error);
+/* Reads the file's text into zeroed credentials. ERR_INVALID: it is not of a type that is
+ * supported, or something is missing. */
+int google_credentials_read(struct google_credentials *credentials, struct slice json,
+                            struct error *error);
 void google_credentials_close(struct google_credentials *credentials);
 
-/* Adds a token for Pub/Sub that is signed with the key, and valid for
- * GOOGLE_TOKEN_SECONDS. Returns false if signing fails. */
-bool google_credentials_sign(const struct google_credentials *credentials,
-                             uint64_t now_ms, struct encoder *out);
+/* Adds a token for Pub/Sub that is signed with the key, and valid for GOOGLE_TOKEN_SECONDS. Returns
+ * false if signing fails. */
+bool google_credentials_sign(const struct google_credentials *credentials, uint64_t now_ms,
+                             struct encoder *out);
 
 /* Finds the token in the text of source_file. */
-int google_credentials_subject(struct google_credentials *credentials,
-                               struct slice text, struct slice *ret_token,
-                               struct error *error);
+int google_credentials_subject(struct google_credentials *credentials, struct slice text,
+                               struct slice *ret_token, struct error *error);
 /* Adds the form that exchanges it at token_url. */
 void google_credentials_form(const struct google_credentials *credentials,
                              struct slice subject_token, struct encoder *out);

@@ -21,8 +21,7 @@ enum {
     PROBLEM_SIZE = 512,
 };
 
-static const char metadata_path[] =
-    "/computeMetadata/v1/instance/service-accounts/default/token";
+static const char metadata_path[] = "/computeMetadata/v1/instance/service-accounts/default/token";
 
 struct google_token {
     struct google_token_parts parts;
@@ -57,15 +56,14 @@ static void end(struct google_token *token)
 static void fail(struct google_token *token, const char *what, const char *why)
 {
     token_cache_fail(&token->cache, clock_ms());
-    snprintf(token->problem, sizeof token->problem,
-             "no credentials for Google Cloud: %s: %s", what, why);
-    LOG_WARN("pubsub", "no credentials for Google Cloud",
-             FIELD_TEXT("source", what), FIELD_TEXT("error", why));
+    snprintf(token->problem, sizeof token->problem, "no credentials for Google Cloud: %s: %s", what,
+             why);
+    LOG_WARN("pubsub", "no credentials for Google Cloud", FIELD_TEXT("source", what),
+             FIELD_TEXT("error", why));
     end(token);
 }
 
-static void succeed(struct google_token *token, struct slice text,
-                    uint64_t seconds)
+static void succeed(struct google_token *token, struct slice text, uint64_t seconds)
 {
     token_cache_put(&token->cache, text, seconds, clock_ms());
     end(token);
@@ -73,12 +71,10 @@ static void succeed(struct google_token *token, struct slice text,
 
 /* ---- Requests ---- */
 
-static void begin_call(struct google_token *token, enum http_method method,
-                       const char *url, struct slice body,
-                       const char *const *headers)
+static void begin_call(struct google_token *token, enum http_method method, const char *url,
+                       struct slice body, const char *const *headers)
 {
-    token_call_begin(&token->call, method, slice_text(url), body, headers,
-                     CALL_MS);
+    token_call_begin(&token->call, method, slice_text(url), body, headers, CALL_MS);
 }
 
 static void ask_metadata(struct google_token *token)
@@ -86,35 +82,32 @@ static void ask_metadata(struct google_token *token)
     static const char *const headers[] = {"Metadata-Flavor: Google", NULL};
     const char *host = setting_text_variable("GCE_METADATA_HOST", false);
     char url[400];
-    snprintf(url, sizeof url, "http://%.255s%s",
-             host != NULL ? host : "metadata.google.internal", metadata_path);
+    snprintf(url, sizeof url, "http://%.255s%s", host != NULL ? host : "metadata.google.internal",
+             metadata_path);
     begin_call(token, HTTP_GET, url, slice_of(NULL, 0), headers);
 }
 
 static void exchange_token(struct google_token *token)
 {
-    static const char *const headers[] = {
-        "content-type: application/x-www-form-urlencoded", "Expect:", NULL};
-    begin_call(token, HTTP_POST,
-               (const char *)token->credentials.token_url.data,
+    static const char *const headers[] = {"content-type: application/x-www-form-urlencoded",
+                                          "Expect:", NULL};
+    begin_call(token, HTTP_POST, (const char *)token->credentials.token_url.data,
                encoder_slice(&token->made), headers);
 }
 
 static void impersonate(struct google_token *token, struct slice access)
 {
-    static const char body[] =
-        "{\"delegates\":[],\"lifetime\":\"3600s\","
-        "\"scope\":[\"https://www.googleapis.com/auth/pubsub\"]}";
+    static const char body[] = "{\"delegates\":[],\"lifetime\":\"3600s\","
+                               "\"scope\":[\"https://www.googleapis.com/auth/pubsub\"]}";
     struct encoder *line = &token->authorization;
     line->length = 0;
     encoder_bytes(line, slice_text("authorization: Bearer "));
     encoder_bytes(line, access);
     encoder_u8(line, '\0');
-    const char *headers[] = {(const char *)line->data,
-                             "content-type: application/json", "Expect:", NULL};
+    const char *headers[] = {(const char *)line->data, "content-type: application/json",
+                             "Expect:", NULL};
     token->impersonating = true;
-    begin_call(token, HTTP_POST,
-               (const char *)token->credentials.impersonation_url.data,
+    begin_call(token, HTTP_POST, (const char *)token->credentials.impersonation_url.data,
                slice_text(body), headers);
 }
 
@@ -122,18 +115,15 @@ static void impersonate(struct google_token *token, struct slice access)
 
 static void on_answer(struct http_call *call)
 {
-    struct google_token *token =
-        container_of(call, struct google_token, call.call);
+    struct google_token *token = container_of(call, struct google_token, call.call);
     struct arena arena = {0};
     struct token_answer answer;
-    token_answer_read(&answer, &call->exchange.attempt,
-                      encoder_slice(&token->call.answer),
-                      token->impersonating ? "accessToken" : "access_token",
-                      slice_of(NULL, 0), &arena);
+    token_answer_read(&answer, &call->exchange.attempt, encoder_slice(&token->call.answer),
+                      token->impersonating ? "accessToken" : "access_token", slice_of(NULL, 0),
+                      &arena);
     if (answer.token.length == 0)
         fail(token, call->exchange.url, answer.why);
-    else if (!token->impersonating &&
-             token->credentials.impersonation_url.length > 0)
+    else if (!token->impersonating && token->credentials.impersonation_url.length > 0)
         impersonate(token, answer.token);
     else
         succeed(token, answer.token, answer.seconds);
@@ -142,8 +132,7 @@ static void on_answer(struct http_call *call)
 
 /* ---- Files ---- */
 
-static int read_file(const char *path, struct encoder *ret_text,
-                     struct error *error)
+static int read_file(const char *path, struct encoder *ret_text, struct error *error)
 {
     int file = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t got = -1;
@@ -166,8 +155,7 @@ static bool is_content(const char *source)
     return source[0] == '{';
 }
 
-static int read_source(const char *source, struct encoder *ret_text,
-                       struct error *error)
+static int read_source(const char *source, struct encoder *ret_text, struct error *error)
 {
     if (!is_content(source))
         return read_file(source, ret_text, error);
@@ -183,8 +171,7 @@ void google_project_read(const char *path, char *ret_project, size_t size)
     if (path == NULL || strcmp(path, GOOGLE_METADATA) == 0)
         return;
     if (read_source(path, &text, NULL) == 0) {
-        struct slice project =
-            json_find_text(encoder_slice(&text), "project_id", &arena);
+        struct slice project = json_find_text(encoder_slice(&text), "project_id", &arena);
         if (project.length > 0 && project.length < size)
             memcpy(ret_project, project.data, project.length + 1);
     }
@@ -200,8 +187,7 @@ static int load_subject(struct google_token *token)
     struct slice subject;
     int rc = read_file(path, &text, &token->error);
     if (rc == 0)
-        rc = google_credentials_subject(credentials, encoder_slice(&text),
-                                        &subject, &token->error);
+        rc = google_credentials_subject(credentials, encoder_slice(&text), &subject, &token->error);
     if (rc == 0)
         google_credentials_form(credentials, subject, &token->made);
     encoder_close(&text);
@@ -217,14 +203,11 @@ static void load(uv_work_t *work)
     token->error = (struct error){0};
     int rc = read_source(token->parts.source, &text, &token->error);
     if (rc == 0)
-        rc = google_credentials_read(credentials, encoder_slice(&text),
-                                     &token->error);
+        rc = google_credentials_read(credentials, encoder_slice(&text), &token->error);
     if (rc == 0 && credentials->key == NULL)
         rc = load_subject(token);
-    else if (rc == 0 && !google_credentials_sign(credentials, clock_wall_ms(),
-                                                 &token->made))
-        rc = error_set(&token->error, ERR_INVALID,
-                       "its private_key cannot sign (RS256)");
+    else if (rc == 0 && !google_credentials_sign(credentials, clock_wall_ms(), &token->made))
+        rc = error_set(&token->error, ERR_INVALID, "its private_key cannot sign (RS256)");
     token->error.code = rc;
     encoder_close(&text);
 }
@@ -272,8 +255,7 @@ static void renew(struct google_token *token)
 const char *google_token_header(struct google_token *token)
 {
     bool must_fetch;
-    enum token_state state =
-        token_cache_use(&token->cache, clock_ms(), &must_fetch);
+    enum token_state state = token_cache_use(&token->cache, clock_ms(), &must_fetch);
     if (must_fetch)
         renew(token);
     return state == TOKEN_READY ? token->cache.header : NULL;
@@ -293,20 +275,17 @@ struct google_token *google_token_new(const struct google_token_parts *parts)
 {
     struct google_token *token = memory_new_zeroed(1, sizeof *token);
     token->parts = *parts;
-    token->shown = is_content(parts->source)
-                       ? "the JSON in --pubsub-credentials"
-                       : setting_text_shown_path(parts->source);
+    token->shown = is_content(parts->source) ? "the JSON in --pubsub-credentials"
+                                             : setting_text_shown_path(parts->source);
     struct http_rules rules = {.ca_store = parts->ca_store};
     /* The metadata server is part of the machine. */
     if (strcmp(parts->source, GOOGLE_METADATA) != 0)
         rules.proxy = parts->proxy;
-    token_call_open(&token->call, parts->calls, &rules, parts->resolver,
-                    on_answer);
+    token_call_open(&token->call, parts->calls, &rules, parts->resolver, on_answer);
     return token;
 }
 
-void google_token_close(struct google_token *token,
-                        void (*closed)(void *context), void *context)
+void google_token_close(struct google_token *token, void (*closed)(void *context), void *context)
 {
     if (token == NULL) {
         closed(context);

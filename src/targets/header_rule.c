@@ -2,9 +2,8 @@
 
 #include "base/slice_parse.h"
 
-
-/* Headers that Postoffice sets, hop-by-hop headers, and those that change the
- * framing, the server, or when the receiver answers. */
+/* Headers that Postoffice sets, hop-by-hop headers, and those that change the framing, the server,
+ * or when the receiver answers. */
 static const char *const reserved[] = {
     "connection",
     "content-encoding",
@@ -43,8 +42,7 @@ bool header_value_is_safe(struct slice value)
         if ((byte < ' ' && byte != '\t') || byte == 0x7f)
             return false;
     }
-    return value.length == 0 ||
-           (value.data[0] > ' ' && value.data[value.length - 1] > ' ');
+    return value.length == 0 || (value.data[0] > ' ' && value.data[value.length - 1] > ' ');
 }
 
 const char *header_check(struct slice name, struct slice value)
@@ -65,16 +63,14 @@ const char *header_check(struct slice name, struct slice value)
         return "must have a value of at most 1024 bytes";
     return header_value_is_safe(value)
                ? NULL
-               : "has a value with line breaks, control "
-                 "characters or space at its ends";
+               : "has a value with line breaks, control characters or space at its ends";
 }
 
 const char *header_check_basic(struct slice credentials)
 {
     if (credentials.length > BOUND_HEADER_VALUE)
         return "must have at most 1024 bytes";
-    if (credentials.length == 0 ||
-        memchr(credentials.data, ':', credentials.length) == NULL)
+    if (credentials.length == 0 || memchr(credentials.data, ':', credentials.length) == NULL)
         return "must be user:password";
     for (size_t i = 0; i < credentials.length; i++) {
         if (credentials.data[i] < ' ' || credentials.data[i] == 0x7f)

@@ -10,16 +10,14 @@ static uint64_t hash_of(const char *url)
     return XXH3_64bits(url, strlen(url));
 }
 
-void http2_targets_add(struct http2_targets *targets, const char *url,
-                       uint64_t now_ms)
+void http2_targets_add(struct http2_targets *targets, const char *url, uint64_t now_ms)
 {
     uint64_t hash = hash_of(url);
     targets->at[hash % BOUND_HTTP2_TARGETS].hash = hash;
     targets->at[hash % BOUND_HTTP2_TARGETS].until_ms = now_ms + REMEMBERED_MS;
 }
 
-bool http2_targets_has(const struct http2_targets *targets, const char *url,
-                       uint64_t now_ms)
+bool http2_targets_has(const struct http2_targets *targets, const char *url, uint64_t now_ms)
 {
     uint64_t hash = hash_of(url);
     return targets->at[hash % BOUND_HTTP2_TARGETS].hash == hash &&

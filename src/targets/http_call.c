@@ -14,27 +14,25 @@ enum {
 
 /* ---- Names ---- */
 
-static void report_unresolved(struct http_call *call, const char *what,
-                              const char *host, const char *reason)
+static void report_unresolved(struct http_call *call, const char *what, const char *host,
+                              const char *reason)
 {
     struct http_exchange *exchange = &call->exchange;
     char text[NAME_SIZE + 160];
-    snprintf(text, sizeof text, "could not resolve %s%s: %s", what, host,
-             reason);
-    exchange->attempt = (struct attempt){
-        .class = ATTEMPT_DNS,
-        .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
-        .response = slice_text(text)};
+    snprintf(text, sizeof text, "could not resolve %s%s: %s", what, host, reason);
+    exchange->attempt =
+        (struct attempt){.class = ATTEMPT_DNS,
+                         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
+                         .response = slice_text(text)};
     exchange->hold_until_ms = 0;
     exchange->not_sent = false;
     exchange->stale = false;
     call->done(call);
 }
 
-/* Returns the dots that a name gets for libcurl. When the name moves to other
- * addresses, it gets one more: otherwise libcurl would go on using connections to
- * the old ones, which under steady traffic are never idle for long enough to be
- * closed. */
+/* Returns the dots that a name gets for libcurl. When the name moves to other addresses, it gets
+ * one more: otherwise libcurl would go on using connections to the old ones, which under steady
+ * traffic are never idle for long enough to be closed. */
 static const char *dots_of(const struct name_addresses *addresses)
 {
     static const char dots[] = "...............";
@@ -42,13 +40,12 @@ static const char *dots_of(const struct name_addresses *addresses)
 }
 
 /* Hands the addresses to libcurl, so that it looks nothing up. */
-static void set_addresses(struct http_call *call,
-                          const struct endpoint *endpoint,
+static void set_addresses(struct http_call *call, const struct endpoint *endpoint,
                           const struct name_addresses *addresses)
 {
-    size_t length = (size_t)snprintf(
-        call->resolve_text, sizeof call->resolve_text,
-        "+%s%s:%u:", endpoint->host, dots_of(addresses), endpoint->port);
+    size_t length =
+        (size_t)snprintf(call->resolve_text, sizeof call->resolve_text, "+%s%s:%u:", endpoint->host,
+                         dots_of(addresses), endpoint->port);
     for (uint32_t i = 0; i < addresses->count; i++) {
         const union name_address *address = &addresses->at[i];
         const void *bytes = address->any.sa_family == AF_INET6
@@ -64,38 +61,35 @@ static void set_addresses(struct http_call *call,
     call->exchange.resolve = &call->resolve;
 }
 
-static void wait_for_name(struct http_call *call, const char *host,
-                          uint64_t most_ms, resolver_done done)
+static void wait_for_name(struct http_call *call, const char *host, uint64_t most_ms,
+                          resolver_done done)
 {
     const struct http_exchange *exchange = &call->exchange;
-    bool waits = resolver_wait(
-        call->resolver, host,
-        exchange->timeout_ms < most_ms ? exchange->timeout_ms : most_ms, done,
-        &call->wait);
-    /* Each request needs one name at a time, and the bound for names is higher
-     * than the one for requests. */
+    bool waits = resolver_wait(call->resolver, host,
+                               exchange->timeout_ms < most_ms ? exchange->timeout_ms : most_ms,
+                               done, &call->wait);
+    /* Each request needs one name at a time, and the bound for names is higher than the one for
+     * requests. */
     assert(waits);
     (void)waits;
 }
 
 /* ---- To the target itself ---- */
 
-static void begin_direct(struct http_call *call,
-                         const struct name_addresses *addresses)
+static void begin_direct(struct http_call *call, const struct name_addresses *addresses)
 {
     call->exchange.goal.moves = addresses->moves;
     if (http_exchange_begin_kept(&call->exchange))
         return;
     set_addresses(call, &call->endpoint, addresses);
-    snprintf(call->connect_to_text, sizeof call->connect_to_text,
-             "::%s%s:", call->endpoint.host, dots_of(addresses));
+    snprintf(call->connect_to_text, sizeof call->connect_to_text, "::%s%s:", call->endpoint.host,
+             dots_of(addresses));
     call->connect_to = (struct curl_slist){.data = call->connect_to_text};
     call->exchange.connect_to = &call->connect_to;
     http_exchange_begin(&call->exchange);
 }
 
-static void on_resolved(struct resolver_wait *wait,
-                        const struct name_addresses *addresses,
+static void on_resolved(struct resolver_wait *wait, const struct name_addresses *addresses,
                         const char *reason)
 {
     struct http_call *call = container_of(wait, struct http_call, wait);
@@ -120,28 +114,24 @@ static void go_direct(struct http_call *call)
 
 /* ---- Through the proxy ---- */
 
-static void begin_proxied(struct http_call *call,
-                          const struct name_addresses *addresses)
+static void begin_proxied(struct http_call *call, const struct name_addresses *addresses)
 {
     const struct endpoint *proxy = &call->exchange.rules->proxy->endpoint;
     bool v6 = strchr(proxy->host, ':') != NULL;
     if (addresses != NULL)
         set_addresses(call, proxy, addresses);
-    snprintf(call->proxy_text, sizeof call->proxy_text,
-             v6 ? "http://[%s]%s:%u" : "http://%s%s:%u", proxy->host,
-             addresses == NULL ? "" : dots_of(addresses), proxy->port);
+    snprintf(call->proxy_text, sizeof call->proxy_text, v6 ? "http://[%s]%s:%u" : "http://%s%s:%u",
+             proxy->host, addresses == NULL ? "" : dots_of(addresses), proxy->port);
     call->exchange.proxy = call->proxy_text;
     http_exchange_begin(&call->exchange);
 }
 
-static void on_proxy_resolved(struct resolver_wait *wait,
-                              const struct name_addresses *addresses,
+static void on_proxy_resolved(struct resolver_wait *wait, const struct name_addresses *addresses,
                               const char *reason)
 {
     struct http_call *call = container_of(wait, struct http_call, wait);
     if (addresses == NULL)
-        report_unresolved(call, "the proxy ",
-                          call->exchange.rules->proxy->endpoint.host, reason);
+        report_unresolved(call, "the proxy ", call->exchange.rules->proxy->endpoint.host, reason);
     else
         begin_proxied(call, addresses);
 }
@@ -158,10 +148,9 @@ static void go_to_proxy(struct http_call *call)
         wait_for_name(call, host, LOOKUP_MS_MAX, on_proxy_resolved);
 }
 
-/* Returns why the target may not be reached, or NULL. The proxy chooses among its
- * addresses, so each must be allowed. */
-static const char *refusal_of(const struct http_call *call,
-                              const struct name_addresses *addresses)
+/* Returns why the target may not be reached, or NULL. The proxy chooses among its addresses, so
+ * each must be allowed. */
+static const char *refusal_of(const struct http_call *call, const struct name_addresses *addresses)
 {
     const struct http_rules *rules = call->exchange.rules;
     const char *refusal = NULL;
@@ -177,8 +166,7 @@ static const char *refusal_of(const struct http_call *call,
 }
 
 /* A refused request fails in the way of one whose connections are refused. */
-static void judge(struct http_call *call,
-                  const struct name_addresses *addresses)
+static void judge(struct http_call *call, const struct name_addresses *addresses)
 {
     call->exchange.barred = refusal_of(call, addresses);
     if (call->exchange.barred == NULL)
@@ -189,8 +177,7 @@ static void judge(struct http_call *call,
         http_exchange_begin(&call->exchange);
 }
 
-static void on_judged_name(struct resolver_wait *wait,
-                           const struct name_addresses *addresses,
+static void on_judged_name(struct resolver_wait *wait, const struct name_addresses *addresses,
                            const char *reason)
 {
     struct http_call *call = container_of(wait, struct http_call, wait);
@@ -239,29 +226,27 @@ void http_call_finished(void *context, CURL *easy, CURLcode code)
         call->done(call);
 }
 
-void http_call_open(struct http_call *call, struct curl_loop *loop,
-                    const struct http_rules *rules, struct resolver *resolver,
-                    http_call_done done)
+void http_call_open(struct http_call *call, struct curl_loop *loop, const struct http_rules *rules,
+                    struct resolver *resolver, http_call_done done)
 {
     call->resolver = resolver;
     call->done = done;
     http_exchange_open(&call->exchange, loop, rules);
 }
 
-/* A host that libcurl or the proxy might read in another way than the judge goes
- * no other way than the direct one, where each connection is judged. Publishers
- * made by earlier versions may have such hosts. */
+/* A host that libcurl or the proxy might read in another way than the judge goes no other way than
+ * the direct one, where each connection is judged. Publishers made by earlier versions may have
+ * such hosts. */
 static void take_host(struct http_call *call, struct slice url)
 {
     struct endpoint *endpoint = &call->endpoint;
     struct ip_address literal;
     bool found = endpoint_of_url(url, endpoint);
-    call->exchange.goal = (struct connection_goal){
-        .endpoint = endpoint, .secure = endpoint_take_scheme(&url) == 443};
+    call->exchange.goal =
+        (struct connection_goal){.endpoint = endpoint, .secure = endpoint_take_scheme(&url) == 443};
     call->needs_lookup = found && !endpoint_address(endpoint, &literal);
     call->may_use_proxy =
-        found && (!call->needs_lookup ||
-                  endpoint_fault(slice_text(endpoint->host)) == NULL);
+        found && (!call->needs_lookup || endpoint_fault(slice_text(endpoint->host)) == NULL);
 }
 
 void http_call_begin(struct http_call *call, struct slice url)
@@ -273,8 +258,7 @@ void http_call_begin(struct http_call *call, struct slice url)
     call->exchange.connect_to = NULL;
     call->exchange.proxy = NULL;
     call->exchange.barred = NULL;
-    if (!call->may_use_proxy ||
-        !target_proxy_takes(rules->proxy, &call->endpoint))
+    if (!call->may_use_proxy || !target_proxy_takes(rules->proxy, &call->endpoint))
         go_direct(call);
     else if (rules->refuses == NULL)
         go_to_proxy(call);

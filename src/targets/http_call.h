@@ -1,10 +1,9 @@
-/* http_call.h - an HTTP request to a URL: resolves the name in it (resolver.h),
- * sends the request (http_exchange.h), and reports its result.
+/* http_call.h - an HTTP request to a URL: resolves the name in it (resolver.h), sends the request
+ * (http_exchange.h), and reports its result.
  *
- * If a proxy takes the target, the target's addresses are judged before the
- * request goes to the proxy, which looks the name up again: all of them must be
- * allowed. A name without addresses here is left to the proxy, since many networks
- * resolve outside names only there.
+ * If a proxy takes the target, the target's addresses are judged before the request goes to the
+ * proxy, which looks the name up again: all of them must be allowed. A name without addresses here
+ * is left to the proxy, since many networks resolve outside names only there.
  *
  *     http_call_open(&call, &parts, on_done);
  *     call.exchange.body = ...;  call.exchange.timeout_ms = ...;
@@ -25,13 +24,12 @@ enum {
     HTTP_CALL_CONNECT_TO_SIZE = NAME_SIZE + 20, /* "::HOST...:" */
     HTTP_CALL_PROXY_SIZE = NAME_SIZE + 32,      /* "http://HOST...:PORT" */
     /* "+HOST...:PORT:ADDRESS,..." */
-    HTTP_CALL_RESOLVE_SIZE =
-        HTTP_CALL_CONNECT_TO_SIZE + 8 + NAME_ADDRESSES * INET6_ADDRSTRLEN,
+    HTTP_CALL_RESOLVE_SIZE = HTTP_CALL_CONNECT_TO_SIZE + 8 + NAME_ADDRESSES * INET6_ADDRSTRLEN,
 };
 
 struct http_call;
-/* Called once for each call that began, never before http_call_begin() returns.
- * The result is in call->exchange. */
+/* Called once for each call that began, never before http_call_begin() returns. The result is in
+ * call->exchange. */
 typedef void (*http_call_done)(struct http_call *call);
 
 struct http_call {
@@ -54,11 +52,9 @@ struct http_call {
 /* The function `finished` for the curl_loop of calls; its context is not used. */
 void http_call_finished(void *context, CURL *easy, CURLcode code);
 
-/* Initialises a zeroed call. The loop, the rules and the resolver must outlive
- * it. */
-void http_call_open(struct http_call *call, struct curl_loop *loop,
-                    const struct http_rules *rules, struct resolver *resolver,
-                    http_call_done done);
+/* Initialises a zeroed call. The loop, the rules and the resolver must outlive it. */
+void http_call_open(struct http_call *call, struct curl_loop *loop, const struct http_rules *rules,
+                    struct resolver *resolver, http_call_done done);
 void http_call_begin(struct http_call *call, struct slice url);
 /* Ends a call without a report; one that has ended is left alone. */
 void http_call_cancel(struct http_call *call);

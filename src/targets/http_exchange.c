@@ -1,8 +1,8 @@
 #include "http_exchange_internal.h"
 
-#include "base/slice_parse.h"
 #include "base/clock.h"
 #include "base/list.h"
+#include "base/slice_parse.h"
 #include "keep_alive.h"
 #include "request_head.h"
 
@@ -12,8 +12,8 @@
 
 enum {
     CONNECT_MS_MAX = 10 * 1000,
-    /* Each request in flight has both buffers. Responses are short, and libcurl
-     * sends from the body itself as far as the socket takes it. */
+    /* Each request in flight has both buffers. Responses are short, and libcurl sends from the body
+     * itself as far as the socket takes it. */
     RECEIVE_BUFFER = 4 * 1024,
     SEND_BUFFER = 16 * 1024,
 };
@@ -34,18 +34,15 @@ struct http_exchange *http_exchange_of(CURL *easy)
 
 /* ---- Callbacks of libcurl ---- */
 
-/* Returns whether the target has answered with success, and lacks a part of the
- * request. */
+/* Returns whether the target has answered with success, and lacks a part of the request. */
 static bool must_go_on(const struct http_exchange *exchange)
 {
     return http_exchange_succeeds(exchange) && !http_exchange_is_sent(exchange);
 }
 
-/* Keeps the first bytes of the body, to show them if the status is an error.
- * Stops reading at a bound, unless the rest of the request must still go out: a
- * receiver may echo what it reads. */
-static size_t on_response(char *bytes, size_t size, size_t count,
-                          void *argument)
+/* Keeps the first bytes of the body, to show them if the status is an error. Stops reading at a
+ * bound, unless the rest of the request must still go out: a receiver may echo what it reads. */
+static size_t on_response(char *bytes, size_t size, size_t count, void *argument)
 {
     struct http_exchange *exchange = argument;
     size_t length = size * count;
@@ -56,18 +53,15 @@ static size_t on_response(char *bytes, size_t size, size_t count,
     exchange->response_seen += length;
     if (exchange->answer != NULL)
         encoder_bytes(exchange->answer, slice_of(bytes, length));
-    return http_exchange_is_long(exchange) && !must_go_on(exchange)
-               ? CURL_WRITEFUNC_ERROR
-               : length;
+    return http_exchange_is_long(exchange) && !must_go_on(exchange) ? CURL_WRITEFUNC_ERROR : length;
 }
 
-/* Returns whether the response, whose headers end here, is complete without its
- * body: the target has refused a request that is not sent whole. Over HTTP/2,
- * libcurl 7.88 would continue to send it until the timeout. */
+/* Returns whether the response, whose headers end here, is complete without its body: the target
+ * has refused a request that is not sent whole. Over HTTP/2, libcurl 7.88 would continue to send it
+ * until the timeout. */
 static bool is_refused_early(struct http_exchange *exchange)
 {
-    if (!exchange->http2 || http_exchange_status(exchange) < 300 ||
-        http_exchange_is_sent(exchange))
+    if (!exchange->http2 || http_exchange_status(exchange) < 300 || http_exchange_is_sent(exchange))
         return false;
     /* Part of the request may still be buffered for this connection. */
     curl_easy_setopt(exchange->transfer.easy, CURLOPT_FORBID_REUSE, 1L);
@@ -83,8 +77,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
     exchange->headers_seen += length;
     if (exchange->headers_seen > BOUND_RESPONSE_READ)
         return 0;
-    if (slice_take_prefix(&line, "retry-after:") &&
-        line.length <= sizeof exchange->retry_after) {
+    if (slice_take_prefix(&line, "retry-after:") && line.length <= sizeof exchange->retry_after) {
         memcpy(exchange->retry_after, line.data, line.length);
         exchange->retry_after_length = line.length;
     } else if (slice_take_prefix(&line, "keep-alive:")) {
@@ -96,8 +89,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *argument)
     return length;
 }
 
-static const char *refusal_of(const struct http_exchange *exchange,
-                              const struct sockaddr *address)
+static const char *refusal_of(const struct http_exchange *exchange, const struct sockaddr *address)
 {
     const struct http_rules *rules = exchange->rules;
     if (exchange->barred != NULL)
@@ -107,8 +99,7 @@ static const char *refusal_of(const struct http_exchange *exchange,
                : rules->refuses(rules->context, address);
 }
 
-static bool allows_connection(struct curl_transfer *transfer,
-                              const struct sockaddr *address)
+static bool allows_connection(struct curl_transfer *transfer, const struct sockaddr *address)
 {
     struct http_exchange *exchange = exchange_of(transfer);
     if (http_exchange_went_out(exchange))
@@ -127,12 +118,11 @@ static bool allows_connection(struct curl_transfer *transfer,
 static uint64_t left_ms(const struct http_exchange *exchange)
 {
     uint64_t passed_ms = (clock_us() - exchange->started_us) / 1000u;
-    return passed_ms < exchange->timeout_ms ? exchange->timeout_ms - passed_ms
-                                            : 0;
+    return passed_ms < exchange->timeout_ms ? exchange->timeout_ms - passed_ms : 0;
 }
 
-/* Returns whether the request may go out now. Without time left, the target could
- * not answer what it gets. */
+/* Returns whether the request may go out now. Without time left, the target could not answer what
+ * it gets. */
 static bool may_go_out(struct http_exchange *exchange)
 {
     const struct http_rules *rules = exchange->rules;
@@ -142,10 +132,9 @@ static bool may_go_out(struct http_exchange *exchange)
     return !exchange->not_sent;
 }
 
-/* Called when a connection is ready for the request. A second call means that
- * libcurl repeats the request because the first connection broke. */
-static int on_request(void *argument, char *remote, char *local,
-                      int remote_port, int local_port)
+/* Called when a connection is ready for the request. A second call means that libcurl repeats the
+ * request because the first connection broke. */
+static int on_request(void *argument, char *remote, char *local, int remote_port, int local_port)
 {
     (void)remote;
     (void)local;
@@ -157,8 +146,7 @@ static int on_request(void *argument, char *remote, char *local,
     if (http_exchange_went_out(exchange))
         return CURL_PREREQFUNC_ABORT;
     long connected = 0;
-    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_NUM_CONNECTS,
-                      &connected);
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_NUM_CONNECTS, &connected);
     exchange->reused = connected == 0;
     if (!may_go_out(exchange))
         return CURL_PREREQFUNC_ABORT;
@@ -203,15 +191,14 @@ bool http_exchange_set_url(struct http_exchange *exchange, struct slice url)
         return false;
     memcpy(exchange->url, url.data, url.length);
     exchange->url[url.length] = '\0';
-    exchange->is_plain =
-        request_head_takes(slice_text(exchange->url), &exchange->path);
+    exchange->is_plain = request_head_takes(slice_text(exchange->url), &exchange->path);
     curl_url_cleanup(exchange->parsed);
     exchange->parsed = NULL;
     return true;
 }
 
-/* libcurl parses the text for each request unless it gets a parsed URL too. It
- * still needs the text when it repeats a request. */
+/* libcurl parses the text for each request unless it gets a parsed URL too. It still needs the text
+ * when it repeats a request. */
 static void set_whole_url(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
@@ -223,8 +210,7 @@ static void set_whole_url(struct http_exchange *exchange)
     }
     curl_easy_setopt(easy, CURLOPT_URL, exchange->url);
     /* If libcurl cannot parse it, sending fails with an error message. */
-    curl_easy_setopt(easy, CURLOPT_CURLU,
-                     rc == CURLUE_OK ? exchange->parsed : NULL);
+    curl_easy_setopt(easy, CURLOPT_CURLU, rc == CURLUE_OK ? exchange->parsed : NULL);
 }
 
 /* Makes libcurl connect to the host without TLS, which comes later. */
@@ -241,8 +227,7 @@ static void set_connect_url(const struct http_exchange *exchange)
 static void set_url(struct http_exchange *exchange)
 {
     bool connects = exchange->way == BY_CURL_CONNECTS;
-    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECT_ONLY,
-                     (long)connects);
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECT_ONLY, (long)connects);
     if (connects)
         set_connect_url(exchange);
     else
@@ -251,14 +236,13 @@ static void set_url(struct http_exchange *exchange)
 
 static void set_blob(CURL *easy, CURLoption option, struct slice pem)
 {
-    struct curl_blob blob = {.data = (void *)(uintptr_t)pem.data,
-                             .len = pem.length,
-                             .flags = CURL_BLOB_COPY};
+    struct curl_blob blob = {
+        .data = (void *)(uintptr_t)pem.data, .len = pem.length, .flags = CURL_BLOB_COPY};
     curl_easy_setopt(easy, option, pem.length > 0 ? &blob : NULL);
 }
 
-void http_exchange_set_certificate(struct http_exchange *exchange,
-                                   struct slice certificate, struct slice key)
+void http_exchange_set_certificate(struct http_exchange *exchange, struct slice certificate,
+                                   struct slice key)
 {
     if (certificate.length == 0 && !exchange->certificate_set)
         return;
@@ -282,16 +266,14 @@ static void reset_state(struct http_exchange *exchange)
     exchange->retry_after_length = 0;
     exchange->transfer.idle_ms_max = KEEP_ALIVE_MS;
     exchange->error[0] = '\0';
-    exchange->http2 = http2_targets_has(exchange->rules->http2_targets,
-                                        exchange->url, clock_ms());
+    exchange->http2 = http2_targets_has(exchange->rules->http2_targets, exchange->url, clock_ms());
 }
 
 static void set_version(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
-                     exchange->http2 ? (long)CURL_HTTP_VERSION_2TLS
-                                     : (long)CURL_HTTP_VERSION_1_1);
+                     exchange->http2 ? (long)CURL_HTTP_VERSION_2TLS : (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 0L);
 }
 
@@ -305,10 +287,8 @@ static void set_proxy(struct http_exchange *exchange)
     bool has_user = wanted && proxy->user[0] != '\0';
     exchange->proxy_set = wanted;
     curl_easy_setopt(easy, CURLOPT_PROXY, wanted ? exchange->proxy : "");
-    curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME,
-                     has_user ? proxy->user : NULL);
-    curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD,
-                     has_user ? proxy->password : NULL);
+    curl_easy_setopt(easy, CURLOPT_PROXYUSERNAME, has_user ? proxy->user : NULL);
+    curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD, has_user ? proxy->password : NULL);
 }
 
 /* Subtracts the time that resolving the name took. */
@@ -318,8 +298,7 @@ static void set_timeouts(const struct http_exchange *exchange)
     most_ms = most_ms == 0 ? 1 : most_ms; /* 0 stands for no timeout. */
     long connect_ms = most_ms < CONNECT_MS_MAX ? most_ms : CONNECT_MS_MAX;
     curl_easy_setopt(exchange->transfer.easy, CURLOPT_TIMEOUT_MS, most_ms);
-    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECTTIMEOUT_MS,
-                     connect_ms);
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECTTIMEOUT_MS, connect_ms);
 }
 
 /* Handles are made for POST, which nearly all requests are. */
@@ -327,15 +306,13 @@ static void set_method(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
     exchange->method_set = exchange->method;
-    curl_easy_setopt(
-        easy, exchange->method == HTTP_POST ? CURLOPT_POST : CURLOPT_HTTPGET,
-        1L);
+    curl_easy_setopt(easy, exchange->method == HTTP_POST ? CURLOPT_POST : CURLOPT_HTTPGET, 1L);
     curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST,
                      exchange->method == HTTP_DELETE ? "DELETE" : NULL);
 }
 
-/* Gives the handle an empty cache of names. libcurl walks its whole cache after each
- * transfer, and would keep the names of all targets in one. */
+/* Gives the handle an empty cache of names. libcurl walks its whole cache after each transfer, and
+ * would keep the names of all targets in one. */
 static void forget_names(struct http_exchange *exchange)
 {
     CURL *easy = exchange->transfer.easy;
@@ -356,17 +333,15 @@ static void begin_by_curl(struct http_exchange *exchange)
     set_url(exchange);
     set_version(exchange);
     set_proxy(exchange);
-    curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE,
-                     (long)!exchange->full_handshake);
+    curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, (long)!exchange->full_handshake);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, exchange->headers);
     curl_easy_setopt(easy, CURLOPT_RESOLVE, exchange->resolve);
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, exchange->connect_to);
     if (exchange->method == HTTP_POST)
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                         (curl_off_t)exchange->body.length);
-    curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT,
-                     (long)(exchange->fresh || exchange->barred != NULL ||
-                            exchange->way == BY_CURL_CONNECTS));
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)exchange->body.length);
+    curl_easy_setopt(
+        easy, CURLOPT_FRESH_CONNECT,
+        (long)(exchange->fresh || exchange->barred != NULL || exchange->way == BY_CURL_CONNECTS));
     if (exchange->method == HTTP_POST)
         curl_easy_setopt(easy, CURLOPT_POSTFIELDS, exchange->body.data);
     set_timeouts(exchange);
@@ -393,33 +368,28 @@ static void on_carried(struct carried *carried, CURLcode code)
     exchange->reused = carried->reused;
     if (code == CURLE_OPERATION_TIMEDOUT)
         snprintf(exchange->error, sizeof exchange->error,
-                 "Operation timed out after %" PRIu64
-                 " milliseconds with %zu bytes received",
-                 (clock_us() - exchange->started_us) / 1000u,
-                 exchange->response_seen);
+                 "Operation timed out after %" PRIu64 " milliseconds with %zu bytes received",
+                 (clock_us() - exchange->started_us) / 1000u, exchange->response_seen);
     curl_loop_finish(&exchange->transfer, code);
 }
 
 static bool can_be_carried(const struct http_exchange *exchange)
 {
     return exchange->rules->connections != NULL && exchange->is_plain &&
-           exchange->method == HTTP_POST && !exchange->http2 &&
-           !exchange->certificate_set && exchange->proxy == NULL &&
-           exchange->barred == NULL;
+           exchange->method == HTTP_POST && !exchange->http2 && !exchange->certificate_set &&
+           exchange->proxy == NULL && exchange->barred == NULL;
 }
 
 static void prepare_carried(struct http_exchange *exchange)
 {
-    static const struct carried_port port = {.allows = allows_carried,
-                                             .ended = on_carried};
+    static const struct carried_port port = {.allows = allows_carried, .ended = on_carried};
     struct carried *carried = &exchange->carried;
     exchange->way = CARRIED;
-    request_head_write(&exchange->head, exchange->goal.endpoint,
-                       exchange->goal.secure, exchange->path, exchange->headers,
-                       exchange->body.length);
+    request_head_write(&exchange->head, exchange->goal.endpoint, exchange->goal.secure,
+                       exchange->path, exchange->headers, exchange->body.length);
     carried->port = &port;
-    carried->answer_port = (struct response_port){
-        .context = exchange, .header = on_header, .body = on_response};
+    carried->answer_port =
+        (struct response_port){.context = exchange, .header = on_header, .body = on_response};
     carried->head = encoder_slice(&exchange->head);
     carried->body = exchange->body;
     carried->error = exchange->error;
@@ -435,8 +405,7 @@ bool http_exchange_begin_kept(struct http_exchange *exchange)
     if (exchange->fresh || !can_be_carried(exchange))
         return false;
     prepare_carried(exchange);
-    return connections_carry(exchange->rules->connections, &exchange->goal,
-                             &exchange->carried);
+    return connections_carry(exchange->rules->connections, &exchange->goal, &exchange->carried);
 }
 
 void http_exchange_carry(struct http_exchange *exchange)
@@ -449,8 +418,7 @@ void http_exchange_carry(struct http_exchange *exchange)
         return;
     }
     prepare_carried(exchange);
-    connections_add(exchange->rules->connections, descriptor, &exchange->goal,
-                    &exchange->carried);
+    connections_add(exchange->rules->connections, descriptor, &exchange->goal, &exchange->carried);
 }
 
 void http_exchange_begin(struct http_exchange *exchange)

@@ -1,21 +1,19 @@
 /* http_exchange.h - one HTTP request and its response.
  *
- * libcurl opens the connections. A usual request, which is a POST over HTTP/1.1, is
- * then written and read here (connection.h), at a third of libcurl's CPU time.
- * Everything else is libcurl's: proxies, HTTP/2, client certificates, unusual URLs.
+ * libcurl opens the connections. A usual request, which is a POST over HTTP/1.1, is then written
+ * and read here (connection.h), at a third of libcurl's CPU time. Everything else is libcurl's:
+ * proxies, HTTP/2, client certificates, unusual URLs.
  *
- * An exchange sends its request once. libcurl would repeat a POST by itself when
- * a reused connection breaks; the exchange fails instead, because the receiver
- * may have got the first one. Only a request of which nothing was written goes
- * out again.
+ * An exchange sends its request once. libcurl would repeat a POST by itself when a reused
+ * connection breaks; the exchange fails instead, because the receiver may have got the first one.
+ * Only a request of which nothing was written goes out again.
  *
- * HTTP/1.1 is the first choice. Over HTTP/2, libcurl 7.88 loses requests when
- * the server closes the connection, as nginx does after a thousand requests, and
- * responses that arrive before the whole request was read. A target that refuses
- * HTTP/1.1 gets the request again over HTTP/2.
+ * HTTP/1.1 is the first choice. Over HTTP/2, libcurl 7.88 loses requests when the server closes the
+ * connection, as nginx does after a thousand requests, and responses that arrive before the whole
+ * request was read. A target that refuses HTTP/1.1 gets the request again over HTTP/2.
  *
- * Redirects are not followed. Responses are bounded and never decompressed. docs/delivery.md lists the result of each kind of response
- * and failure.
+ * Redirects are not followed. Responses are bounded and never decompressed. docs/delivery.md lists
+ * the result of each kind of response and failure.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_HTTP_EXCHANGE_H
 #define POSTOFFICE_TARGETS_HTTP_EXCHANGE_H
@@ -37,12 +35,11 @@ enum http_method { HTTP_POST, HTTP_GET, HTTP_DELETE };
 struct http_rules {
     void *context;
     struct connections *connections; /* NULL: libcurl does everything. */
-    /* Returns why no connection to this address may be made, or NULL. Without this
-     * function all may: the operator has chosen them. */
+    /* Returns why no connection to this address may be made, or NULL. Without this function all
+     * may: the operator has chosen them. */
     const char *(*refuses)(void *context, const struct sockaddr *address);
-    /* Returns whether the request may still go out. Called immediately before,
-     * which may be long after http_exchange_begin(): a leader that was suspended
-     * may have been deposed. */
+    /* Returns whether the request may still go out. Called immediately before, which may be long
+     * after http_exchange_begin(): a leader that was suspended may have been deposed. */
     bool (*allows)(void *context, struct http_exchange *exchange);
     struct ca_store *ca_store;
     struct http2_targets *http2_targets;
@@ -54,20 +51,18 @@ struct http_exchange {
     struct curl_slist *headers;
     struct curl_slist *resolve;    /* For CURLOPT_RESOLVE, or NULL. */
     struct curl_slist *connect_to; /* For CURLOPT_CONNECT_TO, or NULL. */
-    /* The URL of the rules' proxy, without credentials; NULL: go to the target
-     * itself. Connections to the proxy are not refused, so the target's address
-     * must have been judged. */
+    /* The URL of the rules' proxy, without credentials; NULL: go to the target itself. Connections
+     * to the proxy are not refused, so the target's address must have been judged. */
     const char *proxy;
-    const char *barred; /* Why no connection may be made; NULL: judge each. */
+    const char *barred;          /* Why no connection may be made; NULL: judge each. */
     struct connection_goal goal; /* Where the URL leads. */
     struct slice body;
     uint64_t started_us; /* By clock_us(); the timeout counts from here. */
     uint32_t timeout_ms;
     bool fresh; /* Use a new connection. */
     enum http_method method;
-    /* Gets the response's body, whatever its status; NULL: only its beginning is
-     * kept, for errors. Reading ends behind body_bytes_max, or a bound if that is
-     * 0. */
+    /* Gets the response's body, whatever its status; NULL: only its beginning is kept, for errors.
+     * Reading ends behind body_bytes_max, or a bound if that is 0. */
     struct encoder *answer;
     size_t body_bytes_max;
 
@@ -75,13 +70,12 @@ struct http_exchange {
     struct attempt attempt;
     /* From Retry-After of a 429 or 503, in wall-clock milliseconds; or 0. */
     uint64_t hold_until_ms;
-    bool
-        stale; /* A reused connection broke before any response, or the target has
+    bool stale;    /* A reused connection broke before any response, or the target has
                     * answered 408 on it. */
     bool not_sent; /* allows() returned false. */
 
-    /* Private. The libcurl handle is reused, and keeps the options that are the
-     * same for all requests. */
+    /* Private. The libcurl handle is reused, and keeps the options that are the same for all
+     * requests. */
     struct curl_transfer transfer;
     const struct http_rules *rules;
     enum {
@@ -119,20 +113,19 @@ struct http_exchange {
 /* Initialises a zeroed exchange. The loop and the rules must outlive it. */
 void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,
                         const struct http_rules *rules);
-/* Sets the URL, which was validated when the publisher was created. Returns false
- * if it is the same as for the last request. */
+/* Sets the URL, which was validated when the publisher was created. Returns false if it is the same
+ * as for the last request. */
 bool http_exchange_set_url(struct http_exchange *exchange, struct slice url);
-/* Sets the certificate that the next requests show to a server which asks for one,
- * and its key, both as PEM; empty: none. They are copied. A connection that was
- * made with another certificate is not used. */
-void http_exchange_set_certificate(struct http_exchange *exchange,
-                                   struct slice certificate, struct slice key);
-/* Sends the request over a connection that an earlier one has left, which needs
- * neither `resolve` nor `connect_to`. Returns false if there is none: call
- * http_exchange_begin(). */
+/* Sets the certificate that the next requests show to a server which asks for one, and its key,
+ * both as PEM; empty: none. They are copied. A connection that was made with another certificate is
+ * not used. */
+void http_exchange_set_certificate(struct http_exchange *exchange, struct slice certificate,
+                                   struct slice key);
+/* Sends the request over a connection that an earlier one has left, which needs neither `resolve`
+ * nor `connect_to`. Returns false if there is none: call http_exchange_begin(). */
 bool http_exchange_begin_kept(struct http_exchange *exchange);
-/* Sends the request. When it ends, the curl loop calls finished(), which must
- * call http_exchange_end(). */
+/* Sends the request. When it ends, the curl loop calls finished(), which must call
+ * http_exchange_end(). */
 void http_exchange_begin(struct http_exchange *exchange);
 /* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
  * request goes out again, and finished() will be called again. */

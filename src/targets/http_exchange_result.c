@@ -45,9 +45,8 @@ bool http_exchange_succeeds(const struct http_exchange *exchange)
 
 bool http_exchange_is_long(const struct http_exchange *exchange)
 {
-    return exchange->response_seen > (exchange->body_bytes_max == 0
-                                          ? BOUND_RESPONSE_READ
-                                          : exchange->body_bytes_max);
+    return exchange->response_seen >
+           (exchange->body_bytes_max == 0 ? BOUND_RESPONSE_READ : exchange->body_bytes_max);
 }
 
 /* ---- Classes and texts ---- */
@@ -63,8 +62,8 @@ static enum attempt_class class_of_status(long status)
     return status >= 300 ? ATTEMPT_HTTP_3XX : ATTEMPT_HTTP_1XX;
 }
 
-/* Returns the status with which the proxy refused to pass the request on; 0: it
- * did not. An http target's own 407 cannot be told from the proxy's. */
+/* Returns the status with which the proxy refused to pass the request on; 0: it did not. An http
+ * target's own 407 cannot be told from the proxy's. */
 static long proxy_refusal(const struct http_exchange *exchange)
 {
     long status = 0;
@@ -73,13 +72,11 @@ static long proxy_refusal(const struct http_exchange *exchange)
         return 0;
     if (endpoint_take_scheme(&url) == 80)
         return http_exchange_status(exchange) == 407 ? 407 : 0;
-    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_HTTP_CONNECTCODE,
-                      &status);
+    curl_easy_getinfo(exchange->transfer.easy, CURLINFO_HTTP_CONNECTCODE, &status);
     return status >= 300 ? status : 0;
 }
 
-/* Tells the proxy's rules from its faults, and from credentials that it does not
- * know. */
+/* Tells the proxy's rules from its faults, and from credentials that it does not know. */
 static enum attempt_class class_of_refusal(long status)
 {
     return status == 407 || status >= 500 ? ATTEMPT_CONNECT : ATTEMPT_POLICY;
@@ -90,9 +87,9 @@ static bool is_refused(const struct http_exchange *exchange)
     return exchange->refused != NULL && !exchange->reached;
 }
 
-/* Returns whether the server ended the handshake because it wants a client
- * certificate, or another one. In TLS 1.3 it says so only after the client has
- * begun to send the request, which it has not read. */
+/* Returns whether the server ended the handshake because it wants a client certificate, or another
+ * one. In TLS 1.3 it says so only after the client has begun to send the request, which it has not
+ * read. */
 static bool refuses_certificate(const struct http_exchange *exchange)
 {
     static const int alerts[] = {
@@ -108,16 +105,14 @@ static bool refuses_certificate(const struct http_exchange *exchange)
     if (exchange->reused || exchange->headers_seen > 0)
         return false;
     for (size_t i = 0; i < sizeof alerts / sizeof *alerts; i++) {
-        const char *text =
-            ERR_reason_error_string(ERR_PACK(ERR_LIB_SSL, 0, alerts[i]));
+        const char *text = ERR_reason_error_string(ERR_PACK(ERR_LIB_SSL, 0, alerts[i]));
         if (text != NULL && strstr(exchange->error, text) != NULL)
             return true;
     }
     return false;
 }
 
-static enum attempt_class class_of_failure(const struct http_exchange *exchange,
-                                           CURLcode code)
+static enum attempt_class class_of_failure(const struct http_exchange *exchange, CURLcode code)
 {
     if (exchange->stale)
         return ATTEMPT_PROTOCOL;
@@ -145,33 +140,27 @@ static enum attempt_class class_of_failure(const struct http_exchange *exchange,
         return ATTEMPT_TLS;
     default:
         /* If nothing went out, the receiver cannot have got the request. */
-        return http_exchange_went_out(exchange) ? ATTEMPT_PROTOCOL
-                                                : ATTEMPT_CONNECT;
+        return http_exchange_went_out(exchange) ? ATTEMPT_PROTOCOL : ATTEMPT_CONNECT;
     }
 }
 
-/* Puts the proxy's name in front of an error on the way to it, or of one that it
- * reports. */
-static const char *proxy_text(struct http_exchange *exchange, CURLcode code,
-                              long refusal)
+/* Puts the proxy's name in front of an error on the way to it, or of one that it reports. */
+static const char *proxy_text(struct http_exchange *exchange, CURLcode code, long refusal)
 {
     char reason[CURL_ERROR_SIZE];
     const char *name = exchange->rules->proxy->name;
     snprintf(reason, sizeof reason, "%s",
-             exchange->error[0] != '\0' ? exchange->error
-                                        : curl_easy_strerror(code));
+             exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code));
     if (refusal == 407)
         snprintf(exchange->error, sizeof exchange->error,
-                 "the proxy %.150s answered 407: it wants other credentials",
-                 name);
+                 "the proxy %.150s answered 407: it wants other credentials", name);
     else if (refusal != 0)
         snprintf(exchange->error, sizeof exchange->error,
-                 "the proxy %.150s answered %ld instead of connecting to the "
-                 "target",
-                 name, refusal);
+                 "the proxy %.150s answered %ld instead of connecting to the target", name,
+                 refusal);
     else
-        snprintf(exchange->error, sizeof exchange->error,
-                 "through the proxy %.120s: %.110s", name, reason);
+        snprintf(exchange->error, sizeof exchange->error, "through the proxy %.120s: %.110s", name,
+                 reason);
     return exchange->error;
 }
 
@@ -180,8 +169,7 @@ static const char *failure_text(struct http_exchange *exchange, CURLcode code)
 {
     if (is_refused(exchange)) {
         snprintf(exchange->error, sizeof exchange->error,
-                 "the target's address may not be reached: %s",
-                 exchange->refused);
+                 "the target's address may not be reached: %s", exchange->refused);
         return exchange->error;
     }
     if (exchange->stale)
@@ -191,36 +179,32 @@ static const char *failure_text(struct http_exchange *exchange, CURLcode code)
                                   : "the time was over before it could be sent";
     if (exchange->headers_seen > BOUND_RESPONSE_READ)
         return "the answer's headers are longer than 64 KiB";
-    return exchange->error[0] != '\0' ? exchange->error
-                                      : curl_easy_strerror(code);
+    return exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code);
 }
 
 static uint64_t hold_until_ms(const struct http_exchange *exchange, long status)
 {
     if (status != 429 && status != 503)
         return 0;
-    return retry_after_ms(
-        slice_of(exchange->retry_after, exchange->retry_after_length),
-        clock_wall_ms());
+    return retry_after_ms(slice_of(exchange->retry_after, exchange->retry_after_length),
+                          clock_wall_ms());
 }
 
-/* Returns whether a reused connection broke before any response. Receivers close
- * idle connections, and may do so just when the next request is on its way. */
+/* Returns whether a reused connection broke before any response. Receivers close idle connections,
+ * and may do so just when the next request is on its way. */
 static bool is_stale(const struct http_exchange *exchange, CURLcode code)
 {
-    bool broke =
-        code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR ||
-        code == CURLE_GOT_NOTHING || code == CURLE_HTTP2 ||
-        code == CURLE_HTTP2_STREAM || code == CURLE_PARTIAL_FILE ||
-        /* on_request() or allows_connection() prevented a repetition. */
-        code == CURLE_ABORTED_BY_CALLBACK || code == CURLE_COULDNT_CONNECT;
+    bool broke = code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR ||
+                 code == CURLE_GOT_NOTHING || code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM ||
+                 code == CURLE_PARTIAL_FILE ||
+                 /* on_request() or allows_connection() prevented a repetition. */
+                 code == CURLE_ABORTED_BY_CALLBACK || code == CURLE_COULDNT_CONNECT;
     return broke && exchange->reused && http_exchange_went_out(exchange) &&
            exchange->headers_seen == 0;
 }
 
-/* Returns whether the target speaks only HTTP/2. Most such servers send a TLS
- * alert. Node.js before version 20 sends a response with this text instead, and
- * ignores the request. */
+/* Returns whether the target speaks only HTTP/2. Most such servers send a TLS alert. Node.js before
+ * version 20 sends a response with this text instead, and ignores the request. */
 static bool refuses_http1(const struct http_exchange *exchange, CURLcode code)
 {
     static const char text[] = " ALPN Protocol, expected `h2` to be available";
@@ -231,28 +215,23 @@ static bool refuses_http1(const struct http_exchange *exchange, CURLcode code)
     if (code == CURLE_SSL_CONNECT_ERROR)
         return alert != NULL && strstr(exchange->error, alert) != NULL;
     return http_exchange_status(exchange) == 403 &&
-           memmem(exchange->response, exchange->response_length, text,
-                  sizeof text - 1) != NULL;
+           memmem(exchange->response, exchange->response_length, text, sizeof text - 1) != NULL;
 }
 
-/* Returns whether a handshake has failed that may have offered a session. Some servers
- * refuse those, and nothing of the request was sent. */
-static bool may_refuse_session(const struct http_exchange *exchange,
-                               CURLcode code)
+/* Returns whether a handshake has failed that may have offered a session. Some servers refuse
+ * those, and nothing of the request was sent. */
+static bool may_refuse_session(const struct http_exchange *exchange, CURLcode code)
 {
-    return code == CURLE_SSL_CONNECT_ERROR && !exchange->full_handshake &&
-           !exchange->began &&
-           (exchange->way == CARRIED ? exchange->carried.resumes
-                                     : exchange->had_tls);
+    return code == CURLE_SSL_CONNECT_ERROR && !exchange->full_handshake && !exchange->began &&
+           (exchange->way == CARRIED ? exchange->carried.resumes : exchange->had_tls);
 }
 
-/* Returns whether the target has answered. A success counts if the request was sent
- * whole and the response is complete; another status counts earlier. Either may be too
- * long to be read whole. */
+/* Returns whether the target has answered. A success counts if the request was sent whole and the
+ * response is complete; another status counts earlier. Either may be too long to be read whole. */
 static bool is_answered(const struct http_exchange *exchange, CURLcode code)
 {
-    bool complete = code == CURLE_OK || (code == CURLE_WRITE_ERROR &&
-                                         http_exchange_is_long(exchange));
+    bool complete =
+        code == CURLE_OK || (code == CURLE_WRITE_ERROR && http_exchange_is_long(exchange));
     bool sent = http_exchange_is_sent(exchange);
     return http_exchange_succeeds(exchange)
                ? complete && sent
@@ -269,8 +248,7 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
     long status = http_exchange_status(exchange);
     http_exchange_cancel(exchange);
     if (refuses_http1(exchange, code)) {
-        http2_targets_add(exchange->rules->http2_targets, exchange->url,
-                          clock_ms());
+        http2_targets_add(exchange->rules->http2_targets, exchange->url, clock_ms());
         http_exchange_begin(exchange);
         return false;
     }
@@ -281,11 +259,10 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
     }
     long refusal = proxy_refusal(exchange);
     bool answered = refusal == 0 && is_answered(exchange, code);
-    /* A server that closes an idle connection may say so to the request that has just
-     * come, which it does not read (RFC 9110, section 15.5.9). */
+    /* A server that closes an idle connection may say so to the request that has just come, which
+     * it does not read (RFC 9110, section 15.5.9). */
     exchange->stale =
-        refusal == 0 && (answered ? status == 408 && exchange->reused
-                                  : is_stale(exchange, code));
+        refusal == 0 && (answered ? status == 408 && exchange->reused : is_stale(exchange, code));
     *attempt = (struct attempt){
         .class = answered       ? class_of_status(status)
                  : refusal != 0 ? class_of_refusal(refusal)
@@ -293,14 +270,13 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
         .status = (uint16_t)(answered ? status : 0),
         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
     };
-    if (refusal != 0 || (exchange->proxy != NULL && !exchange->not_sent &&
-                         attempt->class == ATTEMPT_CONNECT))
+    if (refusal != 0 ||
+        (exchange->proxy != NULL && !exchange->not_sent && attempt->class == ATTEMPT_CONNECT))
         attempt->response = slice_text(proxy_text(exchange, code, refusal));
     else if (!answered)
         attempt->response = slice_text(failure_text(exchange, code));
     else if (attempt->class != ATTEMPT_OK)
-        attempt->response =
-            slice_of(exchange->response, exchange->response_length);
+        attempt->response = slice_of(exchange->response, exchange->response_length);
     exchange->hold_until_ms = answered ? hold_until_ms(exchange, status) : 0;
     return true;
 }

@@ -68,12 +68,10 @@ static const char *refuses(void *context, const struct sockaddr *address)
 
 static bool allows(void *context, struct http_exchange *exchange)
 {
-    const struct target_port *port =
-        &((struct http_target *)context)->target.port;
-    struct request *request =
-        container_of(exchange, struct request, call.exchange);
-    bool allowed = port->allows(port->context, request->epoch,
-                                request->publisher_id, request->token);
+    const struct target_port *port = &((struct http_target *)context)->target.port;
+    struct request *request = container_of(exchange, struct request, call.exchange);
+    bool allowed =
+        port->allows(port->context, request->epoch, request->publisher_id, request->token);
     request->allowed |= allowed;
     return allowed;
 }
@@ -91,8 +89,8 @@ static struct request *request_take(struct http_target *target)
     } else {
         request = memory_new_zeroed(1, sizeof *request);
         request->target = target;
-        http_call_open(&request->call, target->loop, &target->rules,
-                       target->parts.resolver, report);
+        http_call_open(&request->call, target->loop, &target->rules, target->parts.resolver,
+                       report);
     }
     LIST_INSERT_HEAD(&target->live, request, link);
     return request;
@@ -137,19 +135,18 @@ static void end(struct request *request, struct target_result *result)
 
 static bool goes_again(struct request *request);
 
-/* Returns the headers that the attempt keeps: none if the request did not go out, or if
- * it succeeded at once. */
+/* Returns the headers that the attempt keeps: none if the request did not go out, or if it
+ * succeeded at once. */
 static struct slice sent_headers(struct request *request)
 {
     const struct http_exchange *exchange = &request->call.exchange;
     const struct attempt *attempt = &exchange->attempt;
     struct encoder *out = &request->target->sent_headers;
     out->length = 0;
-    if (attempt->class == ATTEMPT_OK
-            ? request->keeps_headers
-            : attempt->status != 0 || attempt_may_have_arrived(attempt))
-        outgoing_masked_headers(&request->outgoing, slice_text(exchange->url),
-                                BOUND_HEADERS_KEPT, out);
+    if (attempt->class == ATTEMPT_OK ? request->keeps_headers
+                                     : attempt->status != 0 || attempt_may_have_arrived(attempt))
+        outgoing_masked_headers(&request->outgoing, slice_text(exchange->url), BOUND_HEADERS_KEPT,
+                                out);
     return encoder_slice(out);
 }
 
@@ -172,8 +169,7 @@ static void report(struct http_call *call)
 }
 
 /* The token server must be repaired: no message uses an attempt for that. */
-static void report_unauthorized(struct request *request,
-                                const struct oauth_failure *failure)
+static void report_unauthorized(struct request *request, const struct oauth_failure *failure)
 {
     const struct attempt attempt = {.class = failure->class,
                                     .started_ms = request->started_ms,
@@ -207,8 +203,7 @@ static void set_headers(struct request *request)
     request->call.exchange.headers = request->headers;
 }
 
-/* Sends the request with a token. The time that it has waited for one is the token
- * server's. */
+/* Sends the request with a token. The time that it has waited for one is the token server's. */
 static void begin_authorized(struct request *request, const char *header)
 {
     struct encoder *line = &request->authorization;
@@ -232,18 +227,17 @@ static void on_token(struct oauth_wait *wait, const char *header,
         report_unauthorized(request, failure);
 }
 
-/* Renews a token that the target has refused, once. Some gateways answer 403 to one that
- * has expired. */
+/* Renews a token that the target has refused, once. Some gateways answer 403 to one that has
+ * expired. */
 static bool goes_again(struct request *request)
 {
     const char *used = (const char *)request->authorization.data;
     uint16_t status = request->call.exchange.attempt.status;
-    if ((status != 401 && status != 403) || request->renewed ||
-        request->authorization.length == 0)
+    if ((status != 401 && status != 403) || request->renewed || request->authorization.length == 0)
         return false;
     request->renewed = true;
-    const char *header = oauth_tokens_replace(
-        request->target->tokens, request->publisher_id, used, &request->wait);
+    const char *header =
+        oauth_tokens_replace(request->target->tokens, request->publisher_id, used, &request->wait);
     if (header == used)
         return false;
     if (header != NULL)
@@ -264,14 +258,12 @@ static void begin(struct request *request, const struct delivery_send *send)
     encoder_bytes(&request->url, options->target);
     request->wait.done = on_token;
     const char *header =
-        oauth_tokens_use(request->target->tokens, request->publisher_id,
-                         options, &request->wait);
+        oauth_tokens_use(request->target->tokens, request->publisher_id, options, &request->wait);
     if (header != NULL)
         begin_authorized(request, header);
 }
 
-static void http_target_send(struct delivery_target *target,
-                             const struct delivery_send *send,
+static void http_target_send(struct delivery_target *target, const struct delivery_send *send,
                              const char *public_id)
 {
     struct http_target *http = container_of(target, struct http_target, target);
@@ -286,14 +278,12 @@ static void http_target_send(struct delivery_target *target,
     request->call.exchange.started_us = clock_us();
     request->call.exchange.timeout_ms = send->options->timeout_seconds * 1000u;
     request->call.exchange.fresh = send->fresh;
-    const struct outgoing_context context = {.public_id = public_id,
-                                             .now_ms = request->started_ms,
-                                             .signer = http->signer};
+    const struct outgoing_context context = {
+        .public_id = public_id, .now_ms = request->started_ms, .signer = http->signer};
     outgoing_make(&request->outgoing, send, &context);
     request->call.exchange.body = request->outgoing.body;
     set_headers(request);
-    http_exchange_set_certificate(&request->call.exchange,
-                                  send->options->client_certificate,
+    http_exchange_set_certificate(&request->call.exchange, send->options->client_certificate,
                                   send->options->client_key);
     begin(request, send);
 }
@@ -315,12 +305,10 @@ static void cancel(struct request *request)
 
 static bool is_of(const struct request *request, uint32_t publisher_id)
 {
-    return request->epoch != 0 &&
-           (publisher_id == 0 || request->publisher_id == publisher_id);
+    return request->epoch != 0 && (publisher_id == 0 || request->publisher_id == publisher_id);
 }
 
-static void http_target_recall(struct delivery_target *target,
-                               uint32_t publisher_id)
+static void http_target_recall(struct delivery_target *target, uint32_t publisher_id)
 {
     static const struct attempt none = {.class = ATTEMPT_CONNECT};
     struct http_target *http = container_of(target, struct http_target, target);
@@ -328,8 +316,7 @@ static void http_target_recall(struct delivery_target *target,
     struct request *next;
     LIST_FOREACH_SAFE(request, &http->live, link, next)
     {
-        struct target_result result = {.end = TARGET_NOT_SENT,
-                                       .attempt = &none};
+        struct target_result result = {.end = TARGET_NOT_SENT, .attempt = &none};
         if (request->allowed || !is_of(request, publisher_id))
             continue;
         stop(request);
@@ -337,8 +324,7 @@ static void http_target_recall(struct delivery_target *target,
     }
 }
 
-static void http_target_cancel(struct delivery_target *target,
-                               uint32_t publisher_id)
+static void http_target_cancel(struct delivery_target *target, uint32_t publisher_id)
 {
     struct http_target *http = container_of(target, struct http_target, target);
     struct request *request;
@@ -372,8 +358,8 @@ static void on_tokens_closed(void *context)
     connections_close(http->rules.connections, on_connections_closed, http);
 }
 
-static void http_target_close(struct delivery_target *target,
-                              void (*closed)(void *context), void *context)
+static void http_target_close(struct delivery_target *target, void (*closed)(void *context),
+                              void *context)
 {
     struct http_target *http = container_of(target, struct http_target, target);
     struct request *request;
@@ -403,13 +389,11 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
         .context = http,
         .refuses = refuses,
         .allows = allows,
-        .connections =
-            connections_new(parts->loop, parts->requests_max, parts->ca_store),
+        .connections = connections_new(parts->loop, parts->requests_max, parts->ca_store),
         .ca_store = parts->ca_store,
         .http2_targets = &http->http2_targets,
         .proxy = parts->proxy};
-    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max,
-                               http_call_finished, NULL);
+    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max, http_call_finished, NULL);
     const struct oauth_tokens_parts tokens = {.loop = parts->loop,
                                               .calls = http->loop,
                                               .resolver = parts->resolver,

@@ -1,6 +1,5 @@
-/* http_target.h - a target that gets each message by HTTP POST: makes the request
- * (outgoing.h), resolves the name in its URL (resolver.h), sends it
- * (http_exchange.h) and reports the result.
+/* http_target.h - a target that gets each message by HTTP POST: makes the request (outgoing.h),
+ * resolves the name in its URL (resolver.h), sends it (http_exchange.h) and reports the result.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_HTTP_TARGET_H
 #define POSTOFFICE_TARGETS_HTTP_TARGET_H

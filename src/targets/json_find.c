@@ -2,8 +2,7 @@
 
 #include "base/json_scan.h"
 
-static bool find_member(struct slice json, const char *name,
-                        struct json_value *ret_value)
+static bool find_member(struct slice json, const char *name, struct json_value *ret_value)
 {
     struct json_scan scan = json_scan_foreign(json);
     struct json_value key;
@@ -22,8 +21,7 @@ struct slice json_find(struct slice json, const char *name)
     return find_member(json, name, &value) ? value.span : slice_of(NULL, 0);
 }
 
-struct slice json_find_text(struct slice json, const char *name,
-                            struct arena *arena)
+struct slice json_find_text(struct slice json, const char *name, struct arena *arena)
 {
     struct json_value value;
     struct slice text = {0};

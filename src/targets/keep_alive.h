@@ -1,10 +1,9 @@
-/* keep_alive.h - how long a connection to a receiver may be idle before this node
- * closes it.
+/* keep_alive.h - how long a connection to a receiver may be idle before this node closes it.
  *
- * Receivers close idle connections, some after two seconds. A request that is on
- * its way just then is lost, and nobody knows whether it was processed: so this
- * node must be the first to close. Many receivers announce their timeout in each
- * response, as `Keep-Alive: timeout=5` (RFC 2068, section 19.7.1.1).
+ * Receivers close idle connections, some after two seconds. A request that is on its way just then
+ * is lost, and nobody knows whether it was processed: so this node must be the first to close. Many
+ * receivers announce their timeout in each response, as `Keep-Alive: timeout=5` (RFC 2068, section
+ * 19.7.1.1).
  * Thread: any. */
 #ifndef POSTOFFICE_TARGETS_KEEP_ALIVE_H
 #define POSTOFFICE_TARGETS_KEEP_ALIVE_H

@@ -12,8 +12,7 @@
 
 static int compare(const void *a, const void *b)
 {
-    return strcasecmp(((const struct name *)a)->host,
-                      ((const struct name *)b)->host);
+    return strcasecmp(((const struct name *)a)->host, ((const struct name *)b)->host);
 }
 
 void name_cache_init(struct name_cache *cache, uint32_t count_max)
@@ -81,19 +80,16 @@ void name_cache_close(struct name_cache *cache)
 
 /* ---- Names ---- */
 
-static bool same_address(const union name_address *a,
-                         const union name_address *b)
+static bool same_address(const union name_address *a, const union name_address *b)
 {
     if (a->any.sa_family != b->any.sa_family)
         return false;
     return a->any.sa_family == AF_INET6
-               ? memcmp(&a->v6.sin6_addr, &b->v6.sin6_addr,
-                        sizeof a->v6.sin6_addr) == 0
+               ? memcmp(&a->v6.sin6_addr, &b->v6.sin6_addr, sizeof a->v6.sin6_addr) == 0
                : a->v4.sin_addr.s_addr == b->v4.sin_addr.s_addr;
 }
 
-static bool overlap(const struct name_addresses *a,
-                    const struct name_addresses *b)
+static bool overlap(const struct name_addresses *a, const struct name_addresses *b)
 {
     for (uint32_t i = 0; i < a->count; i++)
         for (uint32_t k = 0; k < b->count; k++)
@@ -102,8 +98,8 @@ static bool overlap(const struct name_addresses *a,
     return false;
 }
 
-void name_answered(struct name *name, const struct name_addresses *addresses,
-                   uint64_t ttl_ms, uint64_t now_ms)
+void name_answered(struct name *name, const struct name_addresses *addresses, uint64_t ttl_ms,
+                   uint64_t now_ms)
 {
     uint64_t fresh_ms = ttl_ms < NAME_FRESH_MS_MIN   ? NAME_FRESH_MS_MIN
                         : ttl_ms > NAME_FRESH_MS_MAX ? NAME_FRESH_MS_MAX

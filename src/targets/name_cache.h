@@ -1,18 +1,16 @@
-/* name_cache.h - the addresses of targets' names, and how long they are valid;
- * without I/O.
+/* name_cache.h - the addresses of targets' names, and how long they are valid; without I/O.
  *
  *   unknown --answer--> fresh --TTL expires--> stale --answer--> fresh
  *                                               |
  *                                               `--no name server answers-->
  *                                                    fresh for five seconds
  *
- * A stale entry is looked up again before it is used. If no server answers, its
- * old addresses are used for up to an hour (RFC 8767), so that deliveries go on
- * while a name server is down. The answer that a name does not exist removes its
- * addresses.
+ * A stale entry is looked up again before it is used. If no server answers, its old addresses are
+ * used for up to an hour (RFC 8767), so that deliveries go on while a name server is down. The
+ * answer that a name does not exist removes its addresses.
  *
- * When the cache is full, it drops the name that was used least recently.
- * Times are milliseconds that never run back. Thread: the loop. */
+ * When the cache is full, it drops the name that was used least recently. Times are milliseconds
+ * that never run back. Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_NAME_CACHE_H
 #define POSTOFFICE_TARGETS_NAME_CACHE_H
 
@@ -25,14 +23,13 @@
 enum {
     NAME_SIZE = 256,
     NAME_ADDRESSES = 8, /* Others of the same name are ignored. */
-    /* Limits for the server's TTL. The first lets one answer serve a burst of
-     * messages, the second finds a target that has moved. */
+    /* Limits for the server's TTL. The first lets one answer serve a burst of messages, the second
+     * finds a target that has moved. */
     NAME_FRESH_MS_MIN = 1000,
     NAME_FRESH_MS_MAX = 60 * 1000,
     NAME_STALE_MS = 3600 * 1000,
     NAME_RETRY_MS = 5000, /* Between lookups that no server answers. */
-    /* How long a name without addresses need not be looked up by those who can do
-     * without them. */
+    /* How long a name without addresses need not be looked up by those who can do without them. */
     NAME_UNKNOWN_MS = 30 * 1000,
 };
 
@@ -68,14 +65,14 @@ struct name_cache {
 void name_cache_init(struct name_cache *cache, uint32_t count_max);
 void name_cache_close(struct name_cache *cache);
 
-/* Finds or adds a name; case does not matter. Valid until the next call, and as
- * long as `lookup` is set. NULL: the name is empty or too long, or the cache is
- * full of names that are being looked up. */
+/* Finds or adds a name; case does not matter. Valid until the next call, and as long as `lookup` is
+ * set. NULL: the name is empty or too long, or the cache is full of names that are being looked
+ * up. */
 struct name *name_cache_get(struct name_cache *cache, const char *host);
 
 /* Stores a server's answer. No addresses: the name does not exist. */
-void name_answered(struct name *name, const struct name_addresses *addresses,
-                   uint64_t ttl_ms, uint64_t now_ms);
+void name_answered(struct name *name, const struct name_addresses *addresses, uint64_t ttl_ms,
+                   uint64_t now_ms);
 /* Notes that no server answered. */
 void name_unanswered(struct name *name, uint64_t now_ms);
 

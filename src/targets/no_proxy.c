@@ -51,8 +51,8 @@ bool no_proxy_parse(const char *text, struct no_proxy_entry *ret_entry)
 static bool ends_with(struct slice host, struct slice end)
 {
     return host.length >= end.length &&
-           strncasecmp((const char *)host.data + host.length - end.length,
-                       (const char *)end.data, end.length) == 0;
+           strncasecmp((const char *)host.data + host.length - end.length, (const char *)end.data,
+                       end.length) == 0;
 }
 
 static bool matches(const struct no_proxy_entry *entry, struct slice host,
@@ -70,8 +70,7 @@ static bool matches(const struct no_proxy_entry *entry, struct slice host,
     if (!ends_with(host, entry->host))
         return false;
     size_t above = host.length - entry->host.length; /* Such as "a." */
-    return above == 0 ? entry->kind == NO_PROXY_HOST
-                      : above > 1 && host.data[above - 1] == '.';
+    return above == 0 ? entry->kind == NO_PROXY_HOST : above > 1 && host.data[above - 1] == '.';
 }
 
 bool no_proxy_has(const struct no_proxy *list, const struct endpoint *target)

@@ -1,13 +1,13 @@
-/* no_proxy.h - the targets that are reached without the proxy, as people write
- * them in NO_PROXY; without I/O.
+/* no_proxy.h - the targets that are reached without the proxy, as people write them in NO_PROXY;
+ * without I/O.
  *
  *     example.com      this host, and the names below it
  *     .example.com     the names below it alone; also *.example.com
  *     10.0.0.0/8       URLs with such an address; also a single one
  *     *                all targets
  *
- * A name is never compared by its addresses: what a name server says does not
- * decide which way a request goes.
+ * A name is never compared by its addresses: what a name server says does not decide which way a
+ * request goes.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_TARGETS_NO_PROXY_H
 #define POSTOFFICE_TARGETS_NO_PROXY_H
@@ -32,8 +32,8 @@ struct no_proxy {
     uint32_t count;
 };
 
-/* Reads one entry, which keeps pointing to the text. Returns false if it is none
- * of the forms above. */
+/* Reads one entry, which keeps pointing to the text. Returns false if it is none of the forms
+ * above. */
 bool no_proxy_parse(const char *text, struct no_proxy_entry *ret_entry);
 
 bool no_proxy_has(const struct no_proxy *list, const struct endpoint *target);

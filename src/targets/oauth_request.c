@@ -4,14 +4,12 @@
 
 #include <openssl/evp.h>
 
-/* Both parts are encoded as in a form before they are joined (section 2.3.1), unless they
- * are to stay `plain`. */
-static void add_basic(struct encoder *line,
-                      const struct publisher_options *options, bool plain)
+/* Both parts are encoded as in a form before they are joined (section 2.3.1), unless they are to
+ * stay `plain`. */
+static void add_basic(struct encoder *line, const struct publisher_options *options, bool plain)
 {
     struct encoder pair = {0};
-    void (*add)(struct encoder *, struct slice) =
-        plain ? encoder_bytes : form_encode;
+    void (*add)(struct encoder *, struct slice) = plain ? encoder_bytes : form_encode;
     add(&pair, options->oauth_client_id);
     encoder_u8(&pair, ':');
     add(&pair, options->oauth_client_secret);
@@ -23,8 +21,7 @@ static void add_basic(struct encoder *line,
     encoder_close(&pair);
 }
 
-void oauth_request_make(struct oauth_request *request,
-                        const struct publisher_options *options)
+void oauth_request_make(struct oauth_request *request, const struct publisher_options *options)
 {
     struct encoder *form = &request->form;
     request->authorization.length = 0;
@@ -54,8 +51,8 @@ bool oauth_request_has_two_forms(const struct publisher_options *options)
     struct encoder pair = {0};
     form_encode(&pair, options->oauth_client_id);
     form_encode(&pair, options->oauth_client_secret);
-    bool differs = pair.length != options->oauth_client_id.length +
-                                      options->oauth_client_secret.length;
+    bool differs =
+        pair.length != options->oauth_client_id.length + options->oauth_client_secret.length;
     wipe(&pair);
     return differs && options->oauth_auth_method == CLIENT_SECRET_BASIC;
 }
@@ -64,21 +61,19 @@ bool oauth_request_has_two_forms(const struct publisher_options *options)
 static bool has_start(const char *text, struct slice secret)
 {
     enum { START = 12 };
-    return secret.length > 0 &&
-           memmem(text, strlen(text), secret.data,
-                  secret.length < START ? secret.length : START) != NULL;
+    return secret.length > 0 && memmem(text, strlen(text), secret.data,
+                                       secret.length < START ? secret.length : START) != NULL;
 }
 
 bool oauth_request_is_repeated(const struct oauth_request *request,
-                               const struct publisher_options *options,
-                               const char *text)
+                               const struct publisher_options *options, const char *text)
 {
     const char *line = (const char *)request->authorization.data;
     struct encoder encoded = {0};
     form_encode(&encoded, options->oauth_client_secret);
-    bool repeated = has_start(text, encoder_slice(&encoded)) ||
-                    (request->authorization.length > 0 &&
-                     has_start(text, slice_text(strrchr(line, ' ') + 1)));
+    bool repeated =
+        has_start(text, encoder_slice(&encoded)) ||
+        (request->authorization.length > 0 && has_start(text, slice_text(strrchr(line, ' ') + 1)));
     wipe(&encoded);
     return repeated;
 }

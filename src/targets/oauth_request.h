@@ -1,5 +1,5 @@
-/* oauth_request.h - the request for a token by client credentials (RFC 6749,
- * section 4.4): its header and its form; without I/O.
+/* oauth_request.h - the request for a token by client credentials (RFC 6749, section 4.4): its
+ * header and its form; without I/O.
  * Thread: any. */
 #ifndef POSTOFFICE_TARGETS_OAUTH_REQUEST_H
 #define POSTOFFICE_TARGETS_OAUTH_REQUEST_H
@@ -9,20 +9,17 @@
 
 /* Both are empty or reused, and the caller's. */
 struct oauth_request {
-    bool
-        plain; /* Set before it is made: Basic has id and secret without form encoding. */
+    bool plain; /* Set before it is made: Basic has id and secret without form encoding. */
     struct encoder authorization; /* A line with its NUL; empty: none. */
     struct encoder form;
 };
 
-void oauth_request_make(struct oauth_request *request,
-                        const struct publisher_options *options);
+void oauth_request_make(struct oauth_request *request, const struct publisher_options *options);
 /* Returns whether `plain` makes a difference. */
 bool oauth_request_has_two_forms(const struct publisher_options *options);
 /* Returns whether the text repeats the secret in one of the forms in which it was sent. */
 bool oauth_request_is_repeated(const struct oauth_request *request,
-                               const struct publisher_options *options,
-                               const char *text);
+                               const struct publisher_options *options, const char *text);
 
 /* Wipes the secret, too. */
 void oauth_request_close(struct oauth_request *request);

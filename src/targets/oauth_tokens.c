@@ -36,8 +36,7 @@ struct oauth_token {
     TAILQ_HEAD(, oauth_wait) waiting;
     TAILQ_ENTRY(oauth_token) failed_link;
     bool is_failed; /* Those who wait are told next turn. */
-    bool
-        plain; /* The token server has taken credentials without form encoding. */
+    bool plain;     /* The token server has taken credentials without form encoding. */
     uint64_t used_ms;
     enum attempt_class class; /* Of the last failure, like `problem`. */
     char problem[BOUND_TARGET + 400];
@@ -70,12 +69,11 @@ void oauth_tokens_cancel(struct oauth_wait *wait)
     wait->token = NULL;
 }
 
-/* Calls back those who wait now. Some wait again at once, and even the token may
- * change under their hands. */
+/* Calls back those who wait now. Some wait again at once, and even the token may change under their
+ * hands. */
 static void settle(struct oauth_token *token, const char *header)
 {
-    const struct oauth_failure failure = {.class = token->class,
-                                          .text = token->problem};
+    const struct oauth_failure failure = {.class = token->class, .text = token->problem};
     char *kept = header == NULL ? NULL : memory_text(header);
     struct oauth_wait *wait;
     uint32_t count = 0;
@@ -132,8 +130,7 @@ static void fetch_free(struct fetch *fetch)
     free(fetch);
 }
 
-/* Nothing was sent to the target, so that no class may say that the message can
- * have arrived. */
+/* Nothing was sent to the target, so that no class may say that the message can have arrived. */
 static enum attempt_class class_of(const struct attempt *attempt)
 {
     return attempt->class == ATTEMPT_DNS || attempt->class == ATTEMPT_TLS ||
@@ -142,19 +139,16 @@ static enum attempt_class class_of(const struct attempt *attempt)
                : ATTEMPT_CONNECT;
 }
 
-static void fail(struct oauth_token *token, const struct attempt *attempt,
-                 const char *why)
+static void fail(struct oauth_token *token, const struct attempt *attempt, const char *why)
 {
     const char *url = (const char *)token->options.oauth_token_url.data;
     token->class = class_of(attempt);
     /* A query can have a key in it. */
-    snprintf(token->problem, sizeof token->problem,
-             "no token from the token server %.*s: %s", (int)strcspn(url, "?"),
-             url, why);
+    snprintf(token->problem, sizeof token->problem, "no token from the token server %.*s: %s",
+             (int)strcspn(url, "?"), url, why);
     token_cache_fail(&token->cache, clock_ms());
     if (TAILQ_EMPTY(&token->waiting))
-        LOG_WARN("delivery", "a token is not renewed",
-                 FIELD_U64("publisher", token->publisher_id),
+        LOG_WARN("delivery", "a token is not renewed", FIELD_U64("publisher", token->publisher_id),
                  FIELD_TEXT("error", token->problem));
 }
 
@@ -164,8 +158,7 @@ static void begin_fetch(struct oauth_token *token, bool plain);
 static bool may_want_other_form(const struct fetch *fetch)
 {
     uint16_t status = fetch->call.call.exchange.attempt.status;
-    return (status == 400 || status == 401) &&
-           fetch->request.plain == fetch->token->plain &&
+    return (status == 400 || status == 401) && fetch->request.plain == fetch->token->plain &&
            oauth_request_has_two_forms(&fetch->token->options);
 }
 
@@ -180,17 +173,14 @@ static void on_answer(struct http_call *call)
         begin_fetch(token, !token->plain);
         return;
     }
-    token_answer_read(&answer, &call->exchange.attempt,
-                      encoder_slice(&fetch->call.answer), "access_token",
-                      token->options.oauth_client_secret, &arena);
+    token_answer_read(&answer, &call->exchange.attempt, encoder_slice(&fetch->call.answer),
+                      "access_token", token->options.oauth_client_secret, &arena);
     if (call->exchange.attempt.status >= 300 &&
         oauth_request_is_repeated(&fetch->request, &token->options, answer.why))
-        snprintf(answer.why, sizeof answer.why, "the answer was %u",
-                 call->exchange.attempt.status);
+        snprintf(answer.why, sizeof answer.why, "the answer was %u", call->exchange.attempt.status);
     if (answer.token.length > 0) {
         token->plain = fetch->request.plain;
-        token_cache_put(&token->cache, answer.token, answer.seconds,
-                        clock_ms());
+        token_cache_put(&token->cache, answer.token, answer.seconds, clock_ms());
     } else {
         fail(token, &call->exchange.attempt, answer.why);
     }
@@ -204,9 +194,8 @@ static void begin_fetch(struct oauth_token *token, bool plain)
     const struct oauth_tokens_parts *parts = &token->tokens->parts;
     const struct publisher_options *options = &token->options;
     struct fetch *fetch = memory_new_zeroed(1, sizeof *fetch);
-    const char *headers[TOKEN_CALL_LINES] = {
-        "content-type: application/x-www-form-urlencoded",
-        "accept: application/json", "Expect:"};
+    const char *headers[TOKEN_CALL_LINES] = {"content-type: application/x-www-form-urlencoded",
+                                             "accept: application/json", "Expect:"};
     assert(token->fetch == NULL);
     token->fetch = fetch;
     fetch->token = token;
@@ -214,10 +203,8 @@ static void begin_fetch(struct oauth_token *token, bool plain)
     oauth_request_make(&fetch->request, options);
     if (fetch->request.authorization.length > 0)
         headers[3] = (const char *)fetch->request.authorization.data;
-    token_call_open(&fetch->call, parts->calls, parts->rules, parts->resolver,
-                    on_answer);
-    http_exchange_set_certificate(&fetch->call.call.exchange,
-                                  options->client_certificate,
+    token_call_open(&fetch->call, parts->calls, parts->rules, parts->resolver, on_answer);
+    http_exchange_set_certificate(&fetch->call.call.exchange, options->client_certificate,
                                   options->client_key);
     token_call_begin(&fetch->call, HTTP_POST, options->oauth_token_url,
                      encoder_slice(&fetch->request.form), headers,
@@ -226,8 +213,7 @@ static void begin_fetch(struct oauth_token *token, bool plain)
 
 /* ---- The tokens of publishers ---- */
 
-static bool same_credentials(const struct publisher_options *a,
-                             const struct publisher_options *b)
+static bool same_credentials(const struct publisher_options *a, const struct publisher_options *b)
 {
     return slice_equal(a->oauth_token_url, b->oauth_token_url) &&
            slice_equal(a->oauth_client_id, b->oauth_client_id) &&
@@ -240,8 +226,7 @@ static bool same_credentials(const struct publisher_options *a,
 }
 
 /* Takes other credentials. Those who wait get a token by them. */
-static void set_options(struct oauth_token *token,
-                        const struct publisher_options *options)
+static void set_options(struct oauth_token *token, const struct publisher_options *options)
 {
     struct arena texts = {0};
     struct publisher_options kept = {
@@ -280,15 +265,13 @@ static void sweep(struct oauth_tokens *tokens, uint64_t now_ms)
     if (now_ms < tokens->next_sweep_ms)
         return;
     tokens->next_sweep_ms = now_ms + SWEEP_MS;
-    for (uint32_t id = 0;
-         (token = table_next(&tokens->by_publisher, &id)) != NULL;)
+    for (uint32_t id = 0; (token = table_next(&tokens->by_publisher, &id)) != NULL;)
         if (token->fetch == NULL && TAILQ_EMPTY(&token->waiting) &&
             now_ms - token->used_ms > UNUSED_MS_MAX)
             token_free(token);
 }
 
-static struct oauth_token *take(struct oauth_tokens *tokens,
-                                uint32_t publisher_id,
+static struct oauth_token *take(struct oauth_tokens *tokens, uint32_t publisher_id,
                                 const struct publisher_options *options)
 {
     struct oauth_token *token = table_get(&tokens->by_publisher, publisher_id);
@@ -310,8 +293,7 @@ static const char *use(struct oauth_token *token, struct oauth_wait *wait)
 {
     bool must_fetch;
     token->used_ms = clock_ms();
-    enum token_state state =
-        token_cache_use(&token->cache, token->used_ms, &must_fetch);
+    enum token_state state = token_cache_use(&token->cache, token->used_ms, &must_fetch);
     if (must_fetch)
         begin_fetch(token, token->plain);
     if (state == TOKEN_READY)
@@ -323,19 +305,16 @@ static const char *use(struct oauth_token *token, struct oauth_wait *wait)
 }
 
 const char *oauth_tokens_use(struct oauth_tokens *tokens, uint32_t publisher_id,
-                             const struct publisher_options *options,
-                             struct oauth_wait *wait)
+                             const struct publisher_options *options, struct oauth_wait *wait)
 {
     return use(take(tokens, publisher_id, options), wait);
 }
 
-const char *oauth_tokens_replace(struct oauth_tokens *tokens,
-                                 uint32_t publisher_id, const char *header,
-                                 struct oauth_wait *wait)
+const char *oauth_tokens_replace(struct oauth_tokens *tokens, uint32_t publisher_id,
+                                 const char *header, struct oauth_wait *wait)
 {
     struct oauth_token *token = table_get(&tokens->by_publisher, publisher_id);
-    if (token == NULL ||
-        !token_cache_refused(&token->cache, header, clock_ms()))
+    if (token == NULL || !token_cache_refused(&token->cache, header, clock_ms()))
         return header;
     return use(token, wait);
 }
@@ -343,10 +322,8 @@ const char *oauth_tokens_replace(struct oauth_tokens *tokens,
 void oauth_tokens_forget(struct oauth_tokens *tokens, uint32_t publisher_id)
 {
     struct oauth_token *token;
-    for (uint32_t id = 0;
-         (token = table_next(&tokens->by_publisher, &id)) != NULL;) {
-        if ((publisher_id == 0 || publisher_id == id) &&
-            TAILQ_EMPTY(&token->waiting))
+    for (uint32_t id = 0; (token = table_next(&tokens->by_publisher, &id)) != NULL;) {
+        if ((publisher_id == 0 || publisher_id == id) && TAILQ_EMPTY(&token->waiting))
             token_free(token);
     }
 }
@@ -373,14 +350,12 @@ static void on_timer_closed(uv_handle_t *handle)
     closed(context);
 }
 
-void oauth_tokens_close(struct oauth_tokens *tokens,
-                        void (*closed)(void *context), void *context)
+void oauth_tokens_close(struct oauth_tokens *tokens, void (*closed)(void *context), void *context)
 {
     struct oauth_token *token;
     tokens->closed = closed;
     tokens->closed_context = context;
-    for (uint32_t id = 0;
-         (token = table_next(&tokens->by_publisher, &id)) != NULL;)
+    for (uint32_t id = 0; (token = table_next(&tokens->by_publisher, &id)) != NULL;)
         token_free(token);
     uv_close((uv_handle_t *)&tokens->next_turn, on_timer_closed);
 }

@@ -25,17 +25,14 @@ static void write_attributes(struct json_writer *json, struct slice attributes)
     json_write_end(json, '}');
 }
 
-static void raw_member(struct json_writer *json, const char *name,
-                       struct slice value)
+static void raw_member(struct json_writer *json, const char *name, struct slice value)
 {
     json_write_name(json, name);
     json_write_raw(json, value);
 }
 
-/* Copies all other members byte for byte. Returns false if the payload is not an
- * object. */
-static bool write_with_attributes(struct encoder *out,
-                                  const struct message *message)
+/* Copies all other members byte for byte. Returns false if the payload is not an object. */
+static bool write_with_attributes(struct encoder *out, const struct message *message)
 {
     struct json_scan scan = json_scan_of(message->payload);
     struct json_writer json = json_writer_of(out);
@@ -61,8 +58,7 @@ static bool write_with_attributes(struct encoder *out,
     return json_scan_end(&scan);
 }
 
-static void write_envelope(struct encoder *out,
-                           const struct delivery_send *send,
+static void write_envelope(struct encoder *out, const struct delivery_send *send,
                            const char *public_id)
 {
     const struct message *message = &send->shared->message;
@@ -79,8 +75,7 @@ static void write_envelope(struct encoder *out,
     json_write_end(&json, '}');
 }
 
-struct slice outgoing_body(struct outgoing *outgoing,
-                           const struct delivery_send *send,
+struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send *send,
                            const char *public_id)
 {
     const struct message *message = &send->shared->message;
@@ -119,16 +114,14 @@ static void name_of(struct outgoing *outgoing, const char *name)
     encoder_bytes(&outgoing->headers, slice_text(": "));
 }
 
-static void line(struct outgoing *outgoing, const char *name,
-                 struct slice value)
+static void line(struct outgoing *outgoing, const char *name, struct slice value)
 {
     name_of(outgoing, name);
     encoder_bytes(&outgoing->headers, value);
     end_line(outgoing);
 }
 
-static void number_line(struct outgoing *outgoing, const char *name,
-                        uint64_t number)
+static void number_line(struct outgoing *outgoing, const char *name, uint64_t number)
 {
     name_of(outgoing, name);
     encoder_decimal(&outgoing->headers, number);
@@ -136,13 +129,11 @@ static void number_line(struct outgoing *outgoing, const char *name,
 }
 
 /* Adds a header that a user has chosen. */
-static void user_line(struct outgoing *outgoing, struct slice name,
-                      struct slice value)
+static void user_line(struct outgoing *outgoing, struct slice name, struct slice value)
 {
     encoder_bytes(&outgoing->headers, name);
     /* For libcurl, "name;" is a header with an empty value. */
-    encoder_bytes(&outgoing->headers,
-                  slice_text(value.length > 0 ? ": " : ";"));
+    encoder_bytes(&outgoing->headers, slice_text(value.length > 0 ? ": " : ";"));
     encoder_bytes(&outgoing->headers, value);
     end_line(outgoing);
 }
@@ -160,24 +151,20 @@ static bool is_authorization(struct slice name)
 }
 
 /* Credentials replace a header `authorization` of the publisher. */
-static void own_lines(struct outgoing *outgoing,
-                      const struct publisher_options *options)
+static void own_lines(struct outgoing *outgoing, const struct publisher_options *options)
 {
     struct slice list = options->headers;
     struct slice name;
     struct slice value;
-    bool credentials = options->basic_auth.length > 0 ||
-                       options->bearer_token.length > 0 ||
+    bool credentials = options->basic_auth.length > 0 || options->bearer_token.length > 0 ||
                        options->oauth_token_url.length > 0;
-    while (text_list_next(&list, &name) == 0 &&
-           text_list_next(&list, &value) == 0) {
+    while (text_list_next(&list, &name) == 0 && text_list_next(&list, &value) == 0) {
         if (!credentials || !is_authorization(name))
             user_line(outgoing, name, value);
     }
 }
 
-static void credentials_line(struct outgoing *outgoing,
-                             const struct publisher_options *options)
+static void credentials_line(struct outgoing *outgoing, const struct publisher_options *options)
 {
     struct encoder *headers = &outgoing->headers;
     if (options->bearer_token.length > 0) {
@@ -194,16 +181,14 @@ static void credentials_line(struct outgoing *outgoing,
 }
 
 /* Reads a replaced secret, which also signs until it expires. */
-static void old_key(struct slice secret, uint64_t until_ms,
-                    const struct outgoing_context *context,
+static void old_key(struct slice secret, uint64_t until_ms, const struct outgoing_context *context,
                     struct signature_key *key)
 {
     if (secret.length > 0 && until_ms > context->now_ms)
         signature_key_read(secret, key);
 }
 
-static void signature_lines(struct outgoing *outgoing,
-                            const struct publisher_options *options,
+static void signature_lines(struct outgoing *outgoing, const struct publisher_options *options,
                             const struct outgoing_context *context)
 {
     struct signature_key keys[SIGNATURE_KEYS] = {0};
@@ -213,29 +198,25 @@ static void signature_lines(struct outgoing *outgoing,
     if (options->secret.length == 0)
         return;
     signature_key_read(options->secret, &keys[0]);
-    old_key(options->previous_secret, options->previous_secret_until_ms,
-            context, &keys[1]);
-    old_key(options->older_secret, options->older_secret_until_ms, context,
-            &keys[2]);
-    size_t length = signer_sign(context->signer, keys, context->public_id,
-                                context->now_ms / 1000u, outgoing->body, value);
+    old_key(options->previous_secret, options->previous_secret_until_ms, context, &keys[1]);
+    old_key(options->older_secret, options->older_secret_until_ms, context, &keys[2]);
+    size_t length = signer_sign(context->signer, keys, context->public_id, context->now_ms / 1000u,
+                                outgoing->body, value);
     if (length > 0)
         line(outgoing, "webhook-signature", slice_of(value, length));
     for (int i = 0; i < SIGNATURE_KEYS; i++)
         signature_key_wipe(&keys[i]);
 }
 
-static void make_headers(struct outgoing *outgoing,
-                         const struct delivery_send *send,
+static void make_headers(struct outgoing *outgoing, const struct delivery_send *send,
                          const struct outgoing_context *context)
 {
     const struct message *message = &send->shared->message;
     outgoing->headers.length = 0;
     outgoing->header_count = 0;
     line(outgoing, "content-type",
-         slice_text(send->options->body_format == BODY_CLOUDEVENTS
-                        ? "application/cloudevents+json"
-                        : "application/json"));
+         slice_text(send->options->body_format == BODY_CLOUDEVENTS ? "application/cloudevents+json"
+                                                                   : "application/json"));
     line(outgoing, "user-agent", slice_text("Postoffice/" POSTOFFICE_VERSION));
     number_line(outgoing, "message-id", message->id);
     signature_lines(outgoing, send->options, context);
@@ -247,8 +228,7 @@ static void make_headers(struct outgoing *outgoing,
         number_line(outgoing, "postoffice-replay", send->replay_id);
     if (send->test)
         line(outgoing, "postoffice-test", slice_text("true"));
-    if (message->traceparent.length > 0 &&
-        header_value_is_safe(message->traceparent))
+    if (message->traceparent.length > 0 && header_value_is_safe(message->traceparent))
         user_line(outgoing, slice_text("traceparent"), message->traceparent);
     outgoing->public_count = outgoing->header_count;
     outgoing->has_oauth = send->options->oauth_token_url.length > 0;
@@ -272,14 +252,12 @@ static struct slice host_of(struct slice url)
     int length = snprintf(port, sizeof port, ":%u", endpoint_take_scheme(&url));
     struct slice host = slice_of(url.data, endpoint_authority_length(url));
     size_t rest = host.length - (size_t)length;
-    if (host.length > (size_t)length &&
-        slice_is(slice_of(host.data + rest, (size_t)length), port))
+    if (host.length > (size_t)length && slice_is(slice_of(host.data + rest, (size_t)length), port))
         host.length = rest;
     return host;
 }
 
-static void add_pair(struct encoder *out, size_t bytes_max, struct slice name,
-                     struct slice value)
+static void add_pair(struct encoder *out, size_t bytes_max, struct slice name, struct slice value)
 {
     size_t length = out->length;
     text_list_add(out, name);
@@ -289,8 +267,7 @@ static void add_pair(struct encoder *out, size_t bytes_max, struct slice name,
 }
 
 /* Of `authorization`, the scheme stays visible. */
-static struct slice masked(struct slice name, const char *value,
-                           struct encoder *scratch)
+static struct slice masked(struct slice name, const char *value, struct encoder *scratch)
 {
     const char *space = strchr(value, ' ');
     scratch->length = 0;
@@ -301,8 +278,8 @@ static struct slice masked(struct slice name, const char *value,
 }
 
 /* The HTTP client adds `host`, `accept` and `content-length` to our lines. */
-void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url,
-                             size_t bytes_max, struct encoder *out)
+void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, size_t bytes_max,
+                             struct encoder *out)
 {
     const char *text = (const char *)outgoing->headers.data;
     struct encoder scratch = {0};
@@ -310,23 +287,19 @@ void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url,
     add_pair(out, bytes_max, slice_text("host"), host_of(url));
     for (uint32_t i = 0; i < outgoing->header_count; i++) {
         struct slice name = slice_of(text, strcspn(text, ":;"));
-        const char *value =
-            text[name.length] == ':' ? text + name.length + 2 : "";
+        const char *value = text[name.length] == ':' ? text + name.length + 2 : "";
         add_pair(out, bytes_max, name,
-                 i < outgoing->public_count ? slice_text(value)
-                                            : masked(name, value, &scratch));
+                 i < outgoing->public_count ? slice_text(value) : masked(name, value, &scratch));
         has_accept |= name.length == 6 && strncasecmp(text, "accept", 6) == 0;
         text += strlen(text) + 1;
     }
     if (!has_accept)
         add_pair(out, bytes_max, slice_text("accept"), slice_text("*/*"));
     if (outgoing->has_oauth)
-        add_pair(out, bytes_max, slice_text("authorization"),
-                 slice_text("Bearer " SECRET_MASK));
+        add_pair(out, bytes_max, slice_text("authorization"), slice_text("Bearer " SECRET_MASK));
     scratch.length = 0;
     encoder_decimal(&scratch, outgoing->body.length);
-    add_pair(out, bytes_max, slice_text("content-length"),
-             encoder_slice(&scratch));
+    add_pair(out, bytes_max, slice_text("content-length"), encoder_slice(&scratch));
     encoder_close(&scratch);
 }
 

@@ -1,5 +1,5 @@
-/* outgoing.h - builds the request for a message: its body and headers; without
- * I/O. A token of OAuth is added when there is one (http_target.c).
+/* outgoing.h - builds the request for a message: its body and headers; without I/O. A token of
+ * OAuth is added when there is one (http_target.c).
  *
  *     payload                    the payload's bytes, as published
  *     payload_with_attributes    a payload that is an object gets a member
@@ -33,18 +33,17 @@ struct outgoing_context {
     struct signer *signer;
 };
 
-/* Builds the request in a zeroed or used struct, whose memory is reused. Body and
- * headers are valid until the next call, and as long as the message. */
+/* Builds the request in a zeroed or used struct, whose memory is reused. Body and headers are valid
+ * until the next call, and as long as the message. */
 void outgoing_make(struct outgoing *outgoing, const struct delivery_send *send,
                    const struct outgoing_context *context);
 /* Builds the body alone. */
-struct slice outgoing_body(struct outgoing *outgoing,
-                           const struct delivery_send *send,
+struct slice outgoing_body(struct outgoing *outgoing, const struct delivery_send *send,
                            const char *public_id);
-/* Appends the headers as the target gets them, with secrets masked, as a text list of
- * names and values. Leaves out those that would make `out` longer than bytes_max. */
-void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url,
-                             size_t bytes_max, struct encoder *out);
+/* Appends the headers as the target gets them, with secrets masked, as a text list of names and
+ * values. Leaves out those that would make `out` longer than bytes_max. */
+void outgoing_masked_headers(const struct outgoing *outgoing, struct slice url, size_t bytes_max,
+                             struct encoder *out);
 void outgoing_close(struct outgoing *outgoing);
 
 #endif

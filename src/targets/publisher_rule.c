@@ -10,9 +10,7 @@ static const char *check_secret(struct slice secret)
     struct signature_key key;
     bool good = signature_key_read(secret, &key);
     signature_key_wipe(&key);
-    return good ? NULL
-                : "is invalid: whsec_ and the base64 of 24 to 64 bytes is "
-                  "expected";
+    return good ? NULL : "is invalid: whsec_ and the base64 of 24 to 64 bytes is expected";
 }
 
 static const char *check_pubsub(struct slice target)
@@ -21,8 +19,8 @@ static const char *check_pubsub(struct slice target)
     return pubsub_target_read(target, &project, &topic);
 }
 
-void publisher_rule_check(const struct publisher_options *options,
-                          publisher_rule_fault *fault, void *context)
+void publisher_rule_check(const struct publisher_options *options, publisher_rule_fault *fault,
+                          void *context)
 {
     const struct slice none = {0};
     const struct {
@@ -30,21 +28,18 @@ void publisher_rule_check(const struct publisher_options *options,
         struct slice value;
         const char *(*check)(struct slice value);
     } rules[] = {
-        {"target", options->type == PUBLISHER_PUBSUB ? options->target : none,
-         check_pubsub},
+        {"target", options->type == PUBLISHER_PUBSUB ? options->target : none, check_pubsub},
         {"secret", options->secret, check_secret},
         {"basic_auth", options->basic_auth, header_check_basic},
         {"bearer_token", options->bearer_token, header_check_bearer},
     };
     struct slice headers = options->headers, name, value;
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
-        const char *text =
-            rules[i].value.length > 0 ? rules[i].check(rules[i].value) : NULL;
+        const char *text = rules[i].value.length > 0 ? rules[i].check(rules[i].value) : NULL;
         if (text != NULL)
             fault(context, rules[i].field, none, text);
     }
-    while (text_list_next(&headers, &name) == 0 &&
-           text_list_next(&headers, &value) == 0) {
+    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0) {
         const char *text = header_check(name, value);
         if (text != NULL)
             fault(context, "headers", name, text);

@@ -25,8 +25,7 @@ static uint32_t count_attributes(struct slice attributes)
 }
 
 /* Ours are left out where Google's limit leaves no room: the message counts. */
-static void write_attributes(struct json_writer *json,
-                             const struct delivery_send *send,
+static void write_attributes(struct json_writer *json, const struct delivery_send *send,
                              const char *public_id)
 {
     struct slice attributes = send->shared->message.attributes;
@@ -60,8 +59,8 @@ struct slice pubsub_ordering_key(const struct delivery_send *send)
     }
 }
 
-void pubsub_message_write(struct encoder *out, const struct delivery_send *send,
-                          struct slice data, const char *public_id)
+void pubsub_message_write(struct encoder *out, const struct delivery_send *send, struct slice data,
+                          const char *public_id)
 {
     struct slice key = pubsub_ordering_key(send);
     struct json_writer json = json_writer_of(out);
@@ -78,24 +77,19 @@ void pubsub_message_write(struct encoder *out, const struct delivery_send *send,
     json_write_end(&json, '}');
 }
 
-const char *pubsub_message_refusal(const struct delivery_send *send,
-                                   size_t length)
+const char *pubsub_message_refusal(const struct delivery_send *send, size_t length)
 {
     enum { AROUND = 32 }; /* {"messages":[...]} */
     struct slice attributes = send->shared->message.attributes;
     struct slice name;
     struct slice value;
     if (length + AROUND > PUBSUB_BODY_BYTES)
-        return "never sent: encoded, the message is larger than the 10 MiB "
-               "that "
-               "Pub/Sub takes";
+        return "never sent: encoded, the message is larger than the 10 MiB that Pub/Sub takes";
     while (attribute_next(&attributes, &name, &value) == 0) {
         if (name.length >= 4 && memcmp(name.data, "goog", 4) == 0)
-            return "never sent: the name of an attribute begins with goog, "
-                   "which Pub/Sub refuses";
+            return "never sent: the name of an attribute begins with goog, which Pub/Sub refuses";
         if (name.length == 0)
-            return "never sent: an attribute has no name, which Pub/Sub "
-                   "refuses";
+            return "never sent: an attribute has no name, which Pub/Sub refuses";
     }
     return NULL;
 }
@@ -148,15 +142,12 @@ const char *pubsub_target_read(struct slice target, struct slice *ret_project,
         if (!take_text(ret_topic, "/topics/") || !is_project(*ret_project))
             return "is invalid: projects/PROJECT/topics/TOPIC is expected";
     }
-    return is_topic(*ret_topic)
-               ? NULL
-               : "is invalid: a Pub/Sub topic has 3 to 255 of the characters "
-                 "A-Z a-z 0-9 - _ . ~ + %, begins with a letter and not with "
-                 "goog";
+    return is_topic(*ret_topic) ? NULL
+                                : "is invalid: a Pub/Sub topic has 3 to 255 of the characters A-Z "
+                                  "a-z 0-9 - _ . ~ + %, begins with a letter and not with goog";
 }
 
-void pubsub_url_write(struct encoder *out, const char *endpoint,
-                      struct slice target)
+void pubsub_url_write(struct encoder *out, const char *endpoint, struct slice target)
 {
     encoder_bytes(out, slice_text(endpoint));
     encoder_bytes(out, slice_text("/v1/"));
@@ -180,13 +171,11 @@ static const struct meaning {
     enum pubsub_fault fault;
     const char *advice; /* NULL: Google's words are enough. */
 } meanings[] = {
-    {"RESOURCE_EXHAUSTED", 429, PUBSUB_SLOW_DOWN,
-     "the quota is used up; it goes on by itself"},
-    {"UNAUTHENTICATED", 401, PUBSUB_CREDENTIALS,
-     "the credentials are not accepted"},
+    {"RESOURCE_EXHAUSTED", 429, PUBSUB_SLOW_DOWN, "the quota is used up; it goes on by itself"},
+    {"UNAUTHENTICATED", 401, PUBSUB_CREDENTIALS, "the credentials are not accepted"},
     {"PERMISSION_DENIED", 403, PUBSUB_SETUP,
-     "the account may not publish to this topic (role Pub/Sub Publisher), or "
-     "the topic does not exist"},
+     "the account may not publish to this topic (role Pub/Sub Publisher), or the topic does not "
+     "exist"},
     {"NOT_FOUND", 404, PUBSUB_SETUP, "the topic does not exist"},
     {"FAILED_PRECONDITION", 0, PUBSUB_SETUP,
      "billing, a key or the region of the topic must be repaired"},
@@ -194,8 +183,8 @@ static const struct meaning {
     {NULL, 0, PUBSUB_BUSY, NULL},
 };
 
-static void read_error(struct slice body, struct arena *arena,
-                       struct slice *ret_status, struct slice *ret_message)
+static void read_error(struct slice body, struct arena *arena, struct slice *ret_status,
+                       struct slice *ret_message)
 {
     struct slice error = json_find(body, "error");
     *ret_status = json_find_text(error, "status", arena);
@@ -204,12 +193,10 @@ static void read_error(struct slice body, struct arena *arena,
 
 static void add_words(struct encoder *out, struct slice words, size_t most)
 {
-    encoder_bytes(
-        out, slice_of(words.data, words.length < most ? words.length : most));
+    encoder_bytes(out, slice_of(words.data, words.length < most ? words.length : most));
 }
 
-enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body,
-                                     struct encoder *ret_words)
+enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body, struct encoder *ret_words)
 {
     enum { NAME_MOST = 64, MESSAGE_MOST = BOUND_RESPONSE_KEPT / 2 };
     struct arena arena = {0};
@@ -218,8 +205,7 @@ enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body,
     const struct meaning *meaning = meanings;
     read_error(body, &arena, &name, &message);
     while (meaning->status != NULL &&
-           !(name.length > 0 ? slice_is(name, meaning->status)
-                             : status == meaning->http))
+           !(name.length > 0 ? slice_is(name, meaning->status) : status == meaning->http))
         meaning++;
     if (meaning->advice != NULL) {
         encoder_bytes(ret_words, slice_text(meaning->advice));

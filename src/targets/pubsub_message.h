@@ -1,5 +1,5 @@
-/* pubsub_message.h - a message as Google Cloud Pub/Sub takes it by REST, and what
- * Pub/Sub answers; without I/O.
+/* pubsub_message.h - a message as Google Cloud Pub/Sub takes it by REST, and what Pub/Sub answers;
+ * without I/O.
  *
  *     {"data": BASE64, "attributes": {"postoffice-id": PUBLIC_ID, ...},
  *      "orderingKey": KEY}
@@ -19,24 +19,22 @@ enum {
 };
 
 /* Adds the message; `data` is its body in the publisher's format. */
-void pubsub_message_write(struct encoder *out, const struct delivery_send *send,
-                          struct slice data, const char *public_id);
-/* Returns why Pub/Sub can never take a message, of which `length` bytes were
- * written (static), or NULL. */
-const char *pubsub_message_refusal(const struct delivery_send *send,
-                                   size_t length);
+void pubsub_message_write(struct encoder *out, const struct delivery_send *send, struct slice data,
+                          const char *public_id);
+/* Returns why Pub/Sub can never take a message, of which `length` bytes were written (static), or
+ * NULL. */
+const char *pubsub_message_refusal(const struct delivery_send *send, size_t length);
 /* Returns the ordering key of a message; empty: none. */
 struct slice pubsub_ordering_key(const struct delivery_send *send);
 
 /* ---- Names ---- */
 
-/* Finds project and topic in "TOPIC" or "projects/PROJECT/topics/TOPIC". Returns
- * what is wrong with the target (static), or NULL. */
+/* Finds project and topic in "TOPIC" or "projects/PROJECT/topics/TOPIC". Returns what is wrong with
+ * the target (static), or NULL. */
 const char *pubsub_target_read(struct slice target, struct slice *ret_project,
                                struct slice *ret_topic);
 /* Writes the URL to publish to, with a NUL. `endpoint` ends without a slash. */
-void pubsub_url_write(struct encoder *out, const char *endpoint,
-                      struct slice target);
+void pubsub_url_write(struct encoder *out, const char *endpoint, struct slice target);
 
 /* ---- Answers ---- */
 
@@ -44,13 +42,12 @@ enum pubsub_fault {
     PUBSUB_BUSY,        /* It recovers by itself. */
     PUBSUB_SLOW_DOWN,   /* More requests than the quota. */
     PUBSUB_CREDENTIALS, /* They were not accepted. */
-    PUBSUB_SETUP,   /* Topic, rights, billing or schema: somebody must act. */
-    PUBSUB_INVALID, /* At least one message of the request is refused. */
+    PUBSUB_SETUP,       /* Topic, rights, billing or schema: somebody must act. */
+    PUBSUB_INVALID,     /* At least one message of the request is refused. */
 };
 
-/* Judges an answer that is no 2xx, and writes what it means and what Google has
- * said, in less than BOUND_RESPONSE_KEPT bytes. */
-enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body,
-                                     struct encoder *ret_words);
+/* Judges an answer that is no 2xx, and writes what it means and what Google has said, in less than
+ * BOUND_RESPONSE_KEPT bytes. */
+enum pubsub_fault pubsub_answer_read(uint16_t status, struct slice body, struct encoder *ret_words);
 
 #endif

@@ -53,8 +53,7 @@ struct batch {
 
 TAILQ_HEAD(batch_list, batch);
 
-/* The requests of one publisher; exists while there are any, or the last message
- * was refused. */
+/* The requests of one publisher; exists while there are any, or the last message was refused. */
 struct lane {
     uint32_t publisher_id;
     uint32_t requests_max;
@@ -107,8 +106,8 @@ static struct batch *batch_take(struct pubsub_target *target, struct lane *lane)
     } else {
         batch = memory_new_zeroed(1, sizeof *batch);
         batch->target = target;
-        http_call_open(&batch->call, target->calls, &target->rules,
-                       target->parts.resolver, on_done);
+        http_call_open(&batch->call, target->calls, &target->rules, target->parts.resolver,
+                       on_done);
         batch->call.exchange.answer = &batch->answer;
         batch->call.exchange.body_bytes_max = ANSWER_BYTES_MAX;
     }
@@ -148,19 +147,17 @@ static void batch_release(struct batch *batch)
 
 static void batch_add(struct batch *batch, uint64_t token, struct slice message)
 {
-    batch->entries = memory_grow(batch->entries, &batch->capacity, batch->count,
-                                 sizeof *batch->entries);
-    encoder_bytes(&batch->body,
-                  slice_text(batch->count == 0 ? "{\"messages\":[" : ","));
-    batch->entries[batch->count++] = (struct entry){
-        .token = token, .offset = batch->body.length, .length = message.length};
+    batch->entries =
+        memory_grow(batch->entries, &batch->capacity, batch->count, sizeof *batch->entries);
+    encoder_bytes(&batch->body, slice_text(batch->count == 0 ? "{\"messages\":[" : ","));
+    batch->entries[batch->count++] =
+        (struct entry){.token = token, .offset = batch->body.length, .length = message.length};
     encoder_bytes(&batch->body, message);
 }
 
 /* ---- Lanes ---- */
 
-static struct lane *lane_take(struct pubsub_target *target,
-                              const struct delivery_send *send)
+static struct lane *lane_take(struct pubsub_target *target, const struct delivery_send *send)
 {
     struct lane *lane = table_get(&target->lanes, send->publisher_id);
     if (lane == NULL) {
@@ -175,8 +172,8 @@ static struct lane *lane_take(struct pubsub_target *target,
 
 static void lane_check(struct pubsub_target *target, struct lane *lane)
 {
-    if (lane->running > 0 || lane->filling != NULL ||
-        !TAILQ_EMPTY(&lane->waiting) || lane->blamed > 0)
+    if (lane->running > 0 || lane->filling != NULL || !TAILQ_EMPTY(&lane->waiting) ||
+        lane->blamed > 0)
         return;
     table_set(&target->lanes, lane->publisher_id, NULL);
     free(lane);
@@ -208,9 +205,8 @@ static void report_all(struct batch *batch, struct target_result *result)
 /* There is no token, and none will come soon. */
 static void report_unauthorized(struct batch *batch, const char *reason)
 {
-    const struct attempt attempt = {.class = ATTEMPT_CONNECT,
-                                    .started_ms = batch->started_ms,
-                                    .response = slice_text(reason)};
+    const struct attempt attempt = {
+        .class = ATTEMPT_CONNECT, .started_ms = batch->started_ms, .response = slice_text(reason)};
     struct target_result result = {
         .end = TARGET_ATTEMPTED, .attempt = &attempt, .fault = FAULT_OF_TARGET};
     report_all(batch, &result);
@@ -230,10 +226,8 @@ static void set_headers(struct batch *batch, const char *authorization)
     if (authorization != NULL) {
         /* It may be renewed while the request goes out. */
         batch->authorization.length = 0;
-        encoder_bytes(&batch->authorization,
-                      slice_of(authorization, strlen(authorization) + 1));
-        lines[3] =
-            (struct curl_slist){.data = (char *)batch->authorization.data};
+        encoder_bytes(&batch->authorization, slice_of(authorization, strlen(authorization) + 1));
+        lines[3] = (struct curl_slist){.data = (char *)batch->authorization.data};
         lines[2].next = &lines[3];
     }
     batch->call.exchange.headers = lines;
@@ -257,8 +251,7 @@ static void begin(struct batch *batch, const char *authorization)
 static void lane_run(struct pubsub_target *target, struct lane *lane)
 {
     struct batch *batch;
-    while (lane->running < lane->requests_max &&
-           (batch = TAILQ_FIRST(&lane->waiting)) != NULL) {
+    while (lane->running < lane->requests_max && (batch = TAILQ_FIRST(&lane->waiting)) != NULL) {
         const char *authorization =
             target->token == NULL ? NULL : google_token_header(target->token);
         const char *problem = target->token == NULL || authorization != NULL
@@ -301,11 +294,9 @@ static void on_flush(uv_timer_t *timer)
     for (size_t i = 0; i < count; i++) {
         const struct attempt attempt = {.class = ATTEMPT_POLICY,
                                         .started_ms = clock_wall_ms(),
-                                        .response =
-                                            slice_text(refused[i].reason)};
+                                        .response = slice_text(refused[i].reason)};
         const struct target_result result = {.epoch = refused[i].epoch,
-                                             .publisher_id =
-                                                 refused[i].publisher_id,
+                                             .publisher_id = refused[i].publisher_id,
                                              .token = refused[i].token,
                                              .end = TARGET_ATTEMPTED,
                                              .attempt = &attempt,
@@ -318,8 +309,8 @@ static void on_flush(uv_timer_t *timer)
 
 /* ---- Answers ---- */
 
-/* {"messageIds": ["1", "2"]}: Google's own libraries take fewer ids than
- * messages for a failure of all. */
+/* {"messageIds": ["1", "2"]}: Google's own libraries take fewer ids than messages for a failure of
+ * all. */
 static bool has_all_ids(const struct batch *batch)
 {
     uint32_t quotes = 0;
@@ -343,9 +334,9 @@ static void split(struct batch *batch)
         part->url.length = 0;
         encoder_bytes(&part->url, encoder_slice(&batch->url));
         for (uint32_t i = from; i < to; i++)
-            batch_add(part, batch->entries[i].token,
-                      slice_of(batch->body.data + batch->entries[i].offset,
-                               batch->entries[i].length));
+            batch_add(
+                part, batch->entries[i].token,
+                slice_of(batch->body.data + batch->entries[i].offset, batch->entries[i].length));
         encoder_bytes(&part->body, slice_text("]}"));
         TAILQ_INSERT_HEAD(&lane->waiting, part, link);
     }
@@ -358,14 +349,13 @@ static void send_again(struct batch *batch)
     TAILQ_INSERT_HEAD(&batch->lane->waiting, batch, link);
 }
 
-/* Judges an answer of Google's that is no success. A message that is refused
- * alone is to blame. When message after message is refused, the topic's schema may
- * have changed: then they wait. */
-static void judge(struct batch *batch, struct target_result *result,
-                  struct attempt *attempt, struct encoder *words)
+/* Judges an answer of Google's that is no success. A message that is refused alone is to blame.
+ * When message after message is refused, the topic's schema may have changed: then they wait. */
+static void judge(struct batch *batch, struct target_result *result, struct attempt *attempt,
+                  struct encoder *words)
 {
-    enum pubsub_fault fault = pubsub_answer_read(
-        attempt->status, encoder_slice(&batch->answer), words);
+    enum pubsub_fault fault =
+        pubsub_answer_read(attempt->status, encoder_slice(&batch->answer), words);
     attempt->response = encoder_slice(words);
     if (fault == PUBSUB_SLOW_DOWN && result->hold_until_ms == 0)
         result->hold_until_ms = clock_wall_ms() + QUOTA_HOLD_MS;
@@ -378,8 +368,7 @@ static void judge(struct batch *batch, struct target_result *result,
         result->fault = FAULT_OF_MESSAGE;
         return;
     }
-    encoder_bytes(words, slice_text(" (so is each one: does the topic's schema "
-                                    "fit?)"));
+    encoder_bytes(words, slice_text(" (so is each one: does the topic's schema fit?)"));
     attempt->response = encoder_slice(words);
 }
 
@@ -396,8 +385,7 @@ static void end(struct batch *batch)
     attempt.started_ms = batch->started_ms;
     if (attempt.class == ATTEMPT_OK && !has_all_ids(batch)) {
         attempt.class = ATTEMPT_PROTOCOL;
-        attempt.response = slice_text("the answer has fewer ids than the "
-                                      "request had messages");
+        attempt.response = slice_text("the answer has fewer ids than the request had messages");
     } else if (attempt.class == ATTEMPT_OK) {
         batch->lane->blamed = 0;
     } else if (attempt.status != 0) {
@@ -417,12 +405,10 @@ static void on_done(struct http_call *call)
     TAILQ_REMOVE(&target->running, batch, link);
     lane->running--;
     if (status == 401 && target->token != NULL && !batch->renewed &&
-        google_token_refused(target->token,
-                             (const char *)batch->authorization.data))
+        google_token_refused(target->token, (const char *)batch->authorization.data))
         send_again(batch);
     else if (status == 400 && batch->count > 1 &&
-             pubsub_answer_read(status, encoder_slice(&batch->answer),
-                                &words) == PUBSUB_INVALID)
+             pubsub_answer_read(status, encoder_slice(&batch->answer), &words) == PUBSUB_INVALID)
         split(batch);
     else
         end(batch);
@@ -432,21 +418,18 @@ static void on_done(struct http_call *call)
 
 /* ---- Sending ---- */
 
-static bool fits(const struct batch *batch, const struct delivery_send *send,
-                 size_t length)
+static bool fits(const struct batch *batch, const struct delivery_send *send, size_t length)
 {
     enum { AROUND = 32 }; /* {"messages":[...]} */
-    uint32_t most = send->options->chunk_size < PUBSUB_MESSAGES
-                        ? send->options->chunk_size
-                        : PUBSUB_MESSAGES;
-    return !batch->keyed && batch->epoch == send->epoch &&
-           batch->count < most &&
+    uint32_t most =
+        send->options->chunk_size < PUBSUB_MESSAGES ? send->options->chunk_size : PUBSUB_MESSAGES;
+    return !batch->keyed && batch->epoch == send->epoch && batch->count < most &&
            batch->body.length + length + AROUND <= PUBSUB_BODY_BYTES &&
            slice_equal(encoder_slice(&batch->name), send->options->target);
 }
 
-static struct batch *find_batch(struct pubsub_target *target,
-                                const struct delivery_send *send, size_t length)
+static struct batch *find_batch(struct pubsub_target *target, const struct delivery_send *send,
+                                size_t length)
 {
     struct lane *lane = lane_take(target, send);
     bool keyed = pubsub_ordering_key(send).length > 0;
@@ -460,31 +443,26 @@ static struct batch *find_batch(struct pubsub_target *target,
     batch->name.length = 0;
     encoder_bytes(&batch->name, send->options->target);
     batch->url.length = 0;
-    pubsub_url_write(&batch->url, target->parts.endpoint,
-                     send->options->target);
+    pubsub_url_write(&batch->url, target->parts.endpoint, send->options->target);
     lane->filling = batch;
     return batch;
 }
 
-static void refuse(struct pubsub_target *target,
-                   const struct delivery_send *send, const char *reason)
+static void refuse(struct pubsub_target *target, const struct delivery_send *send,
+                   const char *reason)
 {
-    target->refused =
-        memory_grow(target->refused, &target->refused_capacity,
-                    target->refused_count, sizeof *target->refused);
-    target->refused[target->refused_count++] =
-        (struct refused){.epoch = send->epoch,
-                         .publisher_id = send->publisher_id,
-                         .token = send->token,
-                         .reason = reason};
+    target->refused = memory_grow(target->refused, &target->refused_capacity, target->refused_count,
+                                  sizeof *target->refused);
+    target->refused[target->refused_count++] = (struct refused){.epoch = send->epoch,
+                                                                .publisher_id = send->publisher_id,
+                                                                .token = send->token,
+                                                                .reason = reason};
 }
 
-static void pubsub_target_send(struct delivery_target *interface,
-                               const struct delivery_send *send,
+static void pubsub_target_send(struct delivery_target *interface, const struct delivery_send *send,
                                const char *public_id)
 {
-    struct pubsub_target *target =
-        container_of(interface, struct pubsub_target, target);
+    struct pubsub_target *target = container_of(interface, struct pubsub_target, target);
     struct slice data = outgoing_body(&target->outgoing, send, public_id);
     target->scratch.length = 0;
     pubsub_message_write(&target->scratch, send, data, public_id);
@@ -504,12 +482,11 @@ static void pubsub_target_send(struct delivery_target *interface,
 
 static bool allows(void *context, struct http_exchange *exchange)
 {
-    const struct target_port *port =
-        &((struct pubsub_target *)context)->target.port;
+    const struct target_port *port = &((struct pubsub_target *)context)->target.port;
     struct batch *batch = container_of(exchange, struct batch, call.exchange);
     for (uint32_t i = 0; i < batch->count; i++) {
-        if (!port->allows(port->context, batch->epoch,
-                          batch->lane->publisher_id, batch->entries[i].token))
+        if (!port->allows(port->context, batch->epoch, batch->lane->publisher_id,
+                          batch->entries[i].token))
             return false;
     }
     batch->allowed = true;
@@ -553,10 +530,9 @@ static void free_list(struct batch_list *list)
     }
 }
 
-/* Cancels the batches of a lane in this list, except for tests. Those that are recalled
- * were not allowed yet, and are reported. Returns how many. */
-static uint32_t cancel_batches(struct lane *lane, struct batch_list *list,
-                               bool recalls)
+/* Cancels the batches of a lane in this list, except for tests. Those that are recalled were not
+ * allowed yet, and are reported. Returns how many. */
+static uint32_t cancel_batches(struct lane *lane, struct batch_list *list, bool recalls)
 {
     static const struct attempt none = {.class = ATTEMPT_CONNECT};
     struct batch *batch;
@@ -564,10 +540,8 @@ static uint32_t cancel_batches(struct lane *lane, struct batch_list *list,
     uint32_t count = 0;
     TAILQ_FOREACH_SAFE(batch, list, link, next)
     {
-        struct target_result result = {.end = TARGET_NOT_SENT,
-                                       .attempt = &none};
-        if (batch->lane != lane || batch->epoch == 0 ||
-            (recalls && batch->allowed))
+        struct target_result result = {.end = TARGET_NOT_SENT, .attempt = &none};
+        if (batch->lane != lane || batch->epoch == 0 || (recalls && batch->allowed))
             continue;
         TAILQ_REMOVE(list, batch, link);
         http_call_cancel(&batch->call);
@@ -580,8 +554,7 @@ static uint32_t cancel_batches(struct lane *lane, struct batch_list *list,
     return count;
 }
 
-static void cancel_lanes(struct pubsub_target *target, uint32_t publisher_id,
-                         bool recalls)
+static void cancel_lanes(struct pubsub_target *target, uint32_t publisher_id, bool recalls)
 {
     struct lane *lane;
     for (uint32_t id = 0; (lane = table_next(&target->lanes, &id)) != NULL;) {
@@ -597,25 +570,20 @@ static void cancel_lanes(struct pubsub_target *target, uint32_t publisher_id,
     uv_timer_start(&target->flush, on_flush, 0, 0);
 }
 
-static void pubsub_target_recall(struct delivery_target *interface,
-                                 uint32_t publisher_id)
+static void pubsub_target_recall(struct delivery_target *interface, uint32_t publisher_id)
 {
-    cancel_lanes(container_of(interface, struct pubsub_target, target),
-                 publisher_id, true);
+    cancel_lanes(container_of(interface, struct pubsub_target, target), publisher_id, true);
 }
 
-static void pubsub_target_cancel(struct delivery_target *interface,
-                                 uint32_t publisher_id)
+static void pubsub_target_cancel(struct delivery_target *interface, uint32_t publisher_id)
 {
-    cancel_lanes(container_of(interface, struct pubsub_target, target),
-                 publisher_id, false);
+    cancel_lanes(container_of(interface, struct pubsub_target, target), publisher_id, false);
 }
 
-static void pubsub_target_close(struct delivery_target *interface,
-                                void (*closed)(void *context), void *context)
+static void pubsub_target_close(struct delivery_target *interface, void (*closed)(void *context),
+                                void *context)
 {
-    struct pubsub_target *target =
-        container_of(interface, struct pubsub_target, target);
+    struct pubsub_target *target = container_of(interface, struct pubsub_target, target);
     struct lane *lane;
     target->closing = true;
     target->closed = closed;
@@ -631,8 +599,7 @@ static void pubsub_target_close(struct delivery_target *interface,
     google_token_close(target->token, on_token_closed, target);
 }
 
-struct delivery_target *
-pubsub_target_new(const struct pubsub_target_parts *parts)
+struct delivery_target *pubsub_target_new(const struct pubsub_target_parts *parts)
 {
     struct pubsub_target *target = memory_new_zeroed(1, sizeof *target);
     target->target.send = pubsub_target_send;
@@ -649,8 +616,7 @@ pubsub_target_new(const struct pubsub_target_parts *parts)
     TAILQ_INIT(&target->spare);
     uv_timer_init(parts->loop, &target->flush);
     target->flush.data = target;
-    target->calls = curl_loop_new(parts->loop, (long)parts->requests_max,
-                                  http_call_finished, NULL);
+    target->calls = curl_loop_new(parts->loop, (long)parts->requests_max, http_call_finished, NULL);
     const struct google_token_parts token = {.loop = parts->loop,
                                              .calls = target->calls,
                                              .resolver = parts->resolver,

@@ -4,13 +4,12 @@
  *                                                                  |
  *         result of each message <---- split in halves <--invalid--+
  *
- * Messages that are sent in one turn of the loop share a request, up to
- * chunk_size and Google's limits; a lone message goes at once. One bad message
- * makes Google refuse the whole request: the batch is halved until the bad one is
- * alone.
+ * Messages that are sent in one turn of the loop share a request, up to chunk_size and Google's
+ * limits; a lone message goes at once. One bad message makes Google refuse the whole request: the
+ * batch is halved until the bad one is alone.
  *
- * A publisher has at most max_in_flight requests under way. With an ordering each
- * request has the messages of one key, of which the pipeline sends one at a time.
+ * A publisher has at most max_in_flight requests under way. With an ordering each request has the
+ * messages of one key, of which the pipeline sends one at a time.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 #define POSTOFFICE_TARGETS_PUBSUB_TARGET_H
@@ -33,7 +32,6 @@ struct pubsub_target_parts {
     const char *credentials;          /* For google_token.h; NULL: send none. */
 };
 
-struct delivery_target *
-pubsub_target_new(const struct pubsub_target_parts *parts);
+struct delivery_target *pubsub_target_new(const struct pubsub_target_parts *parts);
 
 #endif

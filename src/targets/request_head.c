@@ -10,8 +10,8 @@ static bool is_letter(uint8_t byte)
 
 /* ---- URLs ---- */
 
-/* Returns whether the host is an address in the usual notation, or a name that
- * nobody takes for another one. */
+/* Returns whether the host is an address in the usual notation, or a name that nobody takes for
+ * another one. */
 static bool is_plain_host(struct slice host)
 {
     char text[INET_ADDRSTRLEN];
@@ -64,8 +64,7 @@ static void write_header(struct encoder *to, const char *line)
     size_t length = strlen(line);
     if (length == 0 || line[length - 1] == ':')
         return;
-    bool is_empty =
-        line[length - 1] == ';' && memchr(line, ':', length) == NULL;
+    bool is_empty = line[length - 1] == ';' && memchr(line, ':', length) == NULL;
     encoder_bytes(to, slice_of(line, length - is_empty));
     text(to, is_empty ? ":\r\n" : "\r\n");
 }
@@ -82,9 +81,8 @@ static bool has_accept(const struct curl_slist *headers)
     return false;
 }
 
-void request_head_write(struct encoder *to, const struct endpoint *endpoint,
-                        bool secure, struct slice path,
-                        const struct curl_slist *headers, size_t body_length)
+void request_head_write(struct encoder *to, const struct endpoint *endpoint, bool secure,
+                        struct slice path, const struct curl_slist *headers, size_t body_length)
 {
     to->length = 0;
     text(to, "POST ");

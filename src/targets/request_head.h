@@ -1,9 +1,7 @@
-/* request_head.h - the head of an HTTP/1.1 request: its first line and headers;
- * without I/O.
+/* request_head.h - the head of an HTTP/1.1 request: its first line and headers; without I/O.
  *
- * It has the same lines as libcurl's. URLs that libcurl interprets before it sends
- * them (credentials, "/../", addresses in odd notations, names that are not ASCII)
- * are left to it.
+ * It has the same lines as libcurl's. URLs that libcurl interprets before it sends them
+ * (credentials, "/../", addresses in odd notations, names that are not ASCII) are left to it.
  * Thread: any. */
 #ifndef POSTOFFICE_TARGETS_REQUEST_HEAD_H
 #define POSTOFFICE_TARGETS_REQUEST_HEAD_H
@@ -13,14 +11,13 @@
 
 #include <curl/curl.h>
 
-/* Returns whether the URL goes into a request as it stands, and its path with the
- * query, which may be empty. */
+/* Returns whether the URL goes into a request as it stands, and its path with the query, which may
+ * be empty. */
 bool request_head_takes(struct slice url, struct slice *ret_path);
 
-/* Writes the head of a POST. Of `headers`, which have the form that libcurl wants,
- * "name;" has an empty value, and "name:" stands for none. */
-void request_head_write(struct encoder *to, const struct endpoint *endpoint,
-                        bool secure, struct slice path,
-                        const struct curl_slist *headers, size_t body_length);
+/* Writes the head of a POST. Of `headers`, which have the form that libcurl wants, "name;" has an
+ * empty value, and "name:" stands for none. */
+void request_head_write(struct encoder *to, const struct endpoint *endpoint, bool secure,
+                        struct slice path, const struct curl_slist *headers, size_t body_length);
 
 #endif

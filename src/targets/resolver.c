@@ -4,9 +4,9 @@
  *                          ^                                |         |
  *                          `---- the servers have changed --'    done() calls
  *
- * c-ares may answer within the call that sends the query, so the callers are
- * called from the timer. A caller whose timeout is over leaves; the lookup
- * continues for later callers until c-ares gives up. */
+ * c-ares may answer within the call that sends the query, so the callers are called from the timer.
+ * A caller whose timeout is over leaves; the lookup continues for later callers until c-ares gives
+ * up. */
 #include "resolver.h"
 
 #include "base/bounds.h"
@@ -22,7 +22,7 @@
 
 enum {
     QUERIES_MAX = 2 * BOUND_LOOKUPS, /* Each lookup sends two: A and AAAA. */
-    STALE_TIMEOUT_MS = 1000, /* If there are old addresses to fall back on. */
+    STALE_TIMEOUT_MS = 1000,         /* If there are old addresses to fall back on. */
     CONFIGURATION_CHECK_MS = 1000,
 };
 
@@ -93,19 +93,16 @@ static void on_event(uv_poll_t *poll, int status, int events)
     bool broken = status < 0;
     bool readable = broken || (events & UV_READABLE) != 0;
     bool writable = broken || (events & UV_WRITABLE) != 0;
-    ares_process_fd(resolver->client.dns,
-                    readable ? socket->descriptor : ARES_SOCKET_BAD,
+    ares_process_fd(resolver->client.dns, readable ? socket->descriptor : ARES_SOCKET_BAD,
                     writable ? socket->descriptor : ARES_SOCKET_BAD);
     set_timer(resolver);
 }
 
 /* Called when c-ares starts or stops using a socket. */
-static void watch(void *context, ares_socket_t descriptor, int readable,
-                  int writable)
+static void watch(void *context, ares_socket_t descriptor, int readable, int writable)
 {
     struct resolver *resolver = context;
-    struct resolver_socket *socket =
-        table_get(&resolver->sockets, (uint32_t)descriptor);
+    struct resolver_socket *socket = table_get(&resolver->sockets, (uint32_t)descriptor);
     if (readable == 0 && writable == 0) {
         if (socket == NULL)
             return;
@@ -116,8 +113,7 @@ static void watch(void *context, ares_socket_t descriptor, int readable,
     }
     if (socket == NULL) {
         socket = memory_new_zeroed(1, sizeof *socket);
-        if (uv_poll_init_socket(resolver->loop, &socket->poll, descriptor) !=
-            0) {
+        if (uv_poll_init_socket(resolver->loop, &socket->poll, descriptor) != 0) {
             free(socket); /* The query will time out. */
             return;
         }
@@ -128,9 +124,7 @@ static void watch(void *context, ares_socket_t descriptor, int readable,
         table_set(&resolver->sockets, (uint32_t)descriptor, socket);
     }
     uv_poll_start(&socket->poll,
-                  (readable != 0 ? UV_READABLE : 0) |
-                      (writable != 0 ? UV_WRITABLE : 0),
-                  on_event);
+                  (readable != 0 ? UV_READABLE : 0) | (writable != 0 ? UV_WRITABLE : 0), on_event);
 }
 
 /* ---- Configuration ---- */
@@ -152,14 +146,13 @@ static bool configuration_changed(struct resolver *resolver)
     return !same;
 }
 
-/* Opens the client if necessary. After a change of the configuration, queries in
- * flight are cancelled, and go to the new servers. */
+/* Opens the client if necessary. After a change of the configuration, queries in flight are
+ * cancelled, and go to the new servers. */
 static bool open_client(struct resolver *resolver)
 {
     if (configuration_changed(resolver))
         dns_client_close(&resolver->client);
-    return resolver->client.open ||
-           dns_client_open(&resolver->client, watch, resolver);
+    return resolver->client.open || dns_client_open(&resolver->client, watch, resolver);
 }
 
 /* ---- Lookups ---- */
@@ -173,8 +166,7 @@ static void on_answer(void *context, const struct dns_answer *answer)
         return;
     }
     if (answer->end == DNS_ANSWERED)
-        name_answered(lookup->name, &answer->addresses, answer->ttl_ms,
-                      clock_ms());
+        name_answered(lookup->name, &answer->addresses, answer->ttl_ms, clock_ms());
     else
         name_unanswered(lookup->name, clock_ms());
     lookup->reason = answer->reason;
@@ -189,12 +181,11 @@ static void lookup_free(struct lookup *lookup)
 
 static void send_lookup(struct lookup *lookup)
 {
-    static const struct dns_answer none = {
-        .end = DNS_FAILED, .reason = "/etc/resolv.conf cannot be used"};
+    static const struct dns_answer none = {.end = DNS_FAILED,
+                                           .reason = "/etc/resolv.conf cannot be used"};
     struct resolver *resolver = lookup->resolver;
     if (open_client(resolver))
-        dns_client_query(&resolver->client, lookup->name->host, on_answer,
-                         lookup);
+        dns_client_query(&resolver->client, lookup->name->host, on_answer, lookup);
     else
         on_answer(lookup, &none);
 }
@@ -253,12 +244,10 @@ static void finish_ended(struct resolver *resolver)
     struct lookup *lookup;
     while ((lookup = take_first(&resolver->ended)) != NULL) {
         struct name_addresses addresses = lookup->name->addresses;
-        /* From here on, new callers start a new lookup, and the cache may drop
-         * the name. */
+        /* From here on, new callers start a new lookup, and the cache may drop the name. */
         lookup->name->lookup = NULL;
         while (!TAILQ_EMPTY(&lookup->waits))
-            finish(resolver, TAILQ_FIRST(&lookup->waits), &addresses,
-                   lookup->reason);
+            finish(resolver, TAILQ_FIRST(&lookup->waits), &addresses, lookup->reason);
         free(lookup);
     }
 }
@@ -267,8 +256,7 @@ static void finish_timed_out(struct resolver *resolver)
 {
     struct timer *timer;
     while ((timer = timer_heap_take(&resolver->timeouts, clock_ms())) != NULL) {
-        struct resolver_wait *wait =
-            container_of(timer, struct resolver_wait, timeout);
+        struct resolver_wait *wait = container_of(timer, struct resolver_wait, timeout);
         struct name *name = wait->lookup->name;
         name_unanswered(name, clock_ms()); /* Old addresses may stay. */
         struct name_addresses addresses = name->addresses;
@@ -290,22 +278,19 @@ static void on_timer(uv_timer_t *timer)
     set_timer(resolver);
 }
 
-/* Sets the timer to the next event, or to this turn of the loop if lookups have
- * ended or can be sent. */
+/* Sets the timer to the next event, or to this turn of the loop if lookups have ended or can be
+ * sent. */
 static void set_timer(struct resolver *resolver)
 {
     struct timeval left;
     const struct dns_client *client = &resolver->client;
-    const uint64_t due_ms[] = {timer_heap_first_ms(&resolver->timeouts),
-                               dns_client_due_ms(client)};
+    const uint64_t due_ms[] = {timer_heap_first_ms(&resolver->timeouts), dns_client_due_ms(client)};
     uint64_t wait_ms = UINT64_MAX;
     uint64_t now_ms = clock_ms();
     if (resolver->closing)
         return;
-    if (client->open && client->pending > 0 &&
-        ares_timeout(client->dns, NULL, &left) != NULL)
-        wait_ms =
-            (uint64_t)left.tv_sec * 1000u + (uint64_t)left.tv_usec / 1000u + 1;
+    if (client->open && client->pending > 0 && ares_timeout(client->dns, NULL, &left) != NULL)
+        wait_ms = (uint64_t)left.tv_sec * 1000u + (uint64_t)left.tv_usec / 1000u + 1;
     for (unsigned i = 0; i < sizeof due_ms / sizeof *due_ms; i++) {
         uint64_t left_ms = due_ms[i] > now_ms ? due_ms[i] - now_ms : 0;
         if (due_ms[i] != 0 && left_ms < wait_ms)
@@ -322,12 +307,10 @@ static void set_timer(struct resolver *resolver)
 
 /* ---- Requests ---- */
 
-const struct name_addresses *resolver_known(struct resolver *resolver,
-                                            const char *host)
+const struct name_addresses *resolver_known(struct resolver *resolver, const char *host)
 {
     struct name *name = name_cache_get(&resolver->cache, host);
-    return name != NULL && name_is_fresh(name, clock_ms()) ? &name->addresses
-                                                           : NULL;
+    return name != NULL && name_is_fresh(name, clock_ms()) ? &name->addresses : NULL;
 }
 
 bool resolver_is_unknown(struct resolver *resolver, const char *host)
@@ -336,9 +319,8 @@ bool resolver_is_unknown(struct resolver *resolver, const char *host)
     return name != NULL && name_is_unknown(name, clock_ms());
 }
 
-bool resolver_wait(struct resolver *resolver, const char *host,
-                   uint64_t timeout_ms, resolver_done done,
-                   struct resolver_wait *wait)
+bool resolver_wait(struct resolver *resolver, const char *host, uint64_t timeout_ms,
+                   resolver_done done, struct resolver_wait *wait)
 {
     struct lookup *lookup = lookup_of(resolver, host);
     assert(wait->lookup == NULL);
@@ -352,8 +334,7 @@ bool resolver_wait(struct resolver *resolver, const char *host,
     wait->done = done;
     wait->lookup = lookup;
     TAILQ_INSERT_TAIL(&lookup->waits, wait, link);
-    timer_heap_set(&resolver->timeouts, &wait->timeout,
-                   clock_ms() + timeout_ms + 1);
+    timer_heap_set(&resolver->timeouts, &wait->timeout, clock_ms() + timeout_ms + 1);
     set_timer(resolver);
     return true;
 }
@@ -380,8 +361,7 @@ struct resolver *resolver_new(uv_loop_t *loop)
     return resolver;
 }
 
-void resolver_close(struct resolver *resolver, void (*closed)(void *context),
-                    void *context)
+void resolver_close(struct resolver *resolver, void (*closed)(void *context), void *context)
 {
     struct lookup *lookup;
     resolver->closing = true;

@@ -1,14 +1,13 @@
 /* resolver.h - resolves the names of targets on the loop, with c-ares.
  *
- * Debian's libcurl would start a thread for each lookup, and hundreds of them
- * would wait for a dead name server. Here a lookup costs a datagram and an entry
- * in a table, all requests for one name share a lookup, and cached names
- * (name_cache.h) are answered at once. So a dead name server delays only the
- * publishers whose names it serves.
+ * Debian's libcurl would start a thread for each lookup, and hundreds of them would wait for a dead
+ * name server. Here a lookup costs a datagram and an entry in a table, all requests for one name
+ * share a lookup, and cached names (name_cache.h) are answered at once. So a dead name server
+ * delays only the publishers whose names it serves.
  *
- * /etc/hosts comes first, then the servers in /etc/resolv.conf with its search
- * list and options. Both files are read again when they have changed. They are
- * small and in the page cache: no other file is read on the loop.
+ * /etc/hosts comes first, then the servers in /etc/resolv.conf with its search list and options.
+ * Both files are read again when they have changed. They are small and in the page cache: no other
+ * file is read on the loop.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_RESOLVER_H
 #define POSTOFFICE_TARGETS_RESOLVER_H
@@ -21,10 +20,8 @@
 struct resolver;
 struct resolver_wait;
 
-/* `addresses` is borrowed during the call. NULL: there are none, and `reason`
- * (static) says why. */
-typedef void (*resolver_done)(struct resolver_wait *wait,
-                              const struct name_addresses *addresses,
+/* `addresses` is borrowed during the call. NULL: there are none, and `reason` (static) says why. */
+typedef void (*resolver_done)(struct resolver_wait *wait, const struct name_addresses *addresses,
                               const char *reason);
 
 /* A caller that waits for a name; it embeds this struct, zeroed at first. */
@@ -37,25 +34,20 @@ struct resolver_wait {
 
 struct resolver *resolver_new(uv_loop_t *loop);
 
-/* Returns the cached addresses, valid until the next call. NULL: call
- * resolver_wait(). */
-const struct name_addresses *resolver_known(struct resolver *resolver,
-                                            const char *host);
+/* Returns the cached addresses, valid until the next call. NULL: call resolver_wait(). */
+const struct name_addresses *resolver_known(struct resolver *resolver, const char *host);
 
 /* Returns whether the last lookup found no addresses, a short while ago. */
 bool resolver_is_unknown(struct resolver *resolver, const char *host);
 
-/* Calls done() once, after this returns and before the timeout is over. Returns
- * false, and does not call it, if the name is invalid or too many names are being
- * looked up. */
-bool resolver_wait(struct resolver *resolver, const char *host,
-                   uint64_t timeout_ms, resolver_done done,
-                   struct resolver_wait *wait);
+/* Calls done() once, after this returns and before the timeout is over. Returns false, and does not
+ * call it, if the name is invalid or too many names are being looked up. */
+bool resolver_wait(struct resolver *resolver, const char *host, uint64_t timeout_ms,
+                   resolver_done done, struct resolver_wait *wait);
 /* Makes sure that done() is not called any more. */
 void resolver_cancel(struct resolver *resolver, struct resolver_wait *wait);
 
 /* Frees the resolver, then calls closed(). Nobody may be waiting. */
-void resolver_close(struct resolver *resolver, void (*closed)(void *context),
-                    void *context);
+void resolver_close(struct resolver *resolver, void (*closed)(void *context), void *context);
 
 #endif

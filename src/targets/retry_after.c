@@ -10,8 +10,7 @@ enum { SOON_MS = 1000 };
 static size_t digits_of(struct slice text)
 {
     size_t count = 0;
-    while (count < text.length && text.data[count] >= '0' &&
-           text.data[count] <= '9')
+    while (count < text.length && text.data[count] >= '0' && text.data[count] <= '9')
         count++;
     return count;
 }
@@ -44,8 +43,8 @@ static uint64_t seconds_after(struct slice value, uint64_t now_ms)
 /* Returns whether the text after a date means UTC. Some servers write it otherwise than GMT. */
 static bool is_utc(const char *zone)
 {
-    return *zone == '\0' || strcmp(zone, " GMT") == 0 ||
-           strcmp(zone, " UTC") == 0 || strcmp(zone, " +0000") == 0;
+    return *zone == '\0' || strcmp(zone, " GMT") == 0 || strcmp(zone, " UTC") == 0 ||
+           strcmp(zone, " +0000") == 0;
 }
 
 uint64_t retry_after_ms(struct slice value, uint64_t now_ms)

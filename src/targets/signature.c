@@ -23,12 +23,10 @@ bool signature_key_read(struct slice secret, struct signature_key *ret_key)
     enum { TEXT_MAX = (SIGNATURE_KEY_MAX + 2) / 3 * 4 };
     uint8_t bytes[TEXT_MAX / 4 * 3 + 3];
     size_t length = 0;
-    if (secret.length < PREFIX_LENGTH ||
-        secret.length - PREFIX_LENGTH > TEXT_MAX ||
+    if (secret.length < PREFIX_LENGTH || secret.length - PREFIX_LENGTH > TEXT_MAX ||
         memcmp(secret.data, prefix, PREFIX_LENGTH) != 0)
         return false;
-    bool good = base64_decode(slice_of(secret.data + PREFIX_LENGTH,
-                                       secret.length - PREFIX_LENGTH),
+    bool good = base64_decode(slice_of(secret.data + PREFIX_LENGTH, secret.length - PREFIX_LENGTH),
                               bytes, &length) &&
                 length >= SIGNATURE_KEY_MIN && length <= SIGNATURE_KEY_MAX;
     if (good) {
@@ -67,9 +65,8 @@ struct signer *signer_new(void)
 {
     struct signer *signer = memory_new_zeroed(1, sizeof *signer);
     char digest[] = "SHA256";
-    OSSL_PARAM parameters[] = {
-        OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
-        OSSL_PARAM_construct_end()};
+    OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+                               OSSL_PARAM_construct_end()};
     signer->hmac = EVP_MAC_fetch(NULL, "HMAC", NULL);
     assert(signer->hmac != NULL);
     signer->context = EVP_MAC_CTX_new(signer->hmac);
@@ -89,9 +86,8 @@ void signer_free(struct signer *signer)
     free(signer);
 }
 
-static void hmac(struct signer *signer, const struct signature_key *key,
-                 struct slice head, struct slice body,
-                 uint8_t digest[DIGEST_SIZE])
+static void hmac(struct signer *signer, const struct signature_key *key, struct slice head,
+                 struct slice body, uint8_t digest[DIGEST_SIZE])
 {
     size_t length = 0;
     int rc = EVP_MAC_init(signer->context, key->bytes, key->length, NULL);
@@ -103,29 +99,25 @@ static void hmac(struct signer *signer, const struct signature_key *key,
     (void)rc;
 }
 
-size_t signer_sign(struct signer *signer,
-                   const struct signature_key keys[SIGNATURE_KEYS],
-                   const char *id, uint64_t timestamp_seconds,
-                   struct slice body, char value[SIGNATURE_SIZE])
+size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNATURE_KEYS],
+                   const char *id, uint64_t timestamp_seconds, struct slice body,
+                   char value[SIGNATURE_SIZE])
 {
     char head[128];
     uint8_t digest[DIGEST_SIZE];
-    int head_length =
-        snprintf(head, sizeof head, "%s.%" PRIu64 ".", id, timestamp_seconds);
+    int head_length = snprintf(head, sizeof head, "%s.%" PRIu64 ".", id, timestamp_seconds);
     assert(head_length > 0 && (size_t)head_length < sizeof head);
     size_t used = 0;
     for (int i = 0; i < SIGNATURE_KEYS; i++) {
         if (keys[i].length == 0)
             continue;
-        hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body,
-             digest);
+        hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body, digest);
         if (used > 0)
             value[used++] = ' ';
         value[used++] = 'v';
         value[used++] = '1';
         value[used++] = ',';
-        used += (size_t)EVP_EncodeBlock((uint8_t *)value + used, digest,
-                                        DIGEST_SIZE);
+        used += (size_t)EVP_EncodeBlock((uint8_t *)value + used, digest, DIGEST_SIZE);
     }
     return used;
 }

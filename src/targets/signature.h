@@ -1,13 +1,13 @@
-/* signature.h - signs requests as Standard Webhooks v1 (standardwebhooks.com), so
- * that a receiver can verify their origin, content and age.
+/* signature.h - signs requests as Standard Webhooks v1 (standardwebhooks.com), so that a receiver
+ * can verify their origin, content and age.
  *
  *     webhook-id: msg_...
  *     webhook-timestamp: 1614265330           (seconds, of this attempt)
  *     webhook-signature: v1,BASE64 v1,BASE64
  *
- * Each signature is the HMAC-SHA256 of "id.timestamp.body"; the key is the
- * secret's base64, decoded. After a rotation, replaced secrets sign too, behind
- * the new one; a receiver accepts any that it knows.
+ * Each signature is the HMAC-SHA256 of "id.timestamp.body"; the key is the secret's base64,
+ * decoded. After a rotation, replaced secrets sign too, behind the new one; a receiver accepts any
+ * that it knows.
  *
  * Secrets never appear in errors or logs, and keys are wiped after use.
  * Thread: the loop. */
@@ -33,8 +33,8 @@ struct signature_key {
     size_t length; /* 0: no key. */
 };
 
-/* Reads "whsec_" and the standard base64 of 24 to 64 bytes, with or without
- * padding. Returns false if the secret is invalid. */
+/* Reads "whsec_" and the standard base64 of 24 to 64 bytes, with or without padding. Returns false
+ * if the secret is invalid. */
 bool signature_key_read(struct slice secret, struct signature_key *ret_key);
 void signature_key_wipe(struct signature_key *key);
 
@@ -46,11 +46,10 @@ struct signer;
 struct signer *signer_new(void);
 void signer_free(struct signer *signer); /* NULL is fine. */
 
-/* Writes the header's value: a signature for each key that is set, in their order.
- * Returns its length; 0 if no key is set. */
-size_t signer_sign(struct signer *signer,
-                   const struct signature_key keys[SIGNATURE_KEYS],
-                   const char *id, uint64_t timestamp_seconds,
-                   struct slice body, char value[SIGNATURE_SIZE]);
+/* Writes the header's value: a signature for each key that is set, in their order. Returns its
+ * length; 0 if no key is set. */
+size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNATURE_KEYS],
+                   const char *id, uint64_t timestamp_seconds, struct slice body,
+                   char value[SIGNATURE_SIZE]);
 
 #endif

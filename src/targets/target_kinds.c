@@ -15,11 +15,10 @@ struct target_kinds {
 };
 
 /* The user sets the port after target_kinds_new(). */
-static void kinds_send(struct delivery_target *target,
-                       const struct delivery_send *send, const char *public_id)
+static void kinds_send(struct delivery_target *target, const struct delivery_send *send,
+                       const char *public_id)
 {
-    struct target_kinds *kinds =
-        container_of(target, struct target_kinds, target);
+    struct target_kinds *kinds = container_of(target, struct target_kinds, target);
     struct delivery_target *kind =
         send->options->type == PUBLISHER_PUBSUB ? kinds->pubsub : kinds->http;
     if (kind->port.report == NULL)
@@ -29,16 +28,14 @@ static void kinds_send(struct delivery_target *target,
 
 static void kinds_recall(struct delivery_target *target, uint32_t publisher_id)
 {
-    struct target_kinds *kinds =
-        container_of(target, struct target_kinds, target);
+    struct target_kinds *kinds = container_of(target, struct target_kinds, target);
     kinds->http->recall(kinds->http, publisher_id);
     kinds->pubsub->recall(kinds->pubsub, publisher_id);
 }
 
 static void kinds_cancel(struct delivery_target *target, uint32_t publisher_id)
 {
-    struct target_kinds *kinds =
-        container_of(target, struct target_kinds, target);
+    struct target_kinds *kinds = container_of(target, struct target_kinds, target);
     kinds->http->cancel(kinds->http, publisher_id);
     kinds->pubsub->cancel(kinds->pubsub, publisher_id);
 }
@@ -54,11 +51,10 @@ static void on_kind_closed(void *context)
     closed(closed_context);
 }
 
-static void kinds_close(struct delivery_target *target,
-                        void (*closed)(void *context), void *context)
+static void kinds_close(struct delivery_target *target, void (*closed)(void *context),
+                        void *context)
 {
-    struct target_kinds *kinds =
-        container_of(target, struct target_kinds, target);
+    struct target_kinds *kinds = container_of(target, struct target_kinds, target);
     kinds->closed = closed;
     kinds->closed_context = context;
     kinds->open = 2;

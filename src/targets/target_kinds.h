@@ -1,5 +1,5 @@
-/* target_kinds.h - one target for all publishers, which hands each delivery to
- * the target of its publisher's type.
+/* target_kinds.h - one target for all publishers, which hands each delivery to the target of its
+ * publisher's type.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_TARGET_KINDS_H
 #define POSTOFFICE_TARGETS_TARGET_KINDS_H

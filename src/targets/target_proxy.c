@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Copies a part of the URL, decoded; a missing part is empty. Returns false if it
- * is too long, or holds control characters. */
+/* Copies a part of the URL, decoded; a missing part is empty. Returns false if it is too long, or
+ * holds control characters. */
 static bool take_part(CURLU *url, CURLUPart part, char *text, size_t size)
 {
     char *found = NULL;
@@ -28,58 +28,48 @@ static bool is_empty(CURLU *url, CURLUPart part, const char *standard)
            (text[0] == '\0' || strcmp(text, standard) == 0);
 }
 
-static const char *fault_of(CURLU *url, struct slice text,
-                            struct target_proxy *made)
+static const char *fault_of(CURLU *url, struct slice text, struct target_proxy *made)
 {
     char port[8];
     struct slice rest = text;
     struct ip_address address;
     if (endpoint_take_scheme(&rest) != 80)
         return "it does not begin with http://";
-    if (curl_url_set(url, CURLUPART_URL, (const char *)text.data, 0) !=
-            CURLUE_OK ||
+    if (curl_url_set(url, CURLUPART_URL, (const char *)text.data, 0) != CURLUE_OK ||
         !endpoint_of_url(text, &made->endpoint))
-        return "it is no URL: in the password, write other characters than "
-               "letters and digits as %XX";
+        return "it is no URL: in the password, write other characters than letters and digits as "
+               "%XX";
     if (!take_part(url, CURLUPART_PORT, port, sizeof port) || port[0] == '\0' ||
         made->endpoint.port == 0)
         return "it has no port";
-    if (!is_empty(url, CURLUPART_PATH, "/") ||
-        !is_empty(url, CURLUPART_QUERY, "") ||
+    if (!is_empty(url, CURLUPART_PATH, "/") || !is_empty(url, CURLUPART_QUERY, "") ||
         !is_empty(url, CURLUPART_FRAGMENT, ""))
-        return "something follows the port: in the password, write other "
-               "characters than letters and digits as %XX";
+        return "something follows the port: in the password, write other characters than letters "
+               "and digits as %XX";
     if (!take_part(url, CURLUPART_USER, made->user, sizeof made->user) ||
-        !take_part(url, CURLUPART_PASSWORD, made->password,
-                   sizeof made->password))
+        !take_part(url, CURLUPART_PASSWORD, made->password, sizeof made->password))
         return "its user or password is too long, or has an invalid %XX";
     made->needs_lookup = !endpoint_address(&made->endpoint, &address);
     return NULL;
 }
 
-int target_proxy_set_url(struct target_proxy *proxy, const char *url,
-                         struct error *error)
+int target_proxy_set_url(struct target_proxy *proxy, const char *url, struct error *error)
 {
     struct target_proxy made = {.direct = proxy->direct};
     CURLU *parsed = curl_url();
-    const char *fault =
-        parsed == NULL ? "no memory" : fault_of(parsed, slice_text(url), &made);
+    const char *fault = parsed == NULL ? "no memory" : fault_of(parsed, slice_text(url), &made);
     curl_url_cleanup(parsed);
     if (fault != NULL)
         return error_set(error, ERR_INVALID,
-                         "the proxy's URL is not "
-                         "http://[USER:PASSWORD@]HOST:PORT: %s",
-                         fault);
+                         "the proxy's URL is not http://[USER:PASSWORD@]HOST:PORT: %s", fault);
     bool v6 = strchr(made.endpoint.host, ':') != NULL;
-    snprintf(made.name, sizeof made.name, v6 ? "[%s]:%u" : "%s:%u",
-             made.endpoint.host, made.endpoint.port);
+    snprintf(made.name, sizeof made.name, v6 ? "[%s]:%u" : "%s:%u", made.endpoint.host,
+             made.endpoint.port);
     *proxy = made;
     return 0;
 }
 
-bool target_proxy_takes(const struct target_proxy *proxy,
-                        const struct endpoint *target)
+bool target_proxy_takes(const struct target_proxy *proxy, const struct endpoint *target)
 {
-    return proxy != NULL && proxy->endpoint.port != 0 &&
-           !no_proxy_has(&proxy->direct, target);
+    return proxy != NULL && proxy->endpoint.port != 0 && !no_proxy_has(&proxy->direct, target);
 }

@@ -1,10 +1,9 @@
-/* target_proxy.h - the proxy through which targets are reached, such as a
- * company's only way out.
+/* target_proxy.h - the proxy through which targets are reached, such as a company's only way out.
  *
  *     http://HOST:PORT    http://USER:PASSWORD@HOST:PORT
  *
- * It gets requests for http targets whole, and opens tunnels (CONNECT) to https
- * targets. The user and the password never appear in an error.
+ * It gets requests for http targets whole, and opens tunnels (CONNECT) to https targets. The user
+ * and the password never appear in an error.
  * Thread: the loop; plain data. */
 #ifndef POSTOFFICE_TARGETS_TARGET_PROXY_H
 #define POSTOFFICE_TARGETS_TARGET_PROXY_H
@@ -22,13 +21,10 @@ struct target_proxy {
     char password[TARGET_PROXY_WORD];
 };
 
-/* Replaces all but the exceptions. An error leaves the proxy as it was. Errors:
- * ERR_INVALID. */
-int target_proxy_set_url(struct target_proxy *proxy, const char *url,
-                         struct error *error);
+/* Replaces all but the exceptions. An error leaves the proxy as it was. Errors: ERR_INVALID. */
+int target_proxy_set_url(struct target_proxy *proxy, const char *url, struct error *error);
 
 /* Returns whether requests to this host go through the proxy. NULL is no proxy. */
-bool target_proxy_takes(const struct target_proxy *proxy,
-                        const struct endpoint *target);
+bool target_proxy_takes(const struct target_proxy *proxy, const struct endpoint *target);
 
 #endif

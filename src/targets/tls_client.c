@@ -26,16 +26,13 @@ struct tls_client {
 
 /* ---- Sessions ---- */
 
-static struct kept_session **place_of(struct tls_client *client,
-                                      const struct endpoint *endpoint)
+static struct kept_session **place_of(struct tls_client *client, const struct endpoint *endpoint)
 {
-    uint64_t hash = XXH3_64bits_withSeed(endpoint->host, strlen(endpoint->host),
-                                         endpoint->port);
+    uint64_t hash = XXH3_64bits_withSeed(endpoint->host, strlen(endpoint->host), endpoint->port);
     return &client->sessions[hash % BOUND_TLS_SESSIONS];
 }
 
-static bool is_of(const struct kept_session *kept,
-                  const struct endpoint *endpoint)
+static bool is_of(const struct kept_session *kept, const struct endpoint *endpoint)
 {
     return kept != NULL && kept->endpoint.port == endpoint->port &&
            endpoint_same_host(&kept->endpoint, endpoint);
@@ -49,8 +46,8 @@ static void forget(struct kept_session **place)
     *place = NULL;
 }
 
-/* Called when the server gives a session, which may be after the first response.
- * Returns 1 to keep the reference. */
+/* Called when the server gives a session, which may be after the first response. Returns 1 to keep
+ * the reference. */
 static int keep_session(SSL *tls, SSL_SESSION *session)
 {
     struct tls_client *client = SSL_CTX_get_app_data(SSL_get_SSL_CTX(tls));
@@ -68,8 +65,8 @@ static int keep_session(SSL *tls, SSL_SESSION *session)
 
 /* ---- Connections ---- */
 
-/* A resumed session is not verified again, so none outlives the authorities that it
- * was verified with. */
+/* A resumed session is not verified again, so none outlives the authorities that it was verified
+ * with. */
 static bool use_authorities(struct tls_client *client)
 {
     X509_STORE *authorities = ca_store_authorities(client->store);
@@ -91,12 +88,11 @@ static bool set_name(SSL *tls, const char *host)
     if (inet_pton(AF_INET, host, &literal) == 1)
         return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls), host) == 1;
     SSL_set_hostflags(tls, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-    return SSL_set_tlsext_host_name(tls, host) == 1 &&
-           SSL_set1_host(tls, host) == 1;
+    return SSL_set_tlsext_host_name(tls, host) == 1 && SSL_set1_host(tls, host) == 1;
 }
 
-SSL *tls_client_connect(struct tls_client *client, int descriptor,
-                        const struct endpoint *endpoint, bool *resumes)
+SSL *tls_client_connect(struct tls_client *client, int descriptor, const struct endpoint *endpoint,
+                        bool *resumes)
 {
     if (!use_authorities(client))
         return NULL;
@@ -116,21 +112,17 @@ SSL *tls_client_connect(struct tls_client *client, int descriptor,
     return tls;
 }
 
-void tls_client_explain(const SSL *tls, const struct endpoint *endpoint,
-                        char *to, size_t size)
+void tls_client_explain(const SSL *tls, const struct endpoint *endpoint, char *to, size_t size)
 {
     int saved = errno;
     unsigned long error = ERR_peek_error();
     long verified = SSL_get_verify_result(tls);
-    if (verified == X509_V_ERR_HOSTNAME_MISMATCH ||
-        verified == X509_V_ERR_IP_ADDRESS_MISMATCH)
+    if (verified == X509_V_ERR_HOSTNAME_MISMATCH || verified == X509_V_ERR_IP_ADDRESS_MISMATCH)
         snprintf(to, size,
-                 "SSL: no alternative certificate subject name matches target "
-                 "host name '%.120s'",
+                 "SSL: no alternative certificate subject name matches target host name '%.120s'",
                  endpoint->host);
     else if (verified != X509_V_OK)
-        snprintf(to, size, "SSL certificate problem: %s",
-                 X509_verify_cert_error_string(verified));
+        snprintf(to, size, "SSL certificate problem: %s", X509_verify_cert_error_string(verified));
     else if (error != 0)
         ERR_error_string_n(error, to, size);
     else
@@ -154,11 +146,11 @@ struct tls_client *tls_client_new(struct ca_store *store)
                                           SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                           SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_read_ahead(client->context, 1); /* Head and body in one read. */
-    /* Many servers just close the connection. Responses tell their length, or it does
-     * not matter; and the session stays good. */
+    /* Many servers just close the connection. Responses tell their length, or it does not matter;
+     * and the session stays good. */
     SSL_CTX_set_options(client->context, SSL_OP_IGNORE_UNEXPECTED_EOF);
-    SSL_CTX_set_session_cache_mode(
-        client->context, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
+    SSL_CTX_set_session_cache_mode(client->context,
+                                   SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
     SSL_CTX_sess_set_new_cb(client->context, keep_session);
     return client;
 }

@@ -50,27 +50,19 @@ static bool repeats(struct slice text, struct slice secret)
 static bool is_plain_line(struct slice body)
 {
     for (size_t i = 0; i < body.length; i++)
-        if (body.data[i] < ' ' || body.data[i] > '~' ||
-            strchr("<{=", body.data[i]) != NULL)
+        if (body.data[i] < ' ' || body.data[i] > '~' || strchr("<{=", body.data[i]) != NULL)
             return false;
     return body.length <= WORDS_MAX;
 }
 
-/* Finds the server's words: in the standard's member, or where Google, Okta, Apigee and
- * web frameworks put them. */
+/* Finds the server's words: in the standard's member, or where Google, Okta, Apigee and web
+ * frameworks put them. */
 static struct slice words_of(struct slice body, struct arena *arena)
 {
-    static const char *const names[] = {"error_description",
-                                        "message",
-                                        "errorMessage",
-                                        "error_message",
-                                        "errorSummary",
-                                        "faultstring",
-                                        "detail",
-                                        "title",
-                                        "Error"};
-    const struct slice objects[] = {body, json_find(body, "error"),
-                                    json_find(body, "fault")};
+    static const char *const names[] = {
+        "error_description", "message", "errorMessage", "error_message", "errorSummary",
+        "faultstring",       "detail",  "title",        "Error"};
+    const struct slice objects[] = {body, json_find(body, "error"), json_find(body, "fault")};
     for (size_t i = 0; i < sizeof objects / sizeof *objects; i++) {
         for (size_t j = 0; j < sizeof names / sizeof *names; j++) {
             struct slice words = json_find_text(objects[i], names[j], arena);
@@ -84,8 +76,8 @@ static struct slice words_of(struct slice body, struct arena *arena)
 }
 
 /* The code is in {"error": "invalid_client"}, or in Google's {"error": {"status": ...}}. */
-static void explain(struct token_answer *answer, const struct attempt *attempt,
-                    struct slice body, struct slice secret, struct arena *arena)
+static void explain(struct token_answer *answer, const struct attempt *attempt, struct slice body,
+                    struct slice secret, struct arena *arena)
 {
     struct slice code = json_find_text(body, "error", arena);
     struct slice words = words_of(body, arena);
@@ -94,16 +86,13 @@ static void explain(struct token_answer *answer, const struct attempt *attempt,
     if (repeats(code, secret) || repeats(words, secret))
         code = words = slice_of(NULL, 0);
     if (attempt->status == 0)
-        snprintf(answer->why, sizeof answer->why, "%.*s",
-                 cut(attempt->response, 200),
+        snprintf(answer->why, sizeof answer->why, "%.*s", cut(attempt->response, 200),
                  (const char *)attempt->response.data);
     else
-        snprintf(answer->why, sizeof answer->why,
-                 "the answer was %u%s%.*s%s%.*s", attempt->status,
+        snprintf(answer->why, sizeof answer->why, "the answer was %u%s%.*s%s%.*s", attempt->status,
                  code.length > 0 ? " " : "", cut(code, 60),
-                 code.length > 0 ? (const char *)code.data : "",
-                 words.length > 0 ? " " : "", cut(words, WORDS_MAX),
-                 words.length > 0 ? (const char *)words.data : "");
+                 code.length > 0 ? (const char *)code.data : "", words.length > 0 ? " " : "",
+                 cut(words, WORDS_MAX), words.length > 0 ? (const char *)words.data : "");
 }
 
 /* Servers have many names for a bearer token. These are the ones that are something else. */
@@ -116,9 +105,8 @@ static bool needs_proof(struct slice type)
     return false;
 }
 
-void token_answer_read(struct token_answer *answer,
-                       const struct attempt *attempt, struct slice body,
-                       const char *member, struct slice secret,
+void token_answer_read(struct token_answer *answer, const struct attempt *attempt,
+                       struct slice body, const char *member, struct slice secret,
                        struct arena *arena)
 {
     struct slice type = json_find_text(body, "token_type", arena);
@@ -127,12 +115,10 @@ void token_answer_read(struct token_answer *answer,
     if (attempt->class != ATTEMPT_OK)
         explain(answer, attempt, body, secret, arena);
     else if (needs_proof(type))
-        snprintf(answer->why, sizeof answer->why,
-                 "the token is of type %s, not Bearer",
+        snprintf(answer->why, sizeof answer->why, "the token is of type %s, not Bearer",
                  (const char *)type.data);
     else if (!is_token(token))
-        snprintf(answer->why, sizeof answer->why,
-                 "the answer holds no usable token");
+        snprintf(answer->why, sizeof answer->why, "the answer holds no usable token");
     else
         answer->token = token;
 }

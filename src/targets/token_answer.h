@@ -1,5 +1,5 @@
-/* token_answer.h - reads what a token server answers (RFC 6749, sections 5.1 and
- * 5.2), and says what is wrong with it; without I/O.
+/* token_answer.h - reads what a token server answers (RFC 6749, sections 5.1 and 5.2), and says
+ * what is wrong with it; without I/O.
  * Thread: any. */
 #ifndef POSTOFFICE_TARGETS_TOKEN_ANSWER_H
 #define POSTOFFICE_TARGETS_TOKEN_ANSWER_H
@@ -13,12 +13,11 @@ struct token_answer {
     char why[320];
 };
 
-/* Reads the answer to a request that has ended. `member` has the token:
- * "access_token" as a rule. The reason has the server's own words, without
- * `secret`, which some servers repeat. The token lives in the arena. */
-void token_answer_read(struct token_answer *answer,
-                       const struct attempt *attempt, struct slice body,
-                       const char *member, struct slice secret,
+/* Reads the answer to a request that has ended. `member` has the token: "access_token" as a rule.
+ * The reason has the server's own words, without `secret`, which some servers repeat. The token
+ * lives in the arena. */
+void token_answer_read(struct token_answer *answer, const struct attempt *attempt,
+                       struct slice body, const char *member, struct slice secret,
                        struct arena *arena);
 
 #endif

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 enum {
-    /* Before it expires, as Google's libraries do; of a token that does not live
-     * long, a quarter of its life. */
+    /* Before it expires, as Google's libraries do; of a token that does not live long, a quarter of
+     * its life. */
     RENEW_MS = 225 * 1000,
     BACKOFF_MS = 2000,
     BACKOFF_MS_MAX = 60 * 1000,
@@ -16,16 +16,13 @@ enum {
     REFUSE_MS = 10 * 1000,
 };
 
-enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms,
-                                 bool *ret_fetch)
+enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms, bool *ret_fetch)
 {
     bool valid = cache->header != NULL && now_ms < cache->expires_ms;
-    bool allowed =
-        now_ms >= cache->fetch_ms ||
-        /* Without a reason for failure, requests wait for a token. */
-        (!valid && cache->backoff_ms == 0);
-    *ret_fetch =
-        !cache->fetching && allowed && (!valid || now_ms >= cache->renew_ms);
+    bool allowed = now_ms >= cache->fetch_ms ||
+                   /* Without a reason for failure, requests wait for a token. */
+                   (!valid && cache->backoff_ms == 0);
+    *ret_fetch = !cache->fetching && allowed && (!valid || now_ms >= cache->renew_ms);
     cache->fetching |= *ret_fetch;
     if (valid)
         return TOKEN_READY;
@@ -42,13 +39,12 @@ static char *header_of(struct slice token)
     return header;
 }
 
-void token_cache_put(struct token_cache *cache, struct slice token,
-                     uint64_t seconds, uint64_t now_ms)
+void token_cache_put(struct token_cache *cache, struct slice token, uint64_t seconds,
+                     uint64_t now_ms)
 {
     char *header = header_of(token);
     bool same = cache->header != NULL && strcmp(cache->header, header) == 0;
-    uint64_t life_ms =
-        (seconds < TOKEN_SECONDS_MAX ? seconds : TOKEN_SECONDS_MAX) * 1000u;
+    uint64_t life_ms = (seconds < TOKEN_SECONDS_MAX ? seconds : TOKEN_SECONDS_MAX) * 1000u;
     uint64_t early_ms = life_ms / 4 < RENEW_MS ? life_ms / 4 : RENEW_MS;
     free(cache->header);
     cache->header = header;
@@ -69,11 +65,9 @@ void token_cache_fail(struct token_cache *cache, uint64_t now_ms)
     cache->fetch_ms = now_ms + cache->backoff_ms;
 }
 
-bool token_cache_refused(struct token_cache *cache, const char *header,
-                         uint64_t now_ms)
+bool token_cache_refused(struct token_cache *cache, const char *header, uint64_t now_ms)
 {
-    if (cache->header == NULL || strcmp(cache->header, header) != 0 ||
-        cache->expires_ms == 0)
+    if (cache->header == NULL || strcmp(cache->header, header) != 0 || cache->expires_ms == 0)
         return true;
     if (now_ms < cache->next_refuse_ms)
         return false;

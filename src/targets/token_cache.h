@@ -1,14 +1,13 @@
-/* token_cache.h - when a token that expires is fetched, used and dropped; without
- * I/O.
+/* token_cache.h - when a token that expires is fetched, used and dropped; without I/O.
  *
  *     (none) --use--> fetch --put--> ready --soon expires, use--> fetch, still ready
  *        ^              |              |
  *        |              +--fail--> missing, until the backoff is over
  *        +--expired, or refused by the server that it is for--+
  *
- * The user fetches the token when token_cache_use() says so, and reports how that
- * ended by token_cache_put() or token_cache_fail(). One fetch runs at a time.
- * Times are those of clock_ms(), which never runs back.
+ * The user fetches the token when token_cache_use() says so, and reports how that ended by
+ * token_cache_put() or token_cache_fail(). One fetch runs at a time. Times are those of clock_ms(),
+ * which never runs back.
  * Thread: one at a time. */
 #ifndef POSTOFFICE_TARGETS_TOKEN_CACHE_H
 #define POSTOFFICE_TARGETS_TOKEN_CACHE_H
@@ -19,8 +18,7 @@
 #include <stdint.h>
 
 enum {
-    TOKEN_SECONDS =
-        3600, /* Of a token that does not say how long it is valid. */
+    TOKEN_SECONDS = 3600, /* Of a token that does not say how long it is valid. */
     TOKEN_SECONDS_MAX = 24 * 3600,
 };
 
@@ -43,21 +41,18 @@ enum token_state {
     TOKEN_MISSING, /* The last fetch failed, and the next one is not due yet. */
 };
 
-/* Decides about a request that needs a token. Sets *ret_fetch if the caller must
- * begin a fetch now. */
-enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms,
-                                 bool *ret_fetch);
+/* Decides about a request that needs a token. Sets *ret_fetch if the caller must begin a fetch
+ * now. */
+enum token_state token_cache_use(struct token_cache *cache, uint64_t now_ms, bool *ret_fetch);
 /* A fetch has brought a token that is valid for so many seconds. */
-void token_cache_put(struct token_cache *cache, struct slice token,
-                     uint64_t seconds, uint64_t now_ms);
+void token_cache_put(struct token_cache *cache, struct slice token, uint64_t seconds,
+                     uint64_t now_ms);
 void token_cache_fail(struct token_cache *cache, uint64_t now_ms);
 
-/* A server has refused a request with this header. Returns whether another attempt
- * with token_cache_use() is worthwhile: the token is dropped, or is another one
- * already. A server that refuses every token does not cause a fetch for each
- * request. */
-bool token_cache_refused(struct token_cache *cache, const char *header,
-                         uint64_t now_ms);
+/* A server has refused a request with this header. Returns whether another attempt with
+ * token_cache_use() is worthwhile: the token is dropped, or is another one already. A server that
+ * refuses every token does not cause a fetch for each request. */
+bool token_cache_refused(struct token_cache *cache, const char *header, uint64_t now_ms);
 
 /* Frees the token; the cache is as new, also if a fetch was under way. */
 void token_cache_close(struct token_cache *cache);

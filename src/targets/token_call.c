@@ -12,8 +12,7 @@ static bool allows(void *context, struct http_exchange *exchange)
 }
 
 void token_call_open(struct token_call *call, struct curl_loop *loop,
-                     const struct http_rules *rules, struct resolver *resolver,
-                     http_call_done done)
+                     const struct http_rules *rules, struct resolver *resolver, http_call_done done)
 {
     static struct http2_targets none;
     call->rules = *rules;
@@ -24,15 +23,13 @@ void token_call_open(struct token_call *call, struct curl_loop *loop,
     http_call_open(&call->call, loop, &call->rules, resolver, done);
 }
 
-void token_call_begin(struct token_call *call, enum http_method method,
-                      struct slice url, struct slice body,
-                      const char *const *headers, uint32_t timeout_ms)
+void token_call_begin(struct token_call *call, enum http_method method, struct slice url,
+                      struct slice body, const char *const *headers, uint32_t timeout_ms)
 {
     struct http_exchange *exchange = &call->call.exchange;
     for (uint32_t i = 0; headers[i] != NULL; i++) {
         assert(i < TOKEN_CALL_LINES);
-        call->lines[i] =
-            (struct curl_slist){.data = (char *)(uintptr_t)headers[i]};
+        call->lines[i] = (struct curl_slist){.data = (char *)(uintptr_t)headers[i]};
         if (i > 0)
             call->lines[i - 1].next = &call->lines[i];
     }

@@ -16,18 +16,16 @@ struct token_call {
     struct curl_slist lines[TOKEN_CALL_LINES];
 };
 
-/* Initialises a zeroed call. It may go out whoever leads, and otherwise follows
- * `rules`, which are copied. */
+/* Initialises a zeroed call. It may go out whoever leads, and otherwise follows `rules`, which are
+ * copied. */
 void token_call_open(struct token_call *call, struct curl_loop *loop,
                      const struct http_rules *rules, struct resolver *resolver,
                      http_call_done done);
-/* Begins a request. The list of headers ends with NULL; they and the body are
- * borrowed until it has ended. */
-void token_call_begin(struct token_call *call, enum http_method method,
-                      struct slice url, struct slice body,
-                      const char *const *headers, uint32_t timeout_ms);
-/* Ends a request without a report, if there is one, and frees what the call
- * owns. */
+/* Begins a request. The list of headers ends with NULL; they and the body are borrowed until it has
+ * ended. */
+void token_call_begin(struct token_call *call, enum http_method method, struct slice url,
+                      struct slice body, const char *const *headers, uint32_t timeout_ms);
+/* Ends a request without a report, if there is one, and frees what the call owns. */
 void token_call_close(struct token_call *call);
 
 #endif

@@ -39,8 +39,7 @@ void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
 
 bool attempt_may_have_arrived(const struct attempt *attempt)
 {
-    return attempt->class == ATTEMPT_TIMEOUT ||
-           attempt->class == ATTEMPT_PROTOCOL;
+    return attempt->class == ATTEMPT_TIMEOUT || attempt->class == ATTEMPT_PROTOCOL;
 }
 
 static void cut(struct slice *bytes, size_t length)
@@ -49,8 +48,7 @@ static void cut(struct slice *bytes, size_t length)
         bytes->length = length;
 }
 
-void attempt_history_add(struct attempt_history *history,
-                         const struct attempt *attempt)
+void attempt_history_add(struct attempt_history *history, const struct attempt *attempt)
 {
     if (history->count == ATTEMPTS_KEPT) {
         memmove(&history->attempts[1], &history->attempts[2],
@@ -68,8 +66,7 @@ void attempt_history_add(struct attempt_history *history,
         cut(&old->response, BOUND_RESPONSE_KEPT_OLD);
 }
 
-bool attempt_history_leaves_doubt(const struct attempt_history *history,
-                                  uint32_t after)
+bool attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after)
 {
     for (uint32_t i = 0; i < history->count; i++) {
         const struct attempt *attempt = &history->attempts[i];
@@ -80,8 +77,7 @@ bool attempt_history_leaves_doubt(const struct attempt_history *history,
     return false;
 }
 
-void attempt_history_serialize(struct serializer *s,
-                               struct attempt_history *history)
+void attempt_history_serialize(struct serializer *s, struct attempt_history *history)
 {
     serialize_count(s, &history->count, ATTEMPTS_KEPT);
     for (uint32_t i = 0; i < history->count; i++)

@@ -1,9 +1,7 @@
-/* attempt.h - encoding of delivery attempts, and the bounded history of a
- * message's attempts.
+/* attempt.h - encoding of delivery attempts, and the bounded history of a message's attempts.
  *
- * A history keeps the first and the last nine attempts. It keeps
- * BOUND_RESPONSE_KEPT bytes of the last failure's response,
- * BOUND_RESPONSE_KEPT_OLD bytes of earlier ones, and none of a success.
+ * A history keeps the first and the last nine attempts. It keeps BOUND_RESPONSE_KEPT bytes of the
+ * last failure's response, BOUND_RESPONSE_KEPT_OLD bytes of earlier ones, and none of a success.
  * Thread: any. */
 #ifndef POSTOFFICE_STORAGE_MODEL_ATTEMPT_H
 #define POSTOFFICE_STORAGE_MODEL_ATTEMPT_H
@@ -18,8 +16,7 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit);
 /* Replaces the attempt's texts by copies in the arena. */
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
 
-/* Returns whether the target may have got the message although it has not said
- * so. */
+/* Returns whether the target may have got the message although it has not said so. */
 bool attempt_may_have_arrived(const struct attempt *attempt);
 
 struct attempt_history {
@@ -29,13 +26,10 @@ struct attempt_history {
 
 /* Adds the newest attempt and applies the limits above. Borrows its
  * texts. */
-void attempt_history_add(struct attempt_history *history,
-                         const struct attempt *attempt);
-/* Returns whether an attempt after the one with this number may have arrived. 0 stands
- * for all attempts, including those that are no longer kept: later ones are marked. */
-bool attempt_history_leaves_doubt(const struct attempt_history *history,
-                                  uint32_t after);
-void attempt_history_serialize(struct serializer *s,
-                               struct attempt_history *history);
+void attempt_history_add(struct attempt_history *history, const struct attempt *attempt);
+/* Returns whether an attempt after the one with this number may have arrived. 0 stands for all
+ * attempts, including those that are no longer kept: later ones are marked. */
+bool attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after);
+void attempt_history_serialize(struct serializer *s, struct attempt_history *history);
 
 #endif

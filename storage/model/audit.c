@@ -34,8 +34,7 @@ enum history_action audit_history_action(enum audit_action action)
 
 bool audit_action_of(uint8_t command_type, enum audit_action *ret_action)
 {
-    for (unsigned action = 1; command_type != 0 && action <= AUDIT_ACTION_LAST;
-         action++) {
+    for (unsigned action = 1; command_type != 0 && action <= AUDIT_ACTION_LAST; action++) {
         if (actions[action].command == command_type) {
             *ret_action = action;
             return true;
@@ -59,8 +58,7 @@ static void audit_row_serialize(struct serializer *s, struct audit_row *row)
 DEFINE_ENCODER(audit_row_encode, struct audit_row, audit_row_serialize)
 DEFINE_DECODER(audit_row_decode, struct audit_row, audit_row_serialize)
 
-struct slice audit_subject(const struct audit_row *row,
-                           char text[AUDIT_SUBJECT_SIZE])
+struct slice audit_subject(const struct audit_row *row, char text[AUDIT_SUBJECT_SIZE])
 {
     static const char *const kinds[] = {
         [AUDIT_OF_TOPIC] = "topic",     [AUDIT_OF_PUBLISHER] = "publisher",
@@ -68,13 +66,10 @@ struct slice audit_subject(const struct audit_row *row,
         [AUDIT_OF_TOKEN] = "token",     [AUDIT_OF_LEADER] = "node",
         [AUDIT_OF_MEMBER] = "node"};
     const char *kind = kinds[audit_kind_of(row->action)];
-    int length =
-        row->subject_name.length > 0
-            ? snprintf(text, AUDIT_SUBJECT_SIZE, "%s/%.*s", kind,
-                       (int)row->subject_name.length, row->subject_name.data)
-            : snprintf(text, AUDIT_SUBJECT_SIZE, "%s/%" PRIu64, kind,
-                       row->subject_id);
-    return slice_of(text, (size_t)length < AUDIT_SUBJECT_SIZE
-                              ? (size_t)length
-                              : AUDIT_SUBJECT_SIZE - 1);
+    int length = row->subject_name.length > 0
+                     ? snprintf(text, AUDIT_SUBJECT_SIZE, "%s/%.*s", kind,
+                                (int)row->subject_name.length, row->subject_name.data)
+                     : snprintf(text, AUDIT_SUBJECT_SIZE, "%s/%" PRIu64, kind, row->subject_id);
+    return slice_of(text,
+                    (size_t)length < AUDIT_SUBJECT_SIZE ? (size_t)length : AUDIT_SUBJECT_SIZE - 1);
 }

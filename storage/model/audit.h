@@ -1,10 +1,9 @@
 /* audit.h - rows of the audit log: who changed what.
  *
- * Apply writes a row in the transaction of the change, if the command is signed
- * (command.h) and has changed something. The row has two snapshots of the
- * subject, before and after the command, in the format of the subject's own
- * row, with every secret replaced by "***". An empty snapshot means that the
- * subject did not exist.
+ * Apply writes a row in the transaction of the change, if the command is signed (command.h) and has
+ * changed something. The row has two snapshots of the subject, before and after the command, in the
+ * format of the subject's own row, with every secret replaced by "***". An empty snapshot means
+ * that the subject did not exist.
  *
  *     kind       snapshot
  *     TOPIC      the topic's row
@@ -14,12 +13,12 @@
  *     TOKEN      the token's row, without its digest
  *     LEADER     node u32
  *
- * Messages that retention removes are counted in one row a day and topic, with
- * the author "system"; the second snapshot is the count (u64). So thousands of
- * topics leave room for changes made by people.
+ * Messages that retention removes are counted in one row a day and topic, with the author "system";
+ * the second snapshot is the count (u64). So thousands of topics leave room for changes made by
+ * people.
  *
- * At most BOUND_AUDIT_ROWS rows are kept, for BOUND_AUDIT_DAYS of the log's
- * clock. Each new row removes a few of those beyond these limits.
+ * At most BOUND_AUDIT_ROWS rows are kept, for BOUND_AUDIT_DAYS of the log's clock. Each new row
+ * removes a few of those beyond these limits.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_AUDIT_H
 #define POSTOFFICE_STORAGE_MODEL_AUDIT_H
@@ -30,44 +29,34 @@
 /* The list of changes. Each has its number, which never changes, its name in the audit log, the
  * kind of its subject, the command that makes it (0: a variant, or none), and its action in the
  * history (0: the history leaves it out). */
-#define AUDIT_ACTIONS(X)                                                       \
-    X(AUDIT_TOPIC_CREATE, 1, "topic.create", AUDIT_OF_TOPIC,                   \
-      COMMAND_TOPIC_CREATE, HISTORY_CREATED)                                   \
-    X(AUDIT_TOPIC_CHANGE, 2, "topic.change", AUDIT_OF_TOPIC,                   \
-      COMMAND_TOPIC_UPDATE, HISTORY_CHANGED)                                   \
-    X(AUDIT_TOPIC_DELETE, 3, "topic.delete", AUDIT_OF_TOPIC,                   \
-      COMMAND_TOPIC_DELETE, HISTORY_DELETED)                                   \
-    X(AUDIT_TOPIC_EXPIRE, 4, "topic.expire", AUDIT_OF_TOPIC, 0, 0)             \
-    X(AUDIT_PUBLISHER_CREATE, 5, "publisher.create", AUDIT_OF_PUBLISHER,       \
-      COMMAND_PUBLISHER_CREATE, HISTORY_CREATED)                               \
-    X(AUDIT_PUBLISHER_CHANGE, 6, "publisher.change", AUDIT_OF_PUBLISHER,       \
-      COMMAND_PUBLISHER_UPDATE, HISTORY_CHANGED)                               \
-    X(AUDIT_PUBLISHER_DELETE, 7, "publisher.delete", AUDIT_OF_PUBLISHER,       \
-      COMMAND_PUBLISHER_DELETE, HISTORY_DELETED)                               \
-    X(AUDIT_PUBLISHER_PAUSE, 8, "publisher.pause", AUDIT_OF_PUBLISHER,         \
-      COMMAND_PUBLISHER_PAUSE, HISTORY_PAUSED)                                 \
-    X(AUDIT_PUBLISHER_RESUME, 9, "publisher.resume", AUDIT_OF_PUBLISHER, 0,    \
-      HISTORY_RESUMED)                                                         \
-    X(AUDIT_PUBLISHER_ROTATE, 10, "publisher.rotate-secret",                   \
-      AUDIT_OF_PUBLISHER, 0, HISTORY_CHANGED)                                  \
-    X(AUDIT_MESSAGE_RETRY, 11, "message.retry", AUDIT_OF_MESSAGE,              \
-      COMMAND_RETRY, 0)                                                        \
-    X(AUDIT_MESSAGE_DISCARD, 12, "message.discard", AUDIT_OF_MESSAGE,          \
-      COMMAND_DISCARD, 0)                                                      \
-    X(AUDIT_REPLAY_START, 13, "replay.start", AUDIT_OF_REPLAY,                 \
-      COMMAND_REPLAY_START, 0)                                                 \
-    X(AUDIT_REPLAY_CANCEL, 14, "replay.cancel", AUDIT_OF_REPLAY,               \
-      COMMAND_REPLAY_CANCEL, 0)                                                \
-    X(AUDIT_TOKEN_CREATE, 15, "token.create", AUDIT_OF_TOKEN,                  \
-      COMMAND_TOKEN_CREATE, 0)                                                 \
-    X(AUDIT_TOKEN_REVOKE, 16, "token.revoke", AUDIT_OF_TOKEN,                  \
-      COMMAND_TOKEN_REVOKE, 0)                                                 \
-    X(AUDIT_CLUSTER_TRANSFER, 17, "cluster.transfer", AUDIT_OF_LEADER,         \
-      COMMAND_TRANSFER, 0)                                                     \
-    X(AUDIT_CLUSTER_ADD, 18, "cluster.add", AUDIT_OF_MEMBER,                   \
-      COMMAND_MEMBER_ADD, 0)                                                   \
-    X(AUDIT_CLUSTER_REMOVE, 19, "cluster.remove", AUDIT_OF_MEMBER,             \
-      COMMAND_MEMBER_REMOVE, 0)
+#define AUDIT_ACTIONS(X)                                                                           \
+    X(AUDIT_TOPIC_CREATE, 1, "topic.create", AUDIT_OF_TOPIC, COMMAND_TOPIC_CREATE,                 \
+      HISTORY_CREATED)                                                                             \
+    X(AUDIT_TOPIC_CHANGE, 2, "topic.change", AUDIT_OF_TOPIC, COMMAND_TOPIC_UPDATE,                 \
+      HISTORY_CHANGED)                                                                             \
+    X(AUDIT_TOPIC_DELETE, 3, "topic.delete", AUDIT_OF_TOPIC, COMMAND_TOPIC_DELETE,                 \
+      HISTORY_DELETED)                                                                             \
+    X(AUDIT_TOPIC_EXPIRE, 4, "topic.expire", AUDIT_OF_TOPIC, 0, 0)                                 \
+    X(AUDIT_PUBLISHER_CREATE, 5, "publisher.create", AUDIT_OF_PUBLISHER, COMMAND_PUBLISHER_CREATE, \
+      HISTORY_CREATED)                                                                             \
+    X(AUDIT_PUBLISHER_CHANGE, 6, "publisher.change", AUDIT_OF_PUBLISHER, COMMAND_PUBLISHER_UPDATE, \
+      HISTORY_CHANGED)                                                                             \
+    X(AUDIT_PUBLISHER_DELETE, 7, "publisher.delete", AUDIT_OF_PUBLISHER, COMMAND_PUBLISHER_DELETE, \
+      HISTORY_DELETED)                                                                             \
+    X(AUDIT_PUBLISHER_PAUSE, 8, "publisher.pause", AUDIT_OF_PUBLISHER, COMMAND_PUBLISHER_PAUSE,    \
+      HISTORY_PAUSED)                                                                              \
+    X(AUDIT_PUBLISHER_RESUME, 9, "publisher.resume", AUDIT_OF_PUBLISHER, 0, HISTORY_RESUMED)       \
+    X(AUDIT_PUBLISHER_ROTATE, 10, "publisher.rotate-secret", AUDIT_OF_PUBLISHER, 0,                \
+      HISTORY_CHANGED)                                                                             \
+    X(AUDIT_MESSAGE_RETRY, 11, "message.retry", AUDIT_OF_MESSAGE, COMMAND_RETRY, 0)                \
+    X(AUDIT_MESSAGE_DISCARD, 12, "message.discard", AUDIT_OF_MESSAGE, COMMAND_DISCARD, 0)          \
+    X(AUDIT_REPLAY_START, 13, "replay.start", AUDIT_OF_REPLAY, COMMAND_REPLAY_START, 0)            \
+    X(AUDIT_REPLAY_CANCEL, 14, "replay.cancel", AUDIT_OF_REPLAY, COMMAND_REPLAY_CANCEL, 0)         \
+    X(AUDIT_TOKEN_CREATE, 15, "token.create", AUDIT_OF_TOKEN, COMMAND_TOKEN_CREATE, 0)             \
+    X(AUDIT_TOKEN_REVOKE, 16, "token.revoke", AUDIT_OF_TOKEN, COMMAND_TOKEN_REVOKE, 0)             \
+    X(AUDIT_CLUSTER_TRANSFER, 17, "cluster.transfer", AUDIT_OF_LEADER, COMMAND_TRANSFER, 0)        \
+    X(AUDIT_CLUSTER_ADD, 18, "cluster.add", AUDIT_OF_MEMBER, COMMAND_MEMBER_ADD, 0)                \
+    X(AUDIT_CLUSTER_REMOVE, 19, "cluster.remove", AUDIT_OF_MEMBER, COMMAND_MEMBER_REMOVE, 0)
 #define AUDIT_ACTION_VALUE(name, number, ...) name = (number),
 enum audit_action { AUDIT_ACTIONS(AUDIT_ACTION_VALUE) };
 enum { AUDIT_ACTION_LAST = AUDIT_CLUSTER_REMOVE };
@@ -86,8 +75,8 @@ enum audit_kind {
 enum audit_kind audit_kind_of(enum audit_action action);
 /* Returns what the history calls the change, or 0. */
 enum history_action audit_history_action(enum audit_action action);
-/* Returns whether commands of this type may be signed, and their action. A
- * pause may turn out to be a resume, and a change a rotation. */
+/* Returns whether commands of this type may be signed, and their action. A pause may turn out to be
+ * a resume, and a change a rotation. */
 bool audit_action_of(uint8_t command_type, enum audit_action *ret_action);
 
 struct audit_row {
@@ -106,7 +95,6 @@ int audit_row_decode(struct slice content, struct audit_row *ret_row);
 
 /* Writes the subject as text, for example "publisher/7" or "topic/orders". */
 enum { AUDIT_SUBJECT_SIZE = 288 };
-struct slice audit_subject(const struct audit_row *row,
-                           char text[AUDIT_SUBJECT_SIZE]);
+struct slice audit_subject(const struct audit_row *row, char text[AUDIT_SUBJECT_SIZE]);
 
 #endif

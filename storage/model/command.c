@@ -11,8 +11,7 @@ enum {
     ENVELOPE_TIME_OFFSET = 8,
 };
 
-/* Returns the flags that the type may have. Any other is that of a newer
- * program. */
+/* Returns the flags that the type may have. Any other is that of a newer program. */
 static uint16_t flags_known(uint8_t type)
 {
     if (type == COMMAND_MESSAGES)
@@ -58,11 +57,9 @@ int command_next(struct slice *entry, struct command *ret_command)
     if (in.failed || command.version == 0)
         return ERR_CORRUPT;
     if (command.version != COMMAND_VERSION ||
-        (command.flags != 0 &&
-         (command.flags & ~flags_known(command.type)) != 0))
+        (command.flags != 0 && (command.flags & ~flags_known(command.type)) != 0))
         return ERR_VERSION;
-    if ((command.flags & COMMAND_KEYED) != 0 &&
-        take_field(&command, &command.idempotency) != 0)
+    if ((command.flags & COMMAND_KEYED) != 0 && take_field(&command, &command.idempotency) != 0)
         return ERR_CORRUPT;
     if ((command.flags & COMMAND_SIGNED) != 0 && take_author(&command) != 0)
         return ERR_CORRUPT;
@@ -77,8 +74,7 @@ int command_error(struct error *error, int code, const char *command)
     return error_set(error, code, "%s command: %s", command, error_text(code));
 }
 
-size_t command_begin(struct encoder *out, enum command_type type,
-                     uint64_t time_ms)
+size_t command_begin(struct encoder *out, enum command_type type, uint64_t time_ms)
 {
     size_t begun = out->length;
     encoder_u8(out, COMMAND_VERSION);
@@ -109,16 +105,14 @@ void command_end(struct encoder *out, size_t begun)
     put_u32(out->data + begun + ENVELOPE_LENGTH_OFFSET, (uint32_t)length);
 }
 
-void command_sign(struct encoder *out, size_t begun,
-                  const struct author *author)
+void command_sign(struct encoder *out, size_t begun, const struct author *author)
 {
     size_t body_at = begun + COMMAND_ENVELOPE_SIZE;
     if (get_u16(out->data + begun + ENVELOPE_FLAGS_OFFSET) & COMMAND_KEYED)
         body_at += 2 + (size_t)get_u16(out->data + body_at);
     size_t body_size = out->length - body_at;
     size_t field = 1 + author->who.length + author->request_id.length;
-    assert(author->who.length > 0 && author->who.length <= UINT8_MAX &&
-           field <= UINT16_MAX);
+    assert(author->who.length > 0 && author->who.length <= UINT8_MAX && field <= UINT16_MAX);
     encoder_extend(out, 2 + field);
     uint8_t *at = out->data + body_at;
     memmove(at + 2 + field, at, body_size);
@@ -126,8 +120,7 @@ void command_sign(struct encoder *out, size_t begun,
     at[2] = (uint8_t)author->who.length;
     memcpy(at + 3, author->who.data, author->who.length);
     if (author->request_id.length > 0)
-        memcpy(at + 3 + author->who.length, author->request_id.data,
-               author->request_id.length);
+        memcpy(at + 3 + author->who.length, author->request_id.data, author->request_id.length);
     command_flag(out, begun, COMMAND_SIGNED);
     command_end(out, begun);
 }

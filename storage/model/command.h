@@ -1,21 +1,20 @@
 /* command.h - the replicated commands: everything that changes state.
  *
- * A log entry is a sequence of commands. Each has a little-endian envelope of
- * 20 bytes and a body:
+ * A log entry is a sequence of commands. Each has a little-endian envelope of 20 bytes and a body:
  *
  *     version u8 | type u8 | flags u16 | length u32 | time_ms u64 | 0 u32
  *
- * `length` counts the bytes after the envelope. Each flag adds a field {length
- * u16, bytes} in front of the body. COMMAND_KEYED, for MESSAGES and REPLAY_START: the
- * request's idempotency key (idempotency.h). COMMAND_SIGNED, for changes by
- * users: the author (struct author); apply then writes an audit row (audit.h).
+ * `length` counts the bytes after the envelope. Each flag adds a field {length u16, bytes} in front
+ * of the body. COMMAND_KEYED, for MESSAGES and REPLAY_START: the request's idempotency key
+ * (idempotency.h). COMMAND_SIGNED, for changes by users: the author (struct author); apply then
+ * writes an audit row (audit.h).
  *
- * The proposer chooses times and random values, so that apply has the same
- * result on every node. command_body.c has the layout of each body.
+ * The proposer chooses times and random values, so that apply has the same result on every node.
+ * command_body.c has the layout of each body.
  *
- * Golden bytes in tests freeze the formats: to change one, add a version.
- * Encoders append to an encoder. Decoders borrow from their input and return
- * ERR_CORRUPT for malformed input and ERR_VERSION for that of a newer program.
+ * Golden bytes in tests freeze the formats: to change one, add a version. Encoders append to an
+ * encoder. Decoders borrow from their input and return ERR_CORRUPT for malformed input and
+ * ERR_VERSION for that of a newer program.
  * Thread: any. */
 #ifndef POSTOFFICE_STORAGE_MODEL_COMMAND_H
 #define POSTOFFICE_STORAGE_MODEL_COMMAND_H
@@ -59,11 +58,10 @@ enum command_type {
     COMMAND_REPLAY_STEP = 41,
     COMMAND_REPLAY_CANCEL = 42,
     COMMAND_TOKEN_CREATE = 50,
-    /* ERR_CONFLICT for the last admin's, if other tokens would be left without an
-     * admin. */
+    /* ERR_CONFLICT for the last admin's, if other tokens would be left without an admin. */
     COMMAND_TOKEN_REVOKE = 51,
-    /* Audits a requested transfer of leadership; changes nothing else. The same for
-     * members that somebody adds or removes, from FEATURE_LEVEL_MEMBERS on. */
+    /* Audits a requested transfer of leadership; changes nothing else. The same for members that
+     * somebody adds or removes, from FEATURE_LEVEL_MEMBERS on. */
     COMMAND_TRANSFER = 52,
     COMMAND_MEMBER_ADD = 53,
     COMMAND_MEMBER_REMOVE = 54,
@@ -72,12 +70,11 @@ enum command_type {
     COMMAND_RECOVERY_FORGET = 61,
 };
 
-/* Returns whether the command may take the next ids: for messages, or as
- * positions of scheduled ones. */
+/* Returns whether the command may take the next ids: for messages, or as positions of scheduled
+ * ones. */
 static inline bool command_takes_ids(enum command_type type)
 {
-    return type == COMMAND_MESSAGES || type == COMMAND_RELEASE ||
-           type == COMMAND_DISCARD;
+    return type == COMMAND_MESSAGES || type == COMMAND_RELEASE || type == COMMAND_DISCARD;
 }
 
 enum command_flag { COMMAND_KEYED = 1 << 0, COMMAND_SIGNED = 1 << 1 };
@@ -105,35 +102,29 @@ void command_set_time(struct encoder *out, size_t begun, uint64_t time_ms);
 /* Describes a command whose body cannot be decoded, and returns `code`. */
 int command_error(struct error *error, int code, const char *command);
 
-/* Removes the next command from the front of *entry. Errors: ERR_END when it is
- * empty. */
+/* Removes the next command from the front of *entry. Errors: ERR_END when it is empty. */
 int command_next(struct slice *entry, struct command *ret_command);
 
-/* Begins a command. The caller appends the body to `out` and passes the result
- * to command_end(), which sets the length. */
-size_t command_begin(struct encoder *out, enum command_type type,
-                     uint64_t time_ms);
+/* Begins a command. The caller appends the body to `out` and passes the result to command_end(),
+ * which sets the length. */
+size_t command_begin(struct encoder *out, enum command_type type, uint64_t time_ms);
 /* Sets a flag. The caller must append its field next. */
 void command_flag(struct encoder *out, size_t begun, enum command_flag flag);
 void command_end(struct encoder *out, size_t begun);
-/* Signs a finished command, which must be the last one in `out` and of a type
- * that may be signed. */
-void command_sign(struct encoder *out, size_t begun,
-                  const struct author *author);
+/* Signs a finished command, which must be the last one in `out` and of a type that may be
+ * signed. */
+void command_sign(struct encoder *out, size_t begun, const struct author *author);
 
-/* Appends a command whose body is only an id: of the publisher for
- * PUBLISHER_DELETE, the token for TOKEN_REVOKE, the replay for REPLAY_CANCEL,
- * the new leader for TAKEOVER. */
-void command_id_encode(struct encoder *out, enum command_type type,
-                       uint64_t time_ms, uint32_t id);
+/* Appends a command whose body is only an id: of the publisher for PUBLISHER_DELETE, the token for
+ * TOKEN_REVOKE, the replay for REPLAY_CANCEL, the new leader for TAKEOVER. */
+void command_id_encode(struct encoder *out, enum command_type type, uint64_t time_ms, uint32_t id);
 int command_id_decode(struct slice body, uint32_t *ret_id);
 
 struct command_init {
     uint8_t cluster_id[16]; /* A random UUID. */
     uint64_t id_space;      /* Random; the upper half of every public id. */
 };
-void command_init_encode(struct encoder *out, uint64_t time_ms,
-                         const struct command_init *init);
+void command_init_encode(struct encoder *out, uint64_t time_ms, const struct command_init *init);
 int command_init_decode(struct slice body, struct command_init *ret_init);
 
 /* ---- Topics and publishers ---- */
@@ -148,32 +139,28 @@ struct command_topic_update {
 };
 void command_topic_update_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_topic_update *update);
-int command_topic_update_decode(struct slice body,
-                                struct command_topic_update *ret);
+int command_topic_update_decode(struct slice body, struct command_topic_update *ret);
 
-/* Without `force`, a topic with publishers or scheduled messages is
- * ERR_CONFLICT. With it, publishers and messages are deleted too: immediately
- * for the API, and row by row in steps of TOPIC_PURGE and PURGE. */
+/* Without `force`, a topic with publishers or scheduled messages is ERR_CONFLICT. With it,
+ * publishers and messages are deleted too: immediately for the API, and row by row in steps of
+ * TOPIC_PURGE and PURGE. */
 struct command_topic_delete {
     uint32_t topic_id;
     bool force;
 };
 void command_topic_delete_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_topic_delete *deletion);
-int command_topic_delete_decode(struct slice body,
-                                struct command_topic_delete *ret);
+int command_topic_delete_decode(struct slice body, struct command_topic_delete *ret);
 
-/* `if_settled` needs FEATURE_LEVEL_SETTLED. With it, the result is
- * ERR_CONFLICT if the publisher has a backlog. */
+/* `if_settled` needs FEATURE_LEVEL_SETTLED. With it, the result is ERR_CONFLICT if the publisher
+ * has a backlog. */
 struct command_publisher_delete {
     uint32_t publisher_id;
     bool if_settled;
 };
-void command_publisher_delete_encode(
-    struct encoder *out, uint64_t time_ms,
-    const struct command_publisher_delete *deletion);
-int command_publisher_delete_decode(struct slice body,
-                                    struct command_publisher_delete *ret);
+void command_publisher_delete_encode(struct encoder *out, uint64_t time_ms,
+                                     const struct command_publisher_delete *deletion);
+int command_publisher_delete_decode(struct slice body, struct command_publisher_delete *ret);
 
 struct command_publisher_create {
     uint32_t topic_id;
@@ -182,28 +169,24 @@ struct command_publisher_create {
     bool paused;
     struct publisher_options options;
 };
-void command_publisher_create_encode(
-    struct encoder *out, uint64_t time_ms,
-    const struct command_publisher_create *create);
-int command_publisher_create_decode(struct slice body,
-                                    struct command_publisher_create *ret);
+void command_publisher_create_encode(struct encoder *out, uint64_t time_ms,
+                                     const struct command_publisher_create *create);
+int command_publisher_create_decode(struct slice body, struct command_publisher_create *ret);
 
-/* Changes everything except topic and type. Another type is ERR_INVALID, the
- * target of another publisher ERR_EXISTS. A new target closes the circuit.
+/* Changes everything except topic and type. Another type is ERR_INVALID, the target of another
+ * publisher ERR_EXISTS. A new target closes the circuit.
  *
- * With `rotate`, options.secret is the new secret, and the stored ones are kept
- * as in publisher_secret_rotate(). A new `ordering` applies to messages that
- * are not granted yet; parked ones stay parked until UNPARK examines them. */
+ * With `rotate`, options.secret is the new secret, and the stored ones are kept as in
+ * publisher_secret_rotate(). A new `ordering` applies to messages that are not granted yet; parked
+ * ones stay parked until UNPARK examines them. */
 struct command_publisher_update {
     uint32_t publisher_id;
     bool rotate;
     struct publisher_options options; /* All of them, as they shall be. */
 };
-void command_publisher_update_encode(
-    struct encoder *out, uint64_t time_ms,
-    const struct command_publisher_update *update);
-int command_publisher_update_decode(struct slice body,
-                                    struct command_publisher_update *ret);
+void command_publisher_update_encode(struct encoder *out, uint64_t time_ms,
+                                     const struct command_publisher_update *update);
+int command_publisher_update_decode(struct slice body, struct command_publisher_update *ret);
 
 struct command_pause {
     uint32_t publisher_id;
@@ -212,12 +195,11 @@ struct command_pause {
      * (FEATURE_LEVEL_REASONS). */
     struct slice reason;
 };
-void command_pause_encode(struct encoder *out, uint64_t time_ms,
-                          const struct command_pause *pause);
+void command_pause_encode(struct encoder *out, uint64_t time_ms, const struct command_pause *pause);
 int command_pause_decode(struct slice body, struct command_pause *ret);
 
-/* Reports a circuit breaker to the next leader, replacing the previous report.
- * The error's response is cut to BOUND_RESPONSE_KEPT_OLD. */
+/* Reports a circuit breaker to the next leader, replacing the previous report. The error's response
+ * is cut to BOUND_RESPONSE_KEPT_OLD. */
 struct command_circuit {
     uint32_t publisher_id;
     struct circuit circuit;
@@ -231,10 +213,9 @@ int command_circuit_decode(struct slice body, struct command_circuit *ret);
 
 /* ---- Tokens ---- */
 
-/* Apply allots the id. Errors: ERR_EXISTS if the name is taken; ERR_BUSY if
- * there are BOUND_TOKENS. */
-void command_token_create_encode(struct encoder *out, uint64_t time_ms,
-                                 const struct token *token);
+/* Apply allots the id. Errors: ERR_EXISTS if the name is taken; ERR_BUSY if there are
+ * BOUND_TOKENS. */
+void command_token_create_encode(struct encoder *out, uint64_t time_ms, const struct token *token);
 /* Describes a token in this command, or in its row if `stored`. */
 void token_serialize(struct serializer *s, struct token *token, bool stored);
 /* Borrows from `body`; id and created_ms are 0. */
@@ -244,20 +225,18 @@ struct command_transfer {
     uint32_t from; /* Node ids; 0: any. MEMBER_ADD, MEMBER_REMOVE: none. */
     uint32_t to;
 };
-void command_transfer_encode(struct encoder *out, enum command_type type,
-                             uint64_t time_ms,
+void command_transfer_encode(struct encoder *out, enum command_type type, uint64_t time_ms,
                              const struct command_transfer *transfer);
 int command_transfer_decode(struct slice body, struct command_transfer *ret);
 
-/* Raises the feature level; commands of that level follow it in the log.
- * ERR_STALE if the level is already as high. A program that does not know the
- * level stops with ERR_VERSION and names both versions. */
+/* Raises the feature level; commands of that level follow it in the log. ERR_STALE if the level is
+ * already as high. A program that does not know the level stops with ERR_VERSION and names both
+ * versions. */
 struct command_level {
     uint32_t level;
     struct slice version; /* Version of the program that raises it. */
 };
-void command_level_encode(struct encoder *out, uint64_t time_ms,
-                          const struct command_level *level);
+void command_level_encode(struct encoder *out, uint64_t time_ms, const struct command_level *level);
 int command_level_decode(struct slice body, struct command_level *ret);
 
 /* Unknown keys are no error. */
@@ -266,25 +245,21 @@ struct command_recovery_forget {
     const struct recovered_key *keys;
 };
 enum { RECOVERY_FORGET_MAX = 1000 };
-void command_recovery_forget_encode(
-    struct encoder *out, uint64_t time_ms,
-    const struct command_recovery_forget *forget);
-int command_recovery_forget_decode(struct slice body,
-                                   struct command_recovery_forget *ret);
+void command_recovery_forget_encode(struct encoder *out, uint64_t time_ms,
+                                    const struct command_recovery_forget *forget);
+int command_recovery_forget_decode(struct slice body, struct command_recovery_forget *ret);
 
 /* ---- Messages ---- */
 
-/* The body of COMMAND_MESSAGES is a count u32 and as many message records back
- * to back. The store keeps records in the same format, with the received_ms
- * that apply has set:
+/* The body of COMMAND_MESSAGES is a count u32 and as many message records back to back. The store
+ * keeps records in the same format, with the received_ms that apply has set:
  *
  *     received_ms u64 | topic u32 | tags u32 | attributes u32 | payload u32 |
  *     tag bytes | attribute bytes | payload bytes
  *
- * The last three u32 of the header (24 bytes) are lengths. Tags are {tag u8,
- * length u16, bytes}: 1 schedule (u64 ms), 2 key, 3 traceparent, 4 origin.
- * Attributes are {name length u16, value length u16, name, value} back to
- * back. */
+ * The last three u32 of the header (24 bytes) are lengths. Tags are {tag u8, length u16, bytes}: 1
+ * schedule (u64 ms), 2 key, 3 traceparent, 4 origin. Attributes are {name length u16, value length
+ * u16, name, value} back to back. */
 enum {
     MESSAGE_HEADER_SIZE = 24,
     /* The due time of a scheduled message, whose tag comes first. */
@@ -292,38 +267,32 @@ enum {
 };
 
 /* Begins a MESSAGES command. The caller appends `count` messages. */
-size_t command_messages_begin(struct encoder *out, uint64_t time_ms,
-                              uint32_t count);
+size_t command_messages_begin(struct encoder *out, uint64_t time_ms, uint32_t count);
 /* The same with an idempotency key, or NULL. */
 size_t command_messages_begin_once(struct encoder *out, uint64_t time_ms,
-                                   const struct idempotency *request,
-                                   uint32_t count);
+                                   const struct idempotency *request, uint32_t count);
 /* Appends a record, with received_ms 0. */
 void message_encode(struct encoder *out, const struct message *message);
 /* Returns the exact size of the record. */
 size_t message_encoded_size(const struct message *message);
-/* Removes the next record from *records. Borrows from it, and does not change
- * `message->id`. Errors: ERR_END when it is empty. */
+/* Removes the next record from *records. Borrows from it, and does not change `message->id`.
+ * Errors: ERR_END when it is empty. */
 int message_next(struct slice *records, struct message *message);
-/* Returns how long the record is without its payload, which comes last. `begin` has
- * its first MESSAGE_HEADER_SIZE bytes. */
+/* Returns how long the record is without its payload, which comes last. `begin` has its first
+ * MESSAGE_HEADER_SIZE bytes. */
 size_t message_head_size(struct slice begin);
 /* Decodes a record without its payload, of which the length remains. Borrows. */
 int message_head_decode(struct slice head, struct message *message);
 /* Splits a body into count and records, without checking the records. */
-int command_messages_decode(struct slice body, uint32_t *ret_count,
-                            struct slice *ret_records);
+int command_messages_decode(struct slice body, uint32_t *ret_count, struct slice *ret_records);
 
-void attribute_encode(struct encoder *out, struct slice name,
-                      struct slice value);
+void attribute_encode(struct encoder *out, struct slice name, struct slice value);
 /* Removes the next pair from *attributes. Errors: ERR_END when it is empty. */
-int attribute_next(struct slice *attributes, struct slice *ret_name,
-                   struct slice *ret_value);
+int attribute_next(struct slice *attributes, struct slice *ret_name, struct slice *ret_value);
 
-/* Gives positions to a topic's scheduled messages that are due by `upto_ms`,
- * but not before their time on the log's clock, in the order of due time and
- * id. Until then they only have ids. The result has the count and the first
- * position; the others follow without a gap. */
+/* Gives positions to a topic's scheduled messages that are due by `upto_ms`, but not before their
+ * time on the log's clock, in the order of due time and id. Until then they only have ids. The
+ * result has the count and the first position; the others follow without a gap. */
 struct command_release {
     uint32_t topic_id;
     uint64_t upto_ms;
@@ -334,11 +303,10 @@ void command_release_encode(struct encoder *out, uint64_t time_ms,
                             const struct command_release *release);
 int command_release_decode(struct slice body, struct command_release *ret);
 
-/* Removes messages at positions [from, upto] that arrived by `cutoff_ms` and
- * that every publisher has delivered, filtered or discarded by then. Pending,
- * open, dead and ambiguous deliveries keep their messages. Examines at most
- * EXPIRE_MAX positions; the result has the number removed and the position to
- * continue from (0: done). */
+/* Removes messages at positions [from, upto] that arrived by `cutoff_ms` and that every publisher
+ * has delivered, filtered or discarded by then. Pending, open, dead and ambiguous deliveries keep
+ * their messages. Examines at most EXPIRE_MAX positions; the result has the number removed and the
+ * position to continue from (0: done). */
 struct command_expire {
     uint32_t topic_id;
     uint64_t from;
@@ -352,20 +320,19 @@ int command_expire_decode(struct slice body, struct command_expire *ret);
 
 /* ---- Delivery ---- */
 
-/* Permits the leader to send messages. Marks `examined` positions of the topic,
- * from `from` (the publisher's `next`, else ERR_STALE) to `upto`, as examined:
- * those in `open` become open, those in `parked` parked, those in `discarded`
- * were discarded before, and the others are filtered, without a row.
+/* Permits the leader to send messages. Marks `examined` positions of the topic, from `from` (the
+ * publisher's `next`, else ERR_STALE) to `upto`, as examined: those in `open` become open, those in
+ * `parked` parked, those in `discarded` were discarded before, and the others are filtered, without
+ * a row.
  *
- * Under ORDERING_KEY, a key is *held* while an ordered message with it waits
- * for a retry (with POISON_BLOCK: or is ambiguous), or while messages with it
- * are parked. All messages with a held key must be in `parked`, even those that the
- * filter excludes: it is applied when they are unparked. If a message with the key
- * is only open, the next one may be parked or opened.
+ * Under ORDERING_KEY, a key is *held* while an ordered message with it waits for a retry (with
+ * POISON_BLOCK: or is ambiguous), or while messages with it are parked. All messages with a held
+ * key must be in `parked`, even those that the filter excludes: it is applied when they are
+ * unparked. If a message with the key is only open, the next one may be parked or opened.
  *
- * ERR_CONFLICT: the publisher is paused; the window is full; a position holds
- * up ORDERING_STRICT; `open` has a held key; or messages are parked although
- * the ordering is no longer ORDERING_KEY: those come first. */
+ * ERR_CONFLICT: the publisher is paused; the window is full; a position holds up ORDERING_STRICT;
+ * `open` has a held key; or messages are parked although the ordering is no longer ORDERING_KEY:
+ * those come first. */
 struct command_grant {
     uint32_t publisher_id;
     uint64_t from;
@@ -378,15 +345,13 @@ struct command_grant {
     uint32_t parked_count;
     const uint64_t *parked; /* Ascending; disjoint from `open`. */
     const uint64_t *parked_keys;
-    /* Exactly those discarded before their turn. A difference is ERR_STALE:
-     * messages were discarded or retried in the meantime. */
+    /* Exactly those discarded before their turn. A difference is ERR_STALE: messages were discarded
+     * or retried in the meantime. */
     uint32_t discarded_count;
     const uint64_t *discarded;
 };
-void command_grant_encode(struct encoder *out, uint64_t time_ms,
-                          const struct command_grant *grant);
-int command_grant_decode(struct slice body, struct arena *arena,
-                         struct command_grant *ret);
+void command_grant_encode(struct encoder *out, uint64_t time_ms, const struct command_grant *grant);
+int command_grant_decode(struct slice body, struct arena *arena, struct command_grant *ret);
 
 /* Result of one open position. */
 struct outcome {
@@ -405,32 +370,26 @@ struct command_outcomes {
 };
 void command_outcomes_encode(struct encoder *out, uint64_t time_ms,
                              const struct command_outcomes *outcomes);
-int command_outcomes_decode(struct slice body, struct arena *arena,
-                            struct command_outcomes *ret);
+int command_outcomes_decode(struct slice body, struct arena *arena, struct command_outcomes *ret);
 
-/* INTENT opens due retries. WITHDRAW returns open positions that were not sent:
- * a first attempt is due immediately and does not count. */
+/* INTENT opens due retries. WITHDRAW returns open positions that were not sent: a first attempt is
+ * due immediately and does not count. */
 struct command_positions {
     uint32_t publisher_id;
     uint32_t count;
     const uint64_t *positions;
 };
-void command_positions_encode(struct encoder *out, enum command_type type,
-                              uint64_t time_ms,
+void command_positions_encode(struct encoder *out, enum command_type type, uint64_t time_ms,
                               const struct command_positions *positions);
-int command_positions_decode(struct slice body, struct arena *arena,
-                             struct command_positions *ret);
+int command_positions_decode(struct slice body, struct arena *arena, struct command_positions *ret);
 
-/* Grants messages parked behind one key, as GRANT does for the topic: of
- * `examined` parked positions from `from` (the key's first, else ERR_STALE) to
- * `upto`, those in `open` become open and the others are filtered. The key's
- * row is removed with its last position.
+/* Grants messages parked behind one key, as GRANT does for the topic: of `examined` parked
+ * positions from `from` (the key's first, else ERR_STALE) to `upto`, those in `open` become open
+ * and the others are filtered. The key's row is removed with its last position.
  *
- * ERR_CONFLICT: the publisher is paused; the window is full; under
- * ORDERING_KEY, a waiting message holds the key; under ORDERING_STRICT, a
- * position holds up the order, another key's first parked position comes
- * before, or there is more than one position (the next may be of another
- * key). */
+ * ERR_CONFLICT: the publisher is paused; the window is full; under ORDERING_KEY, a waiting message
+ * holds the key; under ORDERING_STRICT, a position holds up the order, another key's first parked
+ * position comes before, or there is more than one position (the next may be of another key). */
 struct command_unpark {
     uint32_t publisher_id;
     uint64_t key;
@@ -442,35 +401,32 @@ struct command_unpark {
 };
 void command_unpark_encode(struct encoder *out, uint64_t time_ms,
                            const struct command_unpark *unpark);
-int command_unpark_decode(struct slice body, struct arena *arena,
-                          struct command_unpark *ret);
+int command_unpark_decode(struct slice body, struct arena *arena, struct command_unpark *ret);
 
-/* RETRY makes a dead, ambiguous, discarded or waiting delivery due now, with a
- * fresh budget of attempts; it is not ordered unless it still keeps its place.
- * A message discarded before its turn is pending again. DISCARD settles a
- * pending, parked, waiting, dead or ambiguous delivery as discarded.
+/* RETRY makes a dead, ambiguous, discarded or waiting delivery due now, with a fresh budget of
+ * attempts; it is not ordered unless it still keeps its place. A message discarded before its turn
+ * is pending again. DISCARD settles a pending, parked, waiting, dead or ambiguous delivery as
+ * discarded.
  *
- * The result counts the publishers at which something changed. ERR_CONFLICT:
- * the named publisher's delivery, or with none named all of them, cannot change
- * (ERR_BUSY if it is open; discarding again is no error).
+ * The result counts the publishers at which something changed. ERR_CONFLICT: the named publisher's
+ * delivery, or with none named all of them, cannot change (ERR_BUSY if it is open; discarding again
+ * is no error).
  *
- * A scheduled message has no deliveries yet: RETRY is ERR_CONFLICT. DISCARD
- * gives it a position at once and discards it at all publishers of the topic:
- * ERR_CONFLICT if there are none, ERR_INVALID if one is named. Its due time
- * becomes that moment, because the times of messages rise with their
+ * A scheduled message has no deliveries yet: RETRY is ERR_CONFLICT. DISCARD gives it a position at
+ * once and discards it at all publishers of the topic: ERR_CONFLICT if there are none, ERR_INVALID
+ * if one is named. Its due time becomes that moment, because the times of messages rise with their
  * positions. */
 struct command_decision {
     uint64_t message_id;
     uint32_t publisher_id; /* 0: all publishers of the message. */
 };
-void command_decision_encode(struct encoder *out, enum command_type type,
-                             uint64_t time_ms,
+void command_decision_encode(struct encoder *out, enum command_type type, uint64_t time_ms,
                              const struct command_decision *decision);
 int command_decision_decode(struct slice body, struct command_decision *ret);
 
-/* The same for a publisher's deliveries in `state` (RETRYING, DEAD, AMBIGUOUS
- * or DISCARDED) at positions [from, upto], at most DECISION_ROWS_MAX. The
- * result has their number and the position to continue from (0: done). */
+/* The same for a publisher's deliveries in `state` (RETRYING, DEAD, AMBIGUOUS or DISCARDED) at
+ * positions [from, upto], at most DECISION_ROWS_MAX. The result has their number and the position
+ * to continue from (0: done). */
 struct command_decision_step {
     uint32_t publisher_id;
     enum delivery_state state;
@@ -479,30 +435,25 @@ struct command_decision_step {
     uint32_t rows_max;
 };
 enum { DECISION_ROWS_MAX = 1000 };
-void command_decision_step_encode(struct encoder *out, enum command_type type,
-                                  uint64_t time_ms,
+void command_decision_step_encode(struct encoder *out, enum command_type type, uint64_t time_ms,
                                   const struct command_decision_step *step);
-int command_decision_step_decode(struct slice body,
-                                 struct command_decision_step *ret);
+int command_decision_step_decode(struct slice body, struct command_decision_step *ret);
 
-void command_purge_encode(struct encoder *out, uint64_t time_ms,
-                          uint32_t publisher_id, uint32_t rows_max);
-int command_purge_decode(struct slice body, uint32_t *ret_id,
-                         uint32_t *ret_rows_max);
+void command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
+                          uint32_t rows_max);
+int command_purge_decode(struct slice body, uint32_t *ret_id, uint32_t *ret_rows_max);
 /* The same format for a topic. */
-void command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
-                                uint32_t topic_id, uint32_t rows_max);
+void command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
+                                uint32_t rows_max);
 
 /* ---- Replay ---- */
 
-/* A replay sends settled deliveries of a publisher again. START selects them
- * and allots the replay's id. STEP, proposed by the leader, names the matching
- * positions in [from, upto] (`from`: the replay's cursor, else ERR_STALE). Each
- * that is delivered, dead, ambiguous, discarded or filtered becomes RETRYING:
- * due now, not ordered, with a fresh budget; its new result replaces the old
- * one. Unsettled ones stay as they are. A cancelled replay makes no further
- * steps, but finishes what it has matched. Deleting the publisher cancels its
- * replays. */
+/* A replay sends settled deliveries of a publisher again. START selects them and allots the
+ * replay's id. STEP, proposed by the leader, names the matching positions in [from, upto] (`from`:
+ * the replay's cursor, else ERR_STALE). Each that is delivered, dead, ambiguous, discarded or
+ * filtered becomes RETRYING: due now, not ordered, with a fresh budget; its new result replaces the
+ * old one. Unsettled ones stay as they are. A cancelled replay makes no further steps, but finishes
+ * what it has matched. Deleting the publisher cancels its replays. */
 struct command_replay_start {
     uint32_t publisher_id;
     uint64_t from;
@@ -518,14 +469,11 @@ struct command_replay_start {
     const struct idempotency *idempotency;
 };
 /* The command and the row of a replay share these layouts. */
-void replay_selection_serialize(struct serializer *s, bool *any_state,
-                                bool *detailed);
-void replay_request_serialize(struct serializer *s,
-                              struct replay_request *request);
+void replay_selection_serialize(struct serializer *s, bool *any_state, bool *detailed);
+void replay_request_serialize(struct serializer *s, struct replay_request *request);
 void command_replay_start_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_replay_start *start);
-int command_replay_start_decode(struct slice body,
-                                struct command_replay_start *ret);
+int command_replay_start_decode(struct slice body, struct command_replay_start *ret);
 struct command_replay_step {
     uint32_t replay_id;
     uint64_t from;

@@ -5,22 +5,22 @@
 #include "idempotency.h"
 
 /* Defines a function that appends a whole command of this type. */
-#define DEFINE_COMMAND_ENCODER(name, command_type, body_type, describe)        \
-    void name(struct encoder *out, uint64_t time_ms, const body_type *body)    \
-    {                                                                          \
-        size_t begun = command_begin(out, command_type, time_ms);              \
-        describe(&(struct serializer){.out = out}, serialize_const(body));     \
-        command_end(out, begun);                                               \
+#define DEFINE_COMMAND_ENCODER(name, command_type, body_type, describe)                            \
+    void name(struct encoder *out, uint64_t time_ms, const body_type *body)                        \
+    {                                                                                              \
+        size_t begun = command_begin(out, command_type, time_ms);                                  \
+        describe(&(struct serializer){.out = out}, serialize_const(body));                         \
+        command_end(out, begun);                                                                   \
     }
 
 /* Defines the same for a body that several types share. */
-#define DEFINE_SHARED_ENCODER(name, body_type, describe)                       \
-    void name(struct encoder *out, enum command_type type, uint64_t time_ms,   \
-              const body_type *body)                                           \
-    {                                                                          \
-        size_t begun = command_begin(out, type, time_ms);                      \
-        describe(&(struct serializer){.out = out}, serialize_const(body));     \
-        command_end(out, begun);                                               \
+#define DEFINE_SHARED_ENCODER(name, body_type, describe)                                           \
+    void name(struct encoder *out, enum command_type type, uint64_t time_ms,                       \
+              const body_type *body)                                                               \
+    {                                                                                              \
+        size_t begun = command_begin(out, type, time_ms);                                          \
+        describe(&(struct serializer){.out = out}, serialize_const(body));                         \
+        command_end(out, begun);                                                                   \
     }
 
 /* ---- The cluster ---- */
@@ -30,8 +30,7 @@ static void init_serialize(struct serializer *s, struct command_init *init)
     serialize_fixed(s, init->cluster_id, sizeof init->cluster_id);
     serialize_u64(s, &init->id_space);
 }
-DEFINE_COMMAND_ENCODER(command_init_encode, COMMAND_INIT, struct command_init,
-                       init_serialize)
+DEFINE_COMMAND_ENCODER(command_init_encode, COMMAND_INIT, struct command_init, init_serialize)
 DEFINE_DECODER(command_init_decode, struct command_init, init_serialize)
 
 static void level_serialize(struct serializer *s, struct command_level *level)
@@ -39,23 +38,18 @@ static void level_serialize(struct serializer *s, struct command_level *level)
     serialize_u32(s, &level->level);
     serialize_string(s, &level->version);
 }
-DEFINE_COMMAND_ENCODER(command_level_encode, COMMAND_LEVEL,
-                       struct command_level, level_serialize)
+DEFINE_COMMAND_ENCODER(command_level_encode, COMMAND_LEVEL, struct command_level, level_serialize)
 DEFINE_DECODER(command_level_decode, struct command_level, level_serialize)
 
-static void transfer_serialize(struct serializer *s,
-                               struct command_transfer *transfer)
+static void transfer_serialize(struct serializer *s, struct command_transfer *transfer)
 {
     serialize_u32(s, &transfer->from);
     serialize_u32(s, &transfer->to);
 }
-DEFINE_SHARED_ENCODER(command_transfer_encode, struct command_transfer,
-                      transfer_serialize)
-DEFINE_DECODER(command_transfer_decode, struct command_transfer,
-               transfer_serialize)
+DEFINE_SHARED_ENCODER(command_transfer_encode, struct command_transfer, transfer_serialize)
+DEFINE_DECODER(command_transfer_decode, struct command_transfer, transfer_serialize)
 
-void command_id_encode(struct encoder *out, enum command_type type,
-                       uint64_t time_ms, uint32_t id)
+void command_id_encode(struct encoder *out, enum command_type type, uint64_t time_ms, uint32_t id)
 {
     size_t begun = command_begin(out, type, time_ms);
     encoder_u32(out, id);
@@ -80,37 +74,32 @@ static void token_create_serialize(struct serializer *s, struct token *token)
 {
     token_serialize(s, token, false);
 }
-DEFINE_COMMAND_ENCODER(command_token_create_encode, COMMAND_TOKEN_CREATE,
-                       struct token, token_create_serialize)
-DEFINE_DECODER(command_token_create_decode, struct token,
-               token_create_serialize)
+DEFINE_COMMAND_ENCODER(command_token_create_encode, COMMAND_TOKEN_CREATE, struct token,
+                       token_create_serialize)
+DEFINE_DECODER(command_token_create_decode, struct token, token_create_serialize)
 
 /* ---- Topics and publishers ---- */
 
-DEFINE_COMMAND_ENCODER(command_topic_create_encode, COMMAND_TOPIC_CREATE,
-                       struct topic_options, topic_options_serialize)
+DEFINE_COMMAND_ENCODER(command_topic_create_encode, COMMAND_TOPIC_CREATE, struct topic_options,
+                       topic_options_serialize)
 
-static void topic_update_serialize(struct serializer *s,
-                                   struct command_topic_update *update)
+static void topic_update_serialize(struct serializer *s, struct command_topic_update *update)
 {
     serialize_u32(s, &update->topic_id);
     topic_options_serialize(s, &update->options);
 }
 DEFINE_COMMAND_ENCODER(command_topic_update_encode, COMMAND_TOPIC_UPDATE,
                        struct command_topic_update, topic_update_serialize)
-DEFINE_DECODER(command_topic_update_decode, struct command_topic_update,
-               topic_update_serialize)
+DEFINE_DECODER(command_topic_update_decode, struct command_topic_update, topic_update_serialize)
 
-static void topic_delete_serialize(struct serializer *s,
-                                   struct command_topic_delete *deletion)
+static void topic_delete_serialize(struct serializer *s, struct command_topic_delete *deletion)
 {
     serialize_u32(s, &deletion->topic_id);
     serialize_bool(s, &deletion->force);
 }
 DEFINE_COMMAND_ENCODER(command_topic_delete_encode, COMMAND_TOPIC_DELETE,
                        struct command_topic_delete, topic_delete_serialize)
-DEFINE_DECODER(command_topic_delete_decode, struct command_topic_delete,
-               topic_delete_serialize)
+DEFINE_DECODER(command_topic_delete_decode, struct command_topic_delete, topic_delete_serialize)
 
 static void publisher_create_serialize(struct serializer *s,
                                        struct command_publisher_create *create)
@@ -119,10 +108,8 @@ static void publisher_create_serialize(struct serializer *s,
     SERIALIZE_FLAGS(s, &create->from_now, &create->paused);
     publisher_options_serialize(s, &create->options);
 }
-DEFINE_COMMAND_ENCODER(command_publisher_create_encode,
-                       COMMAND_PUBLISHER_CREATE,
-                       struct command_publisher_create,
-                       publisher_create_serialize)
+DEFINE_COMMAND_ENCODER(command_publisher_create_encode, COMMAND_PUBLISHER_CREATE,
+                       struct command_publisher_create, publisher_create_serialize)
 DEFINE_DECODER(command_publisher_create_decode, struct command_publisher_create,
                publisher_create_serialize)
 
@@ -133,16 +120,13 @@ static void publisher_update_serialize(struct serializer *s,
     serialize_bool(s, &update->rotate);
     publisher_options_serialize(s, &update->options);
 }
-DEFINE_COMMAND_ENCODER(command_publisher_update_encode,
-                       COMMAND_PUBLISHER_UPDATE,
-                       struct command_publisher_update,
-                       publisher_update_serialize)
+DEFINE_COMMAND_ENCODER(command_publisher_update_encode, COMMAND_PUBLISHER_UPDATE,
+                       struct command_publisher_update, publisher_update_serialize)
 DEFINE_DECODER(command_publisher_update_decode, struct command_publisher_update,
                publisher_update_serialize)
 
-static void
-publisher_delete_serialize(struct serializer *s,
-                           struct command_publisher_delete *deletion)
+static void publisher_delete_serialize(struct serializer *s,
+                                       struct command_publisher_delete *deletion)
 {
     serialize_u32(s, &deletion->publisher_id);
     if (serialize_has_more(s, deletion->if_settled)) {
@@ -150,10 +134,8 @@ publisher_delete_serialize(struct serializer *s,
         serialize_check(s, deletion->if_settled);
     }
 }
-DEFINE_COMMAND_ENCODER(command_publisher_delete_encode,
-                       COMMAND_PUBLISHER_DELETE,
-                       struct command_publisher_delete,
-                       publisher_delete_serialize)
+DEFINE_COMMAND_ENCODER(command_publisher_delete_encode, COMMAND_PUBLISHER_DELETE,
+                       struct command_publisher_delete, publisher_delete_serialize)
 DEFINE_DECODER(command_publisher_delete_decode, struct command_publisher_delete,
                publisher_delete_serialize)
 
@@ -163,34 +145,31 @@ static void pause_serialize(struct serializer *s, struct command_pause *pause)
     serialize_bool(s, &pause->paused);
     serialize_string(s, &pause->reason);
 }
-DEFINE_COMMAND_ENCODER(command_pause_encode, COMMAND_PUBLISHER_PAUSE,
-                       struct command_pause, pause_serialize)
+DEFINE_COMMAND_ENCODER(command_pause_encode, COMMAND_PUBLISHER_PAUSE, struct command_pause,
+                       pause_serialize)
 DEFINE_DECODER(command_pause_decode, struct command_pause, pause_serialize)
 
 /* ---- Maintenance ---- */
 
-static void release_serialize(struct serializer *s,
-                              struct command_release *release)
+static void release_serialize(struct serializer *s, struct command_release *release)
 {
     serialize_u32(s, &release->topic_id);
     serialize_u64(s, &release->upto_ms);
     serialize_u32(s, &release->count_max);
 }
-DEFINE_COMMAND_ENCODER(command_release_encode, COMMAND_RELEASE,
-                       struct command_release, release_serialize)
-DEFINE_DECODER(command_release_decode, struct command_release,
-               release_serialize)
+DEFINE_COMMAND_ENCODER(command_release_encode, COMMAND_RELEASE, struct command_release,
+                       release_serialize)
+DEFINE_DECODER(command_release_decode, struct command_release, release_serialize)
 
-static void expire_serialize(struct serializer *s,
-                             struct command_expire *expire)
+static void expire_serialize(struct serializer *s, struct command_expire *expire)
 {
     serialize_u32(s, &expire->topic_id);
     serialize_u64(s, &expire->from);
     serialize_u64(s, &expire->upto);
     serialize_u64(s, &expire->cutoff_ms);
 }
-DEFINE_COMMAND_ENCODER(command_expire_encode, COMMAND_EXPIRE,
-                       struct command_expire, expire_serialize)
+DEFINE_COMMAND_ENCODER(command_expire_encode, COMMAND_EXPIRE, struct command_expire,
+                       expire_serialize)
 DEFINE_DECODER(command_expire_decode, struct command_expire, expire_serialize)
 
 struct purge {
@@ -206,22 +185,19 @@ static void purge_serialize(struct serializer *s, struct purge *purge)
 static DEFINE_SHARED_ENCODER(purge_encode, struct purge, purge_serialize)
 static DEFINE_DECODER(purge_decode, struct purge, purge_serialize)
 
-void command_purge_encode(struct encoder *out, uint64_t time_ms,
-                          uint32_t publisher_id, uint32_t rows_max)
+void command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
+                          uint32_t rows_max)
 {
-    purge_encode(out, COMMAND_PURGE, time_ms,
-                 &(struct purge){publisher_id, rows_max});
+    purge_encode(out, COMMAND_PURGE, time_ms, &(struct purge){publisher_id, rows_max});
 }
 
-void command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
-                                uint32_t topic_id, uint32_t rows_max)
+void command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
+                                uint32_t rows_max)
 {
-    purge_encode(out, COMMAND_TOPIC_PURGE, time_ms,
-                 &(struct purge){topic_id, rows_max});
+    purge_encode(out, COMMAND_TOPIC_PURGE, time_ms, &(struct purge){topic_id, rows_max});
 }
 
-int command_purge_decode(struct slice body, uint32_t *ret_id,
-                         uint32_t *ret_rows_max)
+int command_purge_decode(struct slice body, uint32_t *ret_id, uint32_t *ret_rows_max)
 {
     struct purge purge;
     int rc = purge_decode(body, &purge);
@@ -232,11 +208,9 @@ int command_purge_decode(struct slice body, uint32_t *ret_id,
     return rc;
 }
 
-static void recovery_forget_serialize(struct serializer *s,
-                                      struct command_recovery_forget *forget)
+static void recovery_forget_serialize(struct serializer *s, struct command_recovery_forget *forget)
 {
-    struct slice keys =
-        slice_of(forget->keys, forget->count * sizeof *forget->keys);
+    struct slice keys = slice_of(forget->keys, forget->count * sizeof *forget->keys);
     serialize_u32(s, &forget->count);
     serialize_check(s, forget->count <= RECOVERY_FORGET_MAX);
     serialize_bytes(s, &keys, forget->count * sizeof *forget->keys);
@@ -244,8 +218,7 @@ static void recovery_forget_serialize(struct serializer *s,
         forget->keys = (const void *)keys.data;
 }
 DEFINE_COMMAND_ENCODER(command_recovery_forget_encode, COMMAND_RECOVERY_FORGET,
-                       struct command_recovery_forget,
-                       recovery_forget_serialize)
+                       struct command_recovery_forget, recovery_forget_serialize)
 DEFINE_DECODER(command_recovery_forget_decode, struct command_recovery_forget,
                recovery_forget_serialize)
 
@@ -269,13 +242,10 @@ static void grant_serialize(struct serializer *s, struct command_grant *grant)
     serialize_u64_array(s, &grant->parked_keys, grant->parked_count);
     serialize_u64_array(s, &grant->discarded, grant->discarded_count);
 }
-DEFINE_COMMAND_ENCODER(command_grant_encode, COMMAND_GRANT,
-                       struct command_grant, grant_serialize)
-DEFINE_ARENA_DECODER(command_grant_decode, struct command_grant,
-                     grant_serialize)
+DEFINE_COMMAND_ENCODER(command_grant_encode, COMMAND_GRANT, struct command_grant, grant_serialize)
+DEFINE_ARENA_DECODER(command_grant_decode, struct command_grant, grant_serialize)
 
-static void unpark_serialize(struct serializer *s,
-                             struct command_unpark *unpark)
+static void unpark_serialize(struct serializer *s, struct command_unpark *unpark)
 {
     serialize_u32(s, &unpark->publisher_id);
     serialize_u64(s, &unpark->key);
@@ -285,22 +255,18 @@ static void unpark_serialize(struct serializer *s,
     serialize_u32(s, &unpark->open_count);
     serialize_u64_array(s, &unpark->open, unpark->open_count);
 }
-DEFINE_COMMAND_ENCODER(command_unpark_encode, COMMAND_UNPARK,
-                       struct command_unpark, unpark_serialize)
-DEFINE_ARENA_DECODER(command_unpark_decode, struct command_unpark,
-                     unpark_serialize)
+DEFINE_COMMAND_ENCODER(command_unpark_encode, COMMAND_UNPARK, struct command_unpark,
+                       unpark_serialize)
+DEFINE_ARENA_DECODER(command_unpark_decode, struct command_unpark, unpark_serialize)
 
-static void positions_serialize(struct serializer *s,
-                                struct command_positions *list)
+static void positions_serialize(struct serializer *s, struct command_positions *list)
 {
     serialize_u32(s, &list->publisher_id);
     serialize_u32(s, &list->count);
     serialize_u64_array(s, &list->positions, list->count);
 }
-DEFINE_SHARED_ENCODER(command_positions_encode, struct command_positions,
-                      positions_serialize)
-DEFINE_ARENA_DECODER(command_positions_decode, struct command_positions,
-                     positions_serialize)
+DEFINE_SHARED_ENCODER(command_positions_encode, struct command_positions, positions_serialize)
+DEFINE_ARENA_DECODER(command_positions_decode, struct command_positions, positions_serialize)
 
 enum { OUTCOME_SIZE_MIN = 8 + 1 + 1 + 8 + 24 };
 
@@ -315,48 +281,40 @@ static void outcome_serialize(struct serializer *s, struct outcome *outcome)
     attempt_serialize(s, &outcome->attempt);
 }
 
-static void outcomes_serialize(struct serializer *s,
-                               struct command_outcomes *list)
+static void outcomes_serialize(struct serializer *s, struct command_outcomes *list)
 {
     serialize_u32(s, &list->publisher_id);
     serialize_u32(s, &list->count);
-    struct outcome *items = serialize_items(s, list->outcomes, list->count,
-                                            sizeof *items, OUTCOME_SIZE_MIN);
+    struct outcome *items =
+        serialize_items(s, list->outcomes, list->count, sizeof *items, OUTCOME_SIZE_MIN);
     for (uint32_t i = 0; items != NULL && i < list->count; i++)
         outcome_serialize(s, &items[i]);
     if (s->in != NULL)
         list->outcomes = items;
 }
-DEFINE_COMMAND_ENCODER(command_outcomes_encode, COMMAND_OUTCOMES,
-                       struct command_outcomes, outcomes_serialize)
-DEFINE_ARENA_DECODER(command_outcomes_decode, struct command_outcomes,
-                     outcomes_serialize)
+DEFINE_COMMAND_ENCODER(command_outcomes_encode, COMMAND_OUTCOMES, struct command_outcomes,
+                       outcomes_serialize)
+DEFINE_ARENA_DECODER(command_outcomes_decode, struct command_outcomes, outcomes_serialize)
 
-static void circuit_report_serialize(struct serializer *s,
-                                     struct command_circuit *report)
+static void circuit_report_serialize(struct serializer *s, struct command_circuit *report)
 {
     serialize_u32(s, &report->publisher_id);
     serialize_u64(s, &report->throttled_until_ms);
     circuit_serialize(s, &report->circuit);
 }
-DEFINE_COMMAND_ENCODER(command_circuit_encode, COMMAND_CIRCUIT,
-                       struct command_circuit, circuit_report_serialize)
-DEFINE_DECODER(command_circuit_decode, struct command_circuit,
-               circuit_report_serialize)
+DEFINE_COMMAND_ENCODER(command_circuit_encode, COMMAND_CIRCUIT, struct command_circuit,
+                       circuit_report_serialize)
+DEFINE_DECODER(command_circuit_decode, struct command_circuit, circuit_report_serialize)
 
-static void decision_serialize(struct serializer *s,
-                               struct command_decision *decision)
+static void decision_serialize(struct serializer *s, struct command_decision *decision)
 {
     serialize_u64(s, &decision->message_id);
     serialize_u32(s, &decision->publisher_id);
 }
-DEFINE_SHARED_ENCODER(command_decision_encode, struct command_decision,
-                      decision_serialize)
-DEFINE_DECODER(command_decision_decode, struct command_decision,
-               decision_serialize)
+DEFINE_SHARED_ENCODER(command_decision_encode, struct command_decision, decision_serialize)
+DEFINE_DECODER(command_decision_decode, struct command_decision, decision_serialize)
 
-static void decision_step_serialize(struct serializer *s,
-                                    struct command_decision_step *step)
+static void decision_step_serialize(struct serializer *s, struct command_decision_step *step)
 {
     serialize_u32(s, &step->publisher_id);
     serialize_enum(s, &step->state, DELIVERY_FILTERED);
@@ -364,10 +322,9 @@ static void decision_step_serialize(struct serializer *s,
     serialize_u64(s, &step->upto);
     serialize_u32(s, &step->rows_max);
 }
-DEFINE_SHARED_ENCODER(command_decision_step_encode,
-                      struct command_decision_step, decision_step_serialize)
-DEFINE_DECODER(command_decision_step_decode, struct command_decision_step,
-               decision_step_serialize)
+DEFINE_SHARED_ENCODER(command_decision_step_encode, struct command_decision_step,
+                      decision_step_serialize)
+DEFINE_DECODER(command_decision_step_decode, struct command_decision_step, decision_step_serialize)
 
 /* ---- Replays ---- */
 
@@ -377,8 +334,7 @@ static void edge_serialize(struct serializer *s, struct replay_edge *edge)
     serialize_u64(s, edge->timed ? &edge->ms : &edge->id);
 }
 
-void replay_request_serialize(struct serializer *s,
-                              struct replay_request *request)
+void replay_request_serialize(struct serializer *s, struct replay_request *request)
 {
     uint16_t states = (uint16_t)request->states;
     serialize_enum(s, &request->action, REPLAY_DISCARD);
@@ -394,8 +350,7 @@ void replay_request_serialize(struct serializer *s,
     serialize_string(s, &request->text);
 }
 
-void replay_selection_serialize(struct serializer *s, bool *any_state,
-                                bool *detailed)
+void replay_selection_serialize(struct serializer *s, bool *any_state, bool *detailed)
 {
     enum { ONE_STATE, ANY_STATE, DETAILED };
     unsigned selection = *detailed ? DETAILED : *any_state;
@@ -406,8 +361,7 @@ void replay_selection_serialize(struct serializer *s, bool *any_state,
     }
 }
 
-static void replay_start_serialize(struct serializer *s,
-                                   struct command_replay_start *start)
+static void replay_start_serialize(struct serializer *s, struct command_replay_start *start)
 {
     serialize_u32(s, &start->publisher_id);
     serialize_u64(s, &start->from);
@@ -418,8 +372,7 @@ static void replay_start_serialize(struct serializer *s,
     if (start->detailed)
         replay_request_serialize(s, &start->request);
 }
-DEFINE_DECODER(command_replay_start_decode, struct command_replay_start,
-               replay_start_serialize)
+DEFINE_DECODER(command_replay_start_decode, struct command_replay_start, replay_start_serialize)
 
 void command_replay_start_encode(struct encoder *out, uint64_t time_ms,
                                  const struct command_replay_start *start)
@@ -429,13 +382,11 @@ void command_replay_start_encode(struct encoder *out, uint64_t time_ms,
         command_flag(out, begun, COMMAND_KEYED);
         idempotency_encode(out, start->idempotency);
     }
-    replay_start_serialize(&(struct serializer){.out = out},
-                           serialize_const(start));
+    replay_start_serialize(&(struct serializer){.out = out}, serialize_const(start));
     command_end(out, begun);
 }
 
-static void replay_step_serialize(struct serializer *s,
-                                  struct command_replay_step *step)
+static void replay_step_serialize(struct serializer *s, struct command_replay_step *step)
 {
     serialize_u32(s, &step->replay_id);
     serialize_u64(s, &step->from);
@@ -443,7 +394,6 @@ static void replay_step_serialize(struct serializer *s,
     serialize_u32(s, &step->count);
     serialize_u64_array(s, &step->positions, step->count);
 }
-DEFINE_COMMAND_ENCODER(command_replay_step_encode, COMMAND_REPLAY_STEP,
-                       struct command_replay_step, replay_step_serialize)
-DEFINE_ARENA_DECODER(command_replay_step_decode, struct command_replay_step,
-                     replay_step_serialize)
+DEFINE_COMMAND_ENCODER(command_replay_step_encode, COMMAND_REPLAY_STEP, struct command_replay_step,
+                       replay_step_serialize)
+DEFINE_ARENA_DECODER(command_replay_step_decode, struct command_replay_step, replay_step_serialize)

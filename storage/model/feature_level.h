@@ -16,18 +16,17 @@
  *                     end with their topic; deleting a publisher only if it has no
  *                     backlog; the request headers of attempts
  *
- * During an upgrade, members of several versions run together. New commands,
- * records and frames must not be used before every member knows them. The level
- * is replicated: it starts at 1, and the leader raises it with COMMAND_LEVEL
- * once every member has announced the next one. Check the level before you
- * propose anything new.
+ * During an upgrade, members of several versions run together. New commands, records and frames
+ * must not be used before every member knows them. The level is replicated: it starts at 1, and the
+ * leader raises it with COMMAND_LEVEL once every member has announced the next one. Check the level
+ * before you propose anything new.
  *
- * A topic named FEATURE_LEVEL_HOLD_TOPIC holds the level. Every version
- * replicates topics, so that the level can be held before the first member is
- * upgraded, and released by a member of any version.
+ * A topic named FEATURE_LEVEL_HOLD_TOPIC holds the level. Every version replicates topics, so that
+ * the level can be held before the first member is upgraded, and released by a member of any
+ * version.
  *
- * The store's format is derived from the level, so that an older program
- * refuses the directory instead of voting on entries that it does not know.
+ * The store's format is derived from the level, so that an older program refuses the directory
+ * instead of voting on entries that it does not know.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_FEATURE_LEVEL_H
 #define POSTOFFICE_STORAGE_MODEL_FEATURE_LEVEL_H
@@ -56,16 +55,15 @@ enum {
 };
 
 /* The error for a request that needs a higher level, which came with this version. */
-#define FEATURE_LEVEL_NEEDED(what, level, version)                             \
-    what " needs feature level " #level                                        \
-         ", which the cluster reaches when all members run version " version   \
+#define FEATURE_LEVEL_NEEDED(what, level, version)                                                 \
+    what " needs feature level " #level                                                            \
+         ", which the cluster reaches when all members run version " version                       \
          " or later and nobody holds the level."
 
 #define FEATURE_LEVEL_HOLD_TOPIC "postoffice.hold-level"
 
-/* Returns the level that the cluster can be raised to, or 0. `known` has the
- * level that each member knows, absent ones included; 0: it has not said. */
-uint32_t feature_level_next(uint32_t level, const uint8_t *known,
-                            uint32_t count);
+/* Returns the level that the cluster can be raised to, or 0. `known` has the level that each member
+ * knows, absent ones included; 0: it has not said. */
+uint32_t feature_level_next(uint32_t level, const uint8_t *known, uint32_t count);
 
 #endif

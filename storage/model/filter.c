@@ -1,5 +1,5 @@
-/* Compiles filters. Each error names its location in the text: a pointer made
- * of section, name and list index. */
+/* Compiles filters. Each error names its location in the text: a pointer made of section, name and
+ * list index. */
 #include "filter.h"
 
 #include "base/bounds.h"
@@ -35,24 +35,21 @@ static int complain(struct compiler *compiler, const char *format, ...)
     size_t used = 0;
     error->pointer[0] = '\0';
     if (compiler->section != NULL)
-        used += json_pointer_append(error->pointer, room,
-                                    slice_text(compiler->section));
+        used += json_pointer_append(error->pointer, room, slice_text(compiler->section));
     if (compiler->name.data != NULL)
-        used += json_pointer_append(error->pointer + used, room - used,
-                                    compiler->name);
+        used += json_pointer_append(error->pointer + used, room - used, compiler->name);
     if (compiler->item >= 0) {
         char number[12];
         snprintf(number, sizeof number, "%d", compiler->item);
-        json_pointer_append(error->pointer + used, room - used,
-                            slice_text(number));
+        json_pointer_append(error->pointer + used, room - used, slice_text(number));
     }
     return ERR_INVALID;
 }
 
 /* ---- Values ---- */
 
-static int read_value(struct compiler *compiler, bool on_payload,
-                      const struct json_value *value, struct filter_value *ret)
+static int read_value(struct compiler *compiler, bool on_payload, const struct json_value *value,
+                      struct filter_value *ret)
 {
     struct arena *arena = &compiler->filter->arena;
     ret->kind = value->kind;
@@ -65,16 +62,14 @@ static int read_value(struct compiler *compiler, bool on_payload,
     if (!on_payload)
         return complain(compiler, "must be a string or a list of strings");
     if (value->kind == KIND_OBJECT || value->kind == KIND_ARRAY)
-        return complain(compiler, "must be a string, a number, true, false, "
-                                  "null or a list of these");
-    if (value->kind == KIND_NUMBER &&
-        !json_number_of(arena_copy(arena, value->span), &ret->number))
+        return complain(compiler,
+                        "must be a string, a number, true, false, null or a list of these");
+    if (value->kind == KIND_NUMBER && !json_number_of(arena_copy(arena, value->span), &ret->number))
         return complain(compiler, "has an exponent that is too large");
     return 0;
 }
 
-static int read_list(struct compiler *compiler, struct filter_clause *clause,
-                     struct slice list)
+static int read_list(struct compiler *compiler, struct filter_clause *clause, struct slice list)
 {
     struct json_scan scan = json_scan_of(list);
     struct json_value value;
@@ -85,16 +80,13 @@ static int read_list(struct compiler *compiler, struct filter_clause *clause,
     if (count == 0)
         return complain(compiler, "must not be empty");
     if (count > BOUND_FILTER_VALUES)
-        return complain(compiler, "must have at most %d values",
-                        BOUND_FILTER_VALUES);
-    clause->values =
-        arena_take(&compiler->filter->arena, count * sizeof *clause->values);
+        return complain(compiler, "must have at most %d values", BOUND_FILTER_VALUES);
+    clause->values = arena_take(&compiler->filter->arena, count * sizeof *clause->values);
     clause->value_count = count;
     scan = json_scan_of(list);
     json_scan_enter(&scan, KIND_ARRAY);
     for (compiler->item = 0; json_scan_item(&scan, &value); compiler->item++) {
-        int rc = read_value(compiler, clause->on_payload, &value,
-                            &clause->values[compiler->item]);
+        int rc = read_value(compiler, clause->on_payload, &value, &clause->values[compiler->item]);
         if (rc != 0)
             return rc;
     }
@@ -107,34 +99,29 @@ static int read_values(struct compiler *compiler, struct filter_clause *clause,
 {
     if (value->kind == KIND_ARRAY)
         return read_list(compiler, clause, value->span);
-    clause->values =
-        arena_take(&compiler->filter->arena, sizeof *clause->values);
+    clause->values = arena_take(&compiler->filter->arena, sizeof *clause->values);
     clause->value_count = 1;
     return read_value(compiler, clause->on_payload, value, clause->values);
 }
 
 /* ---- The tree of pointers ---- */
 
-static uint32_t find_child(const struct filter *filter, uint32_t parent,
-                           struct slice name)
+static uint32_t find_child(const struct filter *filter, uint32_t parent, struct slice name)
 {
     uint32_t child = filter->nodes[parent].child;
-    while (child != FILTER_NONE &&
-           !slice_equal(filter->nodes[child].name, name))
+    while (child != FILTER_NONE && !slice_equal(filter->nodes[child].name, name))
         child = filter->nodes[child].sibling;
     return child;
 }
 
-static uint32_t add_child(struct filter *filter, uint32_t parent,
-                          const struct json_token *token)
+static uint32_t add_child(struct filter *filter, uint32_t parent, const struct json_token *token)
 {
     uint32_t child = filter->node_count++;
-    filter->nodes[child] =
-        (struct filter_node){.name = token->name,
-                             .index = token->index,
-                             .child = FILTER_NONE,
-                             .sibling = filter->nodes[parent].child,
-                             .clause = FILTER_NONE};
+    filter->nodes[child] = (struct filter_node){.name = token->name,
+                                                .index = token->index,
+                                                .child = FILTER_NONE,
+                                                .sibling = filter->nodes[parent].child,
+                                                .clause = FILTER_NONE};
     filter->nodes[parent].child = child;
     return child;
 }
@@ -144,19 +131,17 @@ static int plant(struct compiler *compiler, uint32_t clause)
     struct filter *filter = compiler->filter;
     struct json_token *tokens;
     uint32_t count;
-    int rc = json_pointer_split(compiler->name, &filter->arena,
-                                BOUND_FILTER_DEPTH, &tokens, &count);
+    int rc =
+        json_pointer_split(compiler->name, &filter->arena, BOUND_FILTER_DEPTH, &tokens, &count);
     if (rc == ERR_TOO_LARGE)
-        return complain(compiler, "a pointer must have at most %d parts",
-                        BOUND_FILTER_DEPTH);
+        return complain(compiler, "a pointer must have at most %d parts", BOUND_FILTER_DEPTH);
     if (rc != 0)
-        return complain(compiler, "is not a JSON pointer, such as /customer/id "
-                                  "(~1 stands for /, ~0 for ~)");
+        return complain(compiler,
+                        "is not a JSON pointer, such as /customer/id (~1 stands for /, ~0 for ~)");
     uint32_t node = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t child = find_child(filter, node, tokens[i].name);
-        node =
-            child != FILTER_NONE ? child : add_child(filter, node, &tokens[i]);
+        node = child != FILTER_NONE ? child : add_child(filter, node, &tokens[i]);
     }
     if (filter->nodes[node].clause != FILTER_NONE)
         return complain(compiler, "stands here twice");
@@ -169,20 +154,16 @@ static int plant(struct compiler *compiler, uint32_t clause)
 static int check_attribute(struct compiler *compiler)
 {
     const struct filter *filter = compiler->filter;
-    if (compiler->name.length == 0 ||
-        compiler->name.length > BOUND_ATTRIBUTE_NAME)
-        return complain(compiler, "an attribute's name has 1 to %d bytes",
-                        BOUND_ATTRIBUTE_NAME);
+    if (compiler->name.length == 0 || compiler->name.length > BOUND_ATTRIBUTE_NAME)
+        return complain(compiler, "an attribute's name has 1 to %d bytes", BOUND_ATTRIBUTE_NAME);
     for (uint32_t i = 0; i + 1 < filter->clause_count; i++) {
-        if (!filter->clauses[i].on_payload &&
-            slice_equal(filter->clauses[i].name, compiler->name))
+        if (!filter->clauses[i].on_payload && slice_equal(filter->clauses[i].name, compiler->name))
             return complain(compiler, "stands here twice");
     }
     return 0;
 }
 
-static int read_clause(struct compiler *compiler, bool on_payload,
-                       const struct json_value *name,
+static int read_clause(struct compiler *compiler, bool on_payload, const struct json_value *name,
                        const struct json_value *value)
 {
     struct filter *filter = compiler->filter;
@@ -191,13 +172,11 @@ static int read_clause(struct compiler *compiler, bool on_payload,
         return complain(compiler, "has a name that is not valid text");
     compiler->name = arena_copy(&filter->arena, text);
     if (filter->clause_count == BOUND_FILTER_CLAUSES)
-        return complain(compiler, "a filter has at most %d clauses",
-                        BOUND_FILTER_CLAUSES);
+        return complain(compiler, "a filter has at most %d clauses", BOUND_FILTER_CLAUSES);
     struct filter_clause *clause = &filter->clauses[filter->clause_count++];
     clause->on_payload = on_payload;
     clause->name = compiler->name;
-    int rc = on_payload ? plant(compiler, filter->clause_count - 1)
-                        : check_attribute(compiler);
+    int rc = on_payload ? plant(compiler, filter->clause_count - 1) : check_attribute(compiler);
     if (rc == 0)
         rc = read_values(compiler, clause, value);
     return rc;
@@ -241,8 +220,7 @@ static int read_member(struct compiler *compiler, const struct json_value *name,
     if (json_value_text(name, &compiler->filter->arena, &text) != 0)
         return complain(compiler, "has a name that is not valid text");
     compiler->name = text;
-    return complain(compiler,
-                    "is unknown: a filter has attributes and payload");
+    return complain(compiler, "is unknown: a filter has attributes and payload");
 }
 
 static int read_filter(struct compiler *compiler, struct slice text)
@@ -252,8 +230,7 @@ static int read_filter(struct compiler *compiler, struct slice text)
     struct json_value value;
     unsigned seen = 0;
     if (text.length > BOUND_FILTER_BYTES)
-        return complain(compiler, "must have at most %d bytes",
-                        BOUND_FILTER_BYTES);
+        return complain(compiler, "must have at most %d bytes", BOUND_FILTER_BYTES);
     struct json_scan scan = json_scan_of(text);
     if (!json_scan_value(&scan, &all) || !json_scan_end(&scan))
         return complain(compiler, "is not JSON: %s", scan.failure);
@@ -269,10 +246,9 @@ static int read_filter(struct compiler *compiler, struct slice text)
     return 0;
 }
 
-/* Allocates nodes for the worst case while compiling and keeps only those in
- * use: thousands of publishers may have a filter. */
-int filter_compile(struct slice text, struct filter **ret_filter,
-                   struct filter_error *error)
+/* Allocates nodes for the worst case while compiling and keeps only those in use: thousands of
+ * publishers may have a filter. */
+int filter_compile(struct slice text, struct filter **ret_filter, struct filter_error *error)
 {
     struct filter *filter = memory_new_zeroed(1, sizeof *filter);
     struct filter_node *nodes = memory_new(NODES_MAX * sizeof *nodes);

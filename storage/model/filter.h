@@ -3,17 +3,15 @@
  *     {"attributes": {"kind": "a", "region": ["eu", "us"]},
  *      "payload": {"/customer/id": 3, "/lines/0/sku": ["x", null]}}
  *
- * Each member of the two objects is a clause. All clauses must match; a list
- * matches if any of its values does. `attributes` compares the text of an
- * attribute. `payload` compares the value at a JSON pointer (RFC 6901): strings
- * by their decoded text, numbers by exact decimal value (json_number.h), true,
- * false and null as themselves. A string never equals a number. A missing value
- * matches nothing, not even null. Objects and lists match nothing. If an object
- * has the same name twice, the last one counts, as in most parsers.
+ * Each member of the two objects is a clause. All clauses must match; a list matches if any of its
+ * values does. `attributes` compares the text of an attribute. `payload` compares the value at a
+ * JSON pointer (RFC 6901): strings by their decoded text, numbers by exact decimal value
+ * (json_number.h), true, false and null as themselves. A string never equals a number. A missing
+ * value matches nothing, not even null. Objects and lists match nothing. If an object has the same
+ * name twice, the last one counts, as in most parsers.
  *
- * A filter is compiled once per publisher. Matching allocates nothing, reads
- * the payload once and does not change the filter, so that several threads may
- * use it.
+ * A filter is compiled once per publisher. Matching allocates nothing, reads the payload once and
+ * does not change the filter, so that several threads may use it.
  *
  * Text, clauses, values per clause and depth are bounded (bounds.h). */
 #ifndef POSTOFFICE_STORAGE_MODEL_FILTER_H
@@ -31,31 +29,28 @@ struct filter_error {
     char text[FILTER_TEXT_SIZE];
 };
 
-/* Compiles a filter from JSON, without borrowing from it. A filter without
- * clauses matches everything. Errors: ERR_INVALID with a message. */
-int filter_compile(struct slice text, struct filter **ret_filter,
-                   struct filter_error *error);
+/* Compiles a filter from JSON, without borrowing from it. A filter without clauses matches
+ * everything. Errors: ERR_INVALID with a message. */
+int filter_compile(struct slice text, struct filter **ret_filter, struct filter_error *error);
 /* The reference count is not atomic: one thread. Both functions accept NULL. */
 struct filter *filter_ref(struct filter *filter); /* Returns its argument. */
 void filter_unref(struct filter *filter);
 
-/* Returns whether the filter matches the encoded attributes (command.h) and the
- * JSON payload. An unreadable payload matches no payload clause; a NULL filter
- * matches everything. */
-bool filter_match(const struct filter *filter, struct slice attributes,
-                  struct slice payload);
+/* Returns whether the filter matches the encoded attributes (command.h) and the JSON payload. An
+ * unreadable payload matches no payload clause; a NULL filter matches everything. */
+bool filter_match(const struct filter *filter, struct slice attributes, struct slice payload);
 
-/* Returns whether matching parses payloads, at about 300 KiB per millisecond.
- * Returns false for NULL. */
+/* Returns whether matching parses payloads, at about 300 KiB per millisecond. Returns false for
+ * NULL. */
 bool filter_reads_payload(const struct filter *filter);
 
 /* Result of filter_explain(), with the first clause that does not match. */
 struct filter_verdict {
     bool matches;
     char clause[FILTER_POINTER_SIZE]; /* Pointer into the filter. */
-    char text[FILTER_TEXT_SIZE]; /* For example: attribute "kind" is missing */
+    char text[FILTER_TEXT_SIZE];      /* For example: attribute "kind" is missing */
 };
-void filter_explain(const struct filter *filter, struct slice attributes,
-                    struct slice payload, struct filter_verdict *ret_verdict);
+void filter_explain(const struct filter *filter, struct slice attributes, struct slice payload,
+                    struct filter_verdict *ret_verdict);
 
 #endif

@@ -1,8 +1,7 @@
-/* filter_internal.h - the compiled form of a filter, shared by filter.c and
- * filter_match.c.
+/* filter_internal.h - the compiled form of a filter, shared by filter.c and filter_match.c.
  *
- * The pointers of all payload clauses form one tree of names, so that matching
- * walks the payload once, however many clauses there are. */
+ * The pointers of all payload clauses form one tree of names, so that matching walks the payload
+ * once, however many clauses there are. */
 #ifndef POSTOFFICE_STORAGE_MODEL_FILTER_INTERNAL_H
 #define POSTOFFICE_STORAGE_MODEL_FILTER_INTERNAL_H
 

@@ -1,5 +1,5 @@
-/* Matches messages. One pass over the payload collects the values at all
- * pointers of the tree; then each clause examines its own value. */
+/* Matches messages. One pass over the payload collects the values at all pointers of the tree; then
+ * each clause examines its own value. */
 #include "filter.h"
 
 #include "base/json_pointer.h"
@@ -17,10 +17,8 @@ struct found {
 
 /* ---- Finding ---- */
 
-/* Drops the values below this node: if a name occurs twice, the last one
- * counts. */
-static void forget(const struct filter *filter, uint32_t node,
-                   struct found *found)
+/* Drops the values below this node: if a name occurs twice, the last one counts. */
+static void forget(const struct filter *filter, uint32_t node, struct found *found)
 {
     if (filter->nodes[node].clause != FILTER_NONE)
         found[filter->nodes[node].clause].present = false;
@@ -29,21 +27,20 @@ static void forget(const struct filter *filter, uint32_t node,
         forget(filter, child, found);
 }
 
-/* Reads the next value. The recursion is at most as deep as the deepest
- * pointer: BOUND_FILTER_DEPTH. */
-static void find_below(const struct filter *filter, uint32_t node,
-                       struct json_scan *scan, struct found *found);
+/* Reads the next value. The recursion is at most as deep as the deepest pointer:
+ * BOUND_FILTER_DEPTH. */
+static void find_below(const struct filter *filter, uint32_t node, struct json_scan *scan,
+                       struct found *found);
 
-static void find_in_object(const struct filter *filter, uint32_t node,
-                           struct json_scan *scan, struct found *found)
+static void find_in_object(const struct filter *filter, uint32_t node, struct json_scan *scan,
+                           struct found *found)
 {
     struct json_value name;
     struct json_value value;
     json_scan_enter(scan, KIND_OBJECT);
     while (json_scan_name(scan, &name)) {
         uint32_t child = filter->nodes[node].child;
-        while (child != FILTER_NONE &&
-               !json_value_equals(&name, filter->nodes[child].name))
+        while (child != FILTER_NONE && !json_value_equals(&name, filter->nodes[child].name))
             child = filter->nodes[child].sibling;
         if (child == FILTER_NONE) {
             json_scan_value(scan, &value);
@@ -55,8 +52,8 @@ static void find_in_object(const struct filter *filter, uint32_t node,
     }
 }
 
-static void find_in_list(const struct filter *filter, uint32_t node,
-                         struct json_scan *scan, struct found *found)
+static void find_in_list(const struct filter *filter, uint32_t node, struct json_scan *scan,
+                         struct found *found)
 {
     struct json_value value;
     json_scan_enter(scan, KIND_ARRAY);
@@ -73,8 +70,8 @@ static void find_in_list(const struct filter *filter, uint32_t node,
     }
 }
 
-static void find_below(const struct filter *filter, uint32_t node,
-                       struct json_scan *scan, struct found *found)
+static void find_below(const struct filter *filter, uint32_t node, struct json_scan *scan,
+                       struct found *found)
 {
     struct json_value value = {.kind = KIND_OBJECT};
     uint32_t clause = filter->nodes[node].clause;
@@ -98,12 +95,11 @@ static void find_below(const struct filter *filter, uint32_t node,
 
 bool filter_reads_payload(const struct filter *filter)
 {
-    return filter != NULL && (filter->nodes[0].child != FILTER_NONE ||
-                              filter->nodes[0].clause != FILTER_NONE);
+    return filter != NULL &&
+           (filter->nodes[0].child != FILTER_NONE || filter->nodes[0].clause != FILTER_NONE);
 }
 
-static void find_in_payload(const struct filter *filter, struct slice payload,
-                            struct found *found)
+static void find_in_payload(const struct filter *filter, struct slice payload, struct found *found)
 {
     struct json_scan scan = json_scan_of(payload);
     if (!filter_reads_payload(filter))
@@ -113,15 +109,14 @@ static void find_in_payload(const struct filter *filter, struct slice payload,
         forget(filter, 0, found);
 }
 
-static void find_attributes(const struct filter *filter,
-                            struct slice attributes, struct found *found)
+static void find_attributes(const struct filter *filter, struct slice attributes,
+                            struct found *found)
 {
     struct slice name;
     struct slice value;
     while (attribute_next(&attributes, &name, &value) == 0) {
         for (uint32_t i = 0; i < filter->clause_count; i++) {
-            if (filter->clauses[i].on_payload ||
-                !slice_equal(filter->clauses[i].name, name))
+            if (filter->clauses[i].on_payload || !slice_equal(filter->clauses[i].name, name))
                 continue;
             found[i].present = true;
             found[i].text = value;
@@ -131,8 +126,7 @@ static void find_attributes(const struct filter *filter,
 
 /* ---- Comparing ---- */
 
-static bool value_equals(const struct json_value *value,
-                         const struct filter_value *wanted)
+static bool value_equals(const struct json_value *value, const struct filter_value *wanted)
 {
     struct json_number number;
     if (value->kind != wanted->kind)
@@ -140,54 +134,46 @@ static bool value_equals(const struct json_value *value,
     if (value->kind == KIND_STRING)
         return json_value_equals(value, wanted->text);
     if (value->kind == KIND_NUMBER)
-        return json_number_of(value->span, &number) &&
-               json_number_equal(&number, &wanted->number);
+        return json_number_of(value->span, &number) && json_number_equal(&number, &wanted->number);
     return true; /* true, false and null: the kind is the value. */
 }
 
-static bool clause_holds(const struct filter_clause *clause,
-                         const struct found *found)
+static bool clause_holds(const struct filter_clause *clause, const struct found *found)
 {
     if (!found->present)
         return false;
     for (uint32_t i = 0; i < clause->value_count; i++) {
-        if (clause->on_payload
-                ? value_equals(&found->value, &clause->values[i])
-                : slice_equal(found->text, clause->values[i].text))
+        if (clause->on_payload ? value_equals(&found->value, &clause->values[i])
+                               : slice_equal(found->text, clause->values[i].text))
             return true;
     }
     return false;
 }
 
-/* Returns the first clause that fails, or FILTER_NONE. Attributes come first:
- * if they do not match, the payload is not parsed. */
-static uint32_t first_failure(const struct filter *filter,
-                              struct slice attributes, struct slice payload,
-                              struct found *found)
+/* Returns the first clause that fails, or FILTER_NONE. Attributes come first: if they do not match,
+ * the payload is not parsed. */
+static uint32_t first_failure(const struct filter *filter, struct slice attributes,
+                              struct slice payload, struct found *found)
 {
     for (uint32_t i = 0; i < filter->clause_count; i++)
         found[i].present = false;
     find_attributes(filter, attributes, found);
     for (uint32_t i = 0; i < filter->clause_count; i++) {
-        if (!filter->clauses[i].on_payload &&
-            !clause_holds(&filter->clauses[i], &found[i]))
+        if (!filter->clauses[i].on_payload && !clause_holds(&filter->clauses[i], &found[i]))
             return i;
     }
     find_in_payload(filter, payload, found);
     for (uint32_t i = 0; i < filter->clause_count; i++) {
-        if (filter->clauses[i].on_payload &&
-            !clause_holds(&filter->clauses[i], &found[i]))
+        if (filter->clauses[i].on_payload && !clause_holds(&filter->clauses[i], &found[i]))
             return i;
     }
     return FILTER_NONE;
 }
 
-bool filter_match(const struct filter *filter, struct slice attributes,
-                  struct slice payload)
+bool filter_match(const struct filter *filter, struct slice attributes, struct slice payload)
 {
     struct found found[BOUND_FILTER_CLAUSES];
-    return filter == NULL ||
-           first_failure(filter, attributes, payload, found) == FILTER_NONE;
+    return filter == NULL || first_failure(filter, attributes, payload, found) == FILTER_NONE;
 }
 
 /* ---- Words ---- */
@@ -197,8 +183,7 @@ static int shown(struct slice text)
     return text.length < 64 ? (int)text.length : 64;
 }
 
-static void describe_failure(const struct filter_clause *clause,
-                             const struct found *found,
+static void describe_failure(const struct filter_clause *clause, const struct found *found,
                              struct filter_verdict *verdict)
 {
     struct slice name = clause->name;
@@ -206,23 +191,20 @@ static void describe_failure(const struct filter_clause *clause,
     const char *quote = clause->on_payload ? "" : "\"";
     const char *kind = clause->on_payload ? "payload" : "attribute";
     if (!found->present)
-        snprintf(verdict->text, sizeof verdict->text, "%s \"%.*s\" is missing",
-                 kind, shown(name), (const char *)name.data);
+        snprintf(verdict->text, sizeof verdict->text, "%s \"%.*s\" is missing", kind, shown(name),
+                 (const char *)name.data);
     else
-        snprintf(
-            verdict->text, sizeof verdict->text,
-            "%s \"%.*s\" is %s%.*s%s%s, which is none of the filter's values",
-            kind, shown(name), (const char *)name.data, quote, shown(value),
-            (const char *)value.data, value.length > 64 ? "..." : "", quote);
-    size_t used = json_pointer_append(
-        verdict->clause, sizeof verdict->clause,
-        slice_text(clause->on_payload ? "payload" : "attributes"));
-    json_pointer_append(verdict->clause + used, sizeof verdict->clause - used,
-                        name);
+        snprintf(verdict->text, sizeof verdict->text,
+                 "%s \"%.*s\" is %s%.*s%s%s, which is none of the filter's values", kind,
+                 shown(name), (const char *)name.data, quote, shown(value),
+                 (const char *)value.data, value.length > 64 ? "..." : "", quote);
+    size_t used = json_pointer_append(verdict->clause, sizeof verdict->clause,
+                                      slice_text(clause->on_payload ? "payload" : "attributes"));
+    json_pointer_append(verdict->clause + used, sizeof verdict->clause - used, name);
 }
 
-void filter_explain(const struct filter *filter, struct slice attributes,
-                    struct slice payload, struct filter_verdict *ret_verdict)
+void filter_explain(const struct filter *filter, struct slice attributes, struct slice payload,
+                    struct filter_verdict *ret_verdict)
 {
     struct found found[BOUND_FILTER_CLAUSES];
     *ret_verdict = (struct filter_verdict){.matches = true};

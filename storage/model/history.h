@@ -1,8 +1,8 @@
-/* history.h - rows of the history: what has happened to topics, publishers, circuits
- * and the leadership.
+/* history.h - rows of the history: what has happened to topics, publishers, circuits and the
+ * leadership.
  *
- * The history shows recent changes to everybody who may read. The audit log
- * (audit.h) adds who changed what, with snapshots.
+ * The history shows recent changes to everybody who may read. The audit log (audit.h) adds who
+ * changed what, with snapshots.
  * Thread: any; plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_HISTORY_H
 #define POSTOFFICE_STORAGE_MODEL_HISTORY_H
@@ -11,24 +11,24 @@
 #include "model.h"
 
 /* Numbers in the store never change. */
-#define HISTORY_TYPES(X)                                                       \
-    X(HISTORY_TOPIC, 1, "topic")                                               \
-    X(HISTORY_PUBLISHER, 2, "publisher")                                       \
-    X(HISTORY_CIRCUIT, 3, "circuit")                                           \
+#define HISTORY_TYPES(X)                                                                           \
+    X(HISTORY_TOPIC, 1, "topic")                                                                   \
+    X(HISTORY_PUBLISHER, 2, "publisher")                                                           \
+    X(HISTORY_CIRCUIT, 3, "circuit")                                                               \
     X(HISTORY_LEADER, 4, "leader")
 enum history_type { HISTORY_TYPES(ENUM_VALUE) };
 const char *history_type_text(enum history_type type);
 /* Returns false if there is none of this name. */
 bool history_type_find(struct slice text, enum history_type *ret_type);
 
-#define HISTORY_ACTIONS(X)                                                     \
-    X(HISTORY_CREATED, 1, "created")                                           \
-    X(HISTORY_CHANGED, 2, "changed")                                           \
-    X(HISTORY_DELETED, 3, "deleted")                                           \
-    X(HISTORY_PAUSED, 4, "paused")                                             \
-    X(HISTORY_RESUMED, 5, "resumed")                                           \
-    X(HISTORY_OPENED, 6, "opened")                                             \
-    X(HISTORY_CLOSED, 7, "closed")                                             \
+#define HISTORY_ACTIONS(X)                                                                         \
+    X(HISTORY_CREATED, 1, "created")                                                               \
+    X(HISTORY_CHANGED, 2, "changed")                                                               \
+    X(HISTORY_DELETED, 3, "deleted")                                                               \
+    X(HISTORY_PAUSED, 4, "paused")                                                                 \
+    X(HISTORY_RESUMED, 5, "resumed")                                                               \
+    X(HISTORY_OPENED, 6, "opened")                                                                 \
+    X(HISTORY_CLOSED, 7, "closed")                                                                 \
     X(HISTORY_ELECTED, 8, "elected")
 enum history_action { HISTORY_ACTIONS(ENUM_VALUE) };
 const char *history_action_text(enum history_action action);
@@ -41,16 +41,15 @@ struct history_row {
     uint32_t node_id;      /* ELECTED. */
     struct slice topic;    /* By name; empty: it is about none. */
     struct slice who;      /* Empty: the system itself. */
-    /* PAUSED: the reason. CHANGED: the names of the fields. OPENED: the last
-     * failure, with class and status. */
+    /* PAUSED: the reason. CHANGED: the names of the fields. OPENED: the last failure, with class
+     * and status. */
     enum attempt_class class;
     uint16_t status;
     struct slice detail;
 };
 enum { HISTORY_DETAIL_MAX = 256 };
 void history_row_encode(struct encoder *out, const struct history_row *row);
-/* Borrows from `content`. Errors: ERR_CORRUPT; ERR_VERSION for a row of a newer
- * program. */
+/* Borrows from `content`. Errors: ERR_CORRUPT; ERR_VERSION for a row of a newer program. */
 int history_row_decode(struct slice content, struct history_row *ret_row);
 
 struct history_entry {

@@ -6,15 +6,13 @@ enum { RANGE_BYTES = 16 };
 
 struct id_spaces id_spaces_one(uint64_t space)
 {
-    return (struct id_spaces){.count = space != 0,
-                              .ranges = {{.first_id = 1, .space = space}}};
+    return (struct id_spaces){.count = space != 0, .ranges = {{.first_id = 1, .space = space}}};
 }
 
 uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id)
 {
     uint64_t space = 0;
-    for (uint32_t i = 0; i < spaces->count && spaces->ranges[i].first_id <= id;
-         i++)
+    for (uint32_t i = 0; i < spaces->count && spaces->ranges[i].first_id <= id; i++)
         space = spaces->ranges[i].space;
     return space;
 }
@@ -24,40 +22,32 @@ static void forget(struct id_spaces *spaces, uint64_t oldest_id)
 {
     while (spaces->count > 1 && spaces->ranges[1].first_id <= oldest_id) {
         spaces->count--;
-        memmove(&spaces->ranges[0], &spaces->ranges[1],
-                spaces->count * sizeof spaces->ranges[0]);
+        memmove(&spaces->ranges[0], &spaces->ranges[1], spaces->count * sizeof spaces->ranges[0]);
         spaces->ranges[0].first_id = 1;
     }
 }
 
-bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space,
-                   uint64_t oldest_id)
+bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space, uint64_t oldest_id)
 {
     forget(spaces, oldest_id);
     /* Nothing was published since the last restore. */
-    if (spaces->count > 0 &&
-        spaces->ranges[spaces->count - 1].first_id == first_id)
+    if (spaces->count > 0 && spaces->ranges[spaces->count - 1].first_id == first_id)
         spaces->count--;
     if (spaces->count == BOUND_ID_SPACES)
         return false;
-    spaces->ranges[spaces->count++] =
-        (struct id_range){.first_id = first_id, .space = space};
+    spaces->ranges[spaces->count++] = (struct id_range){.first_id = first_id, .space = space};
     return true;
 }
 
 static void id_spaces_serialize(struct serializer *s, struct id_spaces *spaces)
 {
     if (s->in != NULL)
-        serialize_check_known(s, decoder_left(s->in) / RANGE_BYTES <=
-                                     BOUND_ID_SPACES);
-    for (uint32_t i = 0;
-         i < BOUND_ID_SPACES && serialize_has_more(s, i < spaces->count); i++) {
+        serialize_check_known(s, decoder_left(s->in) / RANGE_BYTES <= BOUND_ID_SPACES);
+    for (uint32_t i = 0; i < BOUND_ID_SPACES && serialize_has_more(s, i < spaces->count); i++) {
         struct id_range *range = &spaces->ranges[i];
         serialize_u64(s, &range->first_id);
         serialize_u64(s, &range->space);
-        serialize_check(s,
-                        range->space != 0 &&
-                            (i == 0 || range->first_id > range[-1].first_id));
+        serialize_check(s, range->space != 0 && (i == 0 || range->first_id > range[-1].first_id));
         if (s->in != NULL)
             spaces->count++;
     }

@@ -1,8 +1,8 @@
 /* id_space.h - the upper halves of public ids (base/public_id.h).
  *
- * A cluster has one random id space for all its messages. A cluster that is restored
- * from a backup continues with a new one, because the original may have given the
- * same ids to other messages since. Earlier messages keep their id space.
+ * A cluster has one random id space for all its messages. A cluster that is restored from a backup
+ * continues with a new one, because the original may have given the same ids to other messages
+ * since. Earlier messages keep their id space.
  *
  *     row: {first id u64, space u64} ..., ascending, the first from id 1 on
  *
@@ -27,10 +27,9 @@ struct id_spaces {
 struct id_spaces id_spaces_one(uint64_t space);
 /* Returns the id space of a message; 0: not known yet. */
 uint64_t id_space_of(const struct id_spaces *spaces, uint64_t id);
-/* Gives another id space to the messages from first_id on, and forgets the ranges
- * below `oldest_id`. Returns false if there are BOUND_ID_SPACES already. */
-bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space,
-                   uint64_t oldest_id);
+/* Gives another id space to the messages from first_id on, and forgets the ranges below
+ * `oldest_id`. Returns false if there are BOUND_ID_SPACES already. */
+bool id_spaces_add(struct id_spaces *spaces, uint64_t first_id, uint64_t space, uint64_t oldest_id);
 
 void id_spaces_encode(struct encoder *out, const struct id_spaces *spaces);
 int id_spaces_decode(struct slice content, struct id_spaces *ret_spaces);

@@ -13,21 +13,18 @@ void idempotency_hash(struct slice body, uint8_t ret_hash[REQUEST_HASH_SIZE])
 
 struct idempotency idempotency_recovered(const struct recovered_key *key)
 {
-    struct idempotency request = {.route = IDEMPOTENT_RECOVERY,
-                                  .key = slice_of(key, sizeof *key)};
+    struct idempotency request = {.route = IDEMPOTENT_RECOVERY, .key = slice_of(key, sizeof *key)};
     memcpy(request.request_hash, key->message, sizeof request.request_hash);
     return request;
 }
 
-static void idempotency_serialize(struct serializer *s,
-                                  struct idempotency *request)
+static void idempotency_serialize(struct serializer *s, struct idempotency *request)
 {
     serialize_u32(s, &request->scope);
     serialize_u8(s, &request->route);
     serialize_fixed(s, request->request_hash, sizeof request->request_hash);
     serialize_rest(s, &request->key);
-    serialize_check(s, request->key.length > 0 &&
-                           request->key.length <= IDEMPOTENCY_KEY_MAX);
+    serialize_check(s, request->key.length > 0 && request->key.length <= IDEMPOTENCY_KEY_MAX);
 }
 DEFINE_DECODER(idempotency_decode, struct idempotency, idempotency_serialize)
 
@@ -40,10 +37,7 @@ size_t idempotency_encoded_size(const struct idempotency *request)
 
 void idempotency_encode(struct encoder *out, const struct idempotency *request)
 {
-    assert(request->key.length > 0 &&
-           request->key.length <= IDEMPOTENCY_KEY_MAX);
-    encoder_u16(
-        out, (uint16_t)(idempotency_encoded_size(request) - sizeof(uint16_t)));
-    idempotency_serialize(&(struct serializer){.out = out},
-                          serialize_const(request));
+    assert(request->key.length > 0 && request->key.length <= IDEMPOTENCY_KEY_MAX);
+    encoder_u16(out, (uint16_t)(idempotency_encoded_size(request) - sizeof(uint16_t)));
+    idempotency_serialize(&(struct serializer){.out = out}, serialize_const(request));
 }

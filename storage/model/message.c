@@ -1,7 +1,7 @@
-/* Encodes message records, as they are in commands and in the store's runs.
- * Apply copies a record without encoding it again. Its form is checked once,
- * when it is applied; later the run's checksum protects it. Each message has
- * exactly one encoding: tags ascend, and absent fields have no tag. */
+/* Encodes message records, as they are in commands and in the store's runs. Apply copies a record
+ * without encoding it again. Its form is checked once, when it is applied; later the run's checksum
+ * protects it. Each message has exactly one encoding: tags ascend, and absent fields have no
+ * tag. */
 #include "command.h"
 #include "idempotency.h"
 
@@ -17,15 +17,13 @@ enum { TAG_HEADER_SIZE = 3 };
 static_assert(MESSAGE_SCHEDULE_OFFSET == MESSAGE_HEADER_SIZE + TAG_HEADER_SIZE,
               "the schedule has the lowest tag, so it comes first");
 
-size_t command_messages_begin(struct encoder *out, uint64_t time_ms,
-                              uint32_t count)
+size_t command_messages_begin(struct encoder *out, uint64_t time_ms, uint32_t count)
 {
     return command_messages_begin_once(out, time_ms, NULL, count);
 }
 
 size_t command_messages_begin_once(struct encoder *out, uint64_t time_ms,
-                                   const struct idempotency *request,
-                                   uint32_t count)
+                                   const struct idempotency *request, uint32_t count)
 {
     size_t begun = command_begin(out, COMMAND_MESSAGES, time_ms);
     if (request != NULL) {
@@ -36,8 +34,7 @@ size_t command_messages_begin_once(struct encoder *out, uint64_t time_ms,
     return begun;
 }
 
-int command_messages_decode(struct slice body, uint32_t *ret_count,
-                            struct slice *ret_records)
+int command_messages_decode(struct slice body, uint32_t *ret_count, struct slice *ret_records)
 {
     struct decoder in = decoder_of(body);
     uint32_t count = decoder_u32(&in);
@@ -56,19 +53,17 @@ static size_t tag_size(struct slice value)
 
 static size_t tags_size(const struct message *message)
 {
-    return (message->schedule_ms == 0 ? 0 : TAG_HEADER_SIZE + 8) +
-           tag_size(message->key) + tag_size(message->traceparent) +
-           tag_size(message->origin);
+    return (message->schedule_ms == 0 ? 0 : TAG_HEADER_SIZE + 8) + tag_size(message->key) +
+           tag_size(message->traceparent) + tag_size(message->origin);
 }
 
 size_t message_encoded_size(const struct message *message)
 {
-    return MESSAGE_HEADER_SIZE + tags_size(message) +
-           message->attributes.length + message->payload.length;
+    return MESSAGE_HEADER_SIZE + tags_size(message) + message->attributes.length +
+           message->payload.length;
 }
 
-static void tag_encode(struct encoder *out, enum message_tag tag,
-                       struct slice value)
+static void tag_encode(struct encoder *out, enum message_tag tag, struct slice value)
 {
     if (value.length == 0)
         return;
@@ -142,8 +137,7 @@ static int attributes_check(struct slice attributes)
 
 size_t message_head_size(struct slice begin)
 {
-    return MESSAGE_HEADER_SIZE + (size_t)get_u32(begin.data + 12) +
-           get_u32(begin.data + 16);
+    return MESSAGE_HEADER_SIZE + (size_t)get_u32(begin.data + 12) + get_u32(begin.data + 16);
 }
 
 /* Reads the record up to its payload, of which it sets only the length. */
@@ -189,8 +183,7 @@ int message_next(struct slice *records, struct message *message)
     return 0;
 }
 
-void attribute_encode(struct encoder *out, struct slice name,
-                      struct slice value)
+void attribute_encode(struct encoder *out, struct slice name, struct slice value)
 {
     assert(name.length <= UINT16_MAX && value.length <= UINT16_MAX);
     encoder_u16(out, (uint16_t)name.length);
@@ -199,8 +192,7 @@ void attribute_encode(struct encoder *out, struct slice name,
     encoder_bytes(out, value);
 }
 
-int attribute_next(struct slice *attributes, struct slice *ret_name,
-                   struct slice *ret_value)
+int attribute_next(struct slice *attributes, struct slice *ret_name, struct slice *ret_value)
 {
     if (attributes->length == 0)
         return ERR_END;

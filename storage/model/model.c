@@ -7,8 +7,8 @@
 #include <assert.h>
 #include <xxhash.h>
 
-/* The switches have no default, so that the compiler reports a missing value.
- * Decoders reject unknown numbers. */
+/* The switches have no default, so that the compiler reports a missing value. Decoders reject
+ * unknown numbers. */
 const char *attempt_class_text(enum attempt_class class)
 {
     switch (class) {
@@ -52,24 +52,21 @@ const struct attempt *delivery_last_failure(const struct delivery *delivery)
     return NULL;
 }
 
-bool failure_filter_match(struct failure_filter filter,
-                          const struct delivery *delivery)
+bool failure_filter_match(struct failure_filter filter, const struct delivery *delivery)
 {
     if (!failure_filter_is_set(filter))
         return true;
     const struct attempt *failure = delivery_last_failure(delivery);
-    return failure != NULL &&
-           (filter.class == ATTEMPT_OK || filter.class == failure->class) &&
+    return failure != NULL && (filter.class == ATTEMPT_OK || filter.class == failure->class) &&
            (filter.status == 0 || filter.status == failure->status);
 }
 
 /* The states that a replay can send again, or discard. */
 static const uint32_t replayed_states[] = {
-    [REPLAY_SEND] = 1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD |
-                    1u << DELIVERY_DISCARDED | 1u << DELIVERY_DELIVERED |
-                    1u << DELIVERY_FILTERED,
-    [REPLAY_DISCARD] = 1u << DELIVERY_PENDING | 1u << DELIVERY_RETRYING |
-                       1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD,
+    [REPLAY_SEND] = 1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD | 1u << DELIVERY_DISCARDED |
+                    1u << DELIVERY_DELIVERED | 1u << DELIVERY_FILTERED,
+    [REPLAY_DISCARD] = 1u << DELIVERY_PENDING | 1u << DELIVERY_RETRYING | 1u << DELIVERY_AMBIGUOUS |
+                       1u << DELIVERY_DEAD,
 };
 
 bool replay_wants(const struct replay *replay, enum delivery_state state)
@@ -99,15 +96,14 @@ const char *publisher_condition_text(enum publisher_condition condition)
     return "unknown";
 }
 
-enum publisher_condition publisher_condition(const struct publisher_view *view,
-                                             bool limited, uint64_t now_ms)
+enum publisher_condition publisher_condition(const struct publisher_view *view, bool limited,
+                                             uint64_t now_ms)
 {
     if (view->publisher.paused)
         return PUBLISHER_PAUSED;
     if (view->circuit.state == CIRCUIT_OPEN)
         return PUBLISHER_CIRCUIT_OPEN;
-    return limited || view->throttled_until_ms > now_ms ? PUBLISHER_THROTTLED
-                                                        : PUBLISHER_ACTIVE;
+    return limited || view->throttled_until_ms > now_ms ? PUBLISHER_THROTTLED : PUBLISHER_ACTIVE;
 }
 
 const char *explain_reason_text(enum explain_reason reason)
@@ -122,8 +118,7 @@ const char *explain_reason_text(enum explain_reason reason)
 
 bool role_find(struct slice text, enum role *ret_role)
 {
-    static const enum role roles[] = {ROLE_PUBLISH, ROLE_READ, ROLE_OPERATE,
-                                      ROLE_ADMIN};
+    static const enum role roles[] = {ROLE_PUBLISH, ROLE_READ, ROLE_OPERATE, ROLE_ADMIN};
     for (size_t i = 0; i < sizeof roles / sizeof *roles; i++) {
         if (slice_is(text, role_text(roles[i]))) {
             *ret_role = roles[i];
@@ -133,8 +128,7 @@ bool role_find(struct slice text, enum role *ret_role)
     return false;
 }
 
-/* Returns whether the name has only letters, digits and characters of
- * `also`. */
+/* Returns whether the name has only letters, digits and characters of `also`. */
 static bool is_plain(struct slice name, size_t most, const char *also)
 {
     for (size_t i = 0; i < name.length; i++) {

@@ -1,21 +1,19 @@
-/* model.h - plain structs for topics, publishers, messages, deliveries, replays
- * and tokens.
+/* model.h - plain structs for topics, publishers, messages, deliveries, replays and tokens.
  *
- * A slice points into the buffer that the struct was decoded from, or into the
- * arena that it was copied to; the function that fills the struct says which.
- * Times are milliseconds since the Unix epoch; 0 means absent.
+ * A slice points into the buffer that the struct was decoded from, or into the arena that it was
+ * copied to; the function that fills the struct says which. Times are milliseconds since the Unix
+ * epoch; 0 means absent.
  * Thread: plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_MODEL_H
 #define POSTOFFICE_STORAGE_MODEL_MODEL_H
 
 #include "base/slice.h"
 
-/* Lists such as ATTEMPT_CLASSES hold the numbers of an enum together with the
- * texts of the API. These make an enumerator, and the case that returns its
- * text. */
+/* Lists such as ATTEMPT_CLASSES hold the numbers of an enum together with the texts of the API.
+ * These make an enumerator, and the case that returns its text. */
 #define ENUM_VALUE(name, number, text) name = (number),
-#define ENUM_TEXT(name, number, text)                                          \
-    case name:                                                                 \
+#define ENUM_TEXT(name, number, text)                                                              \
+    case name:                                                                                     \
         return text;
 
 struct topic_options {
@@ -37,8 +35,7 @@ struct topic {
     uint64_t messages;  /* Messages that ever got a position. */
     uint64_t gone;      /* Those removed by retention. */
     uint64_t scheduled; /* Those without a position yet. */
-    /* Encoded size of all stored messages, including keys, attributes and scheduled
-     * ones. */
+    /* Encoded size of all stored messages, including keys, attributes and scheduled ones. */
     uint64_t bytes;
     uint64_t first_position; /* The oldest stored message's; 0: none. */
     uint64_t last_position;  /* 0: none yet. */
@@ -98,8 +95,8 @@ struct publisher_options {
     /* As base/client_certificate.h writes them. */
     struct slice client_certificate;
     struct slice client_key;
-    /* Client credentials of OAuth 2.0 (RFC 6749, section 4.4). Without a URL there
-     * are none, and the other texts are empty. */
+    /* Client credentials of OAuth 2.0 (RFC 6749, section 4.4). Without a URL there are none, and
+     * the other texts are empty. */
     struct slice oauth_token_url;
     struct slice oauth_client_id;
     struct slice oauth_client_secret;
@@ -122,20 +119,19 @@ struct publisher {
     struct slice paused_by; /* Who paused it; empty: the system itself. */
 };
 
-/* Results of an attempt, as the API names them in `class` of a delivery's
- * history. */
-#define ATTEMPT_CLASSES(X)                                                     \
-    X(ATTEMPT_OK, 0, "ok")                                                     \
-    X(ATTEMPT_TIMEOUT, 1, "timeout")                                           \
-    X(ATTEMPT_CONNECT, 2, "connect")                                           \
-    X(ATTEMPT_DNS, 3, "dns")                                                   \
-    X(ATTEMPT_TLS, 4, "tls")                                                   \
-    X(ATTEMPT_POLICY, 5, "policy")                                             \
-    X(ATTEMPT_HTTP_3XX, 6, "http_3xx")                                         \
-    X(ATTEMPT_HTTP_4XX, 7, "http_4xx")                                         \
-    X(ATTEMPT_HTTP_5XX, 8, "http_5xx")                                         \
-    X(ATTEMPT_PROTOCOL, 9, "protocol")                                         \
-    X(ATTEMPT_HTTP_1XX, 10, "http_1xx")                                        \
+/* Results of an attempt, as the API names them in `class` of a delivery's history. */
+#define ATTEMPT_CLASSES(X)                                                                         \
+    X(ATTEMPT_OK, 0, "ok")                                                                         \
+    X(ATTEMPT_TIMEOUT, 1, "timeout")                                                               \
+    X(ATTEMPT_CONNECT, 2, "connect")                                                               \
+    X(ATTEMPT_DNS, 3, "dns")                                                                       \
+    X(ATTEMPT_TLS, 4, "tls")                                                                       \
+    X(ATTEMPT_POLICY, 5, "policy")                                                                 \
+    X(ATTEMPT_HTTP_3XX, 6, "http_3xx")                                                             \
+    X(ATTEMPT_HTTP_4XX, 7, "http_4xx")                                                             \
+    X(ATTEMPT_HTTP_5XX, 8, "http_5xx")                                                             \
+    X(ATTEMPT_PROTOCOL, 9, "protocol")                                                             \
+    X(ATTEMPT_HTTP_1XX, 10, "http_1xx")                                                            \
     X(ATTEMPT_EXPIRED, 11, "expired") /* expire_after_seconds is over. */
 enum attempt_class { ATTEMPT_CLASSES(ENUM_VALUE) };
 enum { ATTEMPT_CLASS_LAST = ATTEMPT_EXPIRED };
@@ -153,15 +149,15 @@ struct attempt {
     bool maybe_duplicate;
     /* Start of the response's body, or the error message. */
     struct slice response;
-    /* The request's headers with secrets masked, as a text list of names and values.
-     * Empty: nothing was sent, or they were not kept. */
+    /* The request's headers with secrets masked, as a text list of names and values. Empty: nothing
+     * was sent, or they were not kept. */
     struct slice headers;
 };
 
 enum { ATTEMPTS_KEPT = 10 }; /* The first and the last nine. */
 
-/* A delivery's `budget_from` is the number of attempts before its last manual
- * retry; this value stands for a retry that came before the first attempt. */
+/* A delivery's `budget_from` is the number of attempts before its last manual retry; this value
+ * stands for a retry that came before the first attempt. */
 static const uint32_t BUDGET_UNTRIED = UINT32_MAX;
 
 /* Returns the `budget_from` that a manual retry sets. */
@@ -176,10 +172,9 @@ static inline uint32_t budget_used(uint32_t attempts, uint32_t budget_from)
 
 /* A position that was granted: its message is in flight, or about to be sent.
  *
- * An *ordered* position was granted under an ordering and keeps its place:
- * later messages (under ORDERING_KEY: those of the same key) wait until it is
- * settled. Messages that are retried by hand, replayed, or granted without an
- * ordering are not ordered. */
+ * An *ordered* position was granted under an ordering and keeps its place: later messages (under
+ * ORDERING_KEY: those of the same key) wait until it is settled. Messages that are retried by hand,
+ * replayed, or granted without an ordering are not ordered. */
 struct open_position {
     uint64_t position;
     uint32_t attempt; /* Number of the open attempt. */
@@ -189,8 +184,8 @@ struct open_position {
     uint64_t key;  /* key_hash() of an ordered message's key; 0: none. */
 };
 
-/* A publisher's circuit breaker, as the leader last reported it, so that the
- * next leader continues with it. */
+/* A publisher's circuit breaker, as the leader last reported it, so that the next leader continues
+ * with it. */
 enum circuit_state {
     CIRCUIT_CLOSED = 0,
     CIRCUIT_OPEN = 1,
@@ -205,16 +200,16 @@ struct circuit {
     struct attempt error;   /* The failure that opened it; number 0: none. */
 };
 
-/* State of one message at one publisher, from least to most advanced. A
- * message's own state is the least advanced one of its deliveries. */
-#define DELIVERY_STATES(X)                                                     \
-    X(DELIVERY_SCHEDULED, 0, "scheduled")                                      \
-    X(DELIVERY_PENDING, 1, "pending")                                          \
-    X(DELIVERY_RETRYING, 2, "retrying")                                        \
-    X(DELIVERY_AMBIGUOUS, 3, "ambiguous")                                      \
-    X(DELIVERY_DEAD, 4, "dead")                                                \
-    X(DELIVERY_DISCARDED, 5, "discarded")                                      \
-    X(DELIVERY_DELIVERED, 6, "delivered")                                      \
+/* State of one message at one publisher, from least to most advanced. A message's own state is the
+ * least advanced one of its deliveries. */
+#define DELIVERY_STATES(X)                                                                         \
+    X(DELIVERY_SCHEDULED, 0, "scheduled")                                                          \
+    X(DELIVERY_PENDING, 1, "pending")                                                              \
+    X(DELIVERY_RETRYING, 2, "retrying")                                                            \
+    X(DELIVERY_AMBIGUOUS, 3, "ambiguous")                                                          \
+    X(DELIVERY_DEAD, 4, "dead")                                                                    \
+    X(DELIVERY_DISCARDED, 5, "discarded")                                                          \
+    X(DELIVERY_DELIVERED, 6, "delivered")                                                          \
     X(DELIVERY_FILTERED, 7, "filtered")
 enum delivery_state { DELIVERY_STATES(ENUM_VALUE) };
 const char *delivery_state_text(enum delivery_state state);
@@ -251,12 +246,11 @@ static inline bool failure_filter_is_set(struct failure_filter filter)
 {
     return filter.class != ATTEMPT_OK || filter.status != 0;
 }
-bool failure_filter_match(struct failure_filter filter,
-                          const struct delivery *delivery);
+bool failure_filter_match(struct failure_filter filter, const struct delivery *delivery);
 
 struct message {
-    /* Also its position in the topic, except for messages that were scheduled: those
-     * get a position when they are due. */
+    /* Also its position in the topic, except for messages that were scheduled: those get a position
+     * when they are due. */
     uint64_t id;
     uint32_t topic_id;
     uint64_t received_ms;
@@ -268,30 +262,26 @@ struct message {
     struct slice payload;     /* As published. */
 };
 
-/* Returns whether the message was scheduled for a time after its arrival. It
- * then has no position at first. */
+/* Returns whether the message was scheduled for a time after its arrival. It then has no position
+ * at first. */
 static inline bool message_is_later(const struct message *message)
 {
     return message->schedule_ms > message->received_ms;
 }
 
-/* Returns the time from which the message can be delivered: its arrival, or its
- * due time. It rises with the position, except for messages that became due
- * while there was no leader. */
+/* Returns the time from which the message can be delivered: its arrival, or its due time. It rises
+ * with the position, except for messages that became due while there was no leader. */
 static inline uint64_t message_since_ms(const struct message *message)
 {
-    return message_is_later(message) ? message->schedule_ms
-                                     : message->received_ms;
+    return message_is_later(message) ? message->schedule_ms : message->received_ms;
 }
 
-/* Returns the hash that represents a key in the ordering, never 0; 0 for an
- * empty key. Two keys with the same hash (one pair in 2^64) are ordered as one
- * key. */
+/* Returns the hash that represents a key in the ordering, never 0; 0 for an empty key. Two keys
+ * with the same hash (one pair in 2^64) are ordered as one key. */
 uint64_t key_hash(struct slice key);
 
-/* Lists of texts: {length u16, bytes} back to back. text_list_next() removes
- * the first one from *list. Errors: ERR_END when the list is empty,
- * ERR_CORRUPT. */
+/* Lists of texts: {length u16, bytes} back to back. text_list_next() removes the first one from
+ * *list. Errors: ERR_END when the list is empty, ERR_CORRUPT. */
 struct encoder;
 void text_list_add(struct encoder *out, struct slice text);
 int text_list_next(struct slice *list, struct slice *ret_text);
@@ -302,8 +292,8 @@ enum replay_state {
     REPLAY_DONE = 1,
     REPLAY_CANCELLED = 2,
 };
-#define REPLAY_ACTIONS(X)                                                      \
-    X(REPLAY_SEND, 0, "send")                                                  \
+#define REPLAY_ACTIONS(X)                                                                          \
+    X(REPLAY_SEND, 0, "send")                                                                      \
     X(REPLAY_DISCARD, 1, "discard")
 enum replay_action { REPLAY_ACTIONS(ENUM_VALUE) };
 const char *replay_action_text(enum replay_action action);
@@ -315,8 +305,7 @@ struct replay_edge {
     uint64_t ms;
 };
 
-/* The messages that a replay was asked to select. Members that are 0 or empty were
- * not given. */
+/* The messages that a replay was asked to select. Members that are 0 or empty were not given. */
 struct replay_request {
     enum replay_action action;
     struct replay_edge from; /* Both are included. */
@@ -342,8 +331,8 @@ struct replay {
     uint64_t started_ms;
     uint64_t ended_ms;     /* 0: still running. */
     struct slice asked_by; /* Empty: unknown. */
-    /* Started at feature level 3 or above. Only then the rest is known, and
-     * `request.states` stands for any_state and `wanted`. */
+    /* Started at feature level 3 or above. Only then the rest is known, and `request.states` stands
+     * for any_state and `wanted`. */
     bool detailed;
     struct replay_request request;
     uint64_t delivered; /* These four split `done` by result. */
@@ -355,19 +344,19 @@ struct replay {
 bool replay_wants(const struct replay *replay, enum delivery_state state);
 
 /* What a token permits. Numbers in the log never change. */
-#define ROLES(X)                                                               \
-    X(ROLE_PUBLISH, 1, "publish")                                              \
-    X(ROLE_READ, 2, "read")                                                    \
-    X(ROLE_OPERATE, 3, "operate")                                              \
+#define ROLES(X)                                                                                   \
+    X(ROLE_PUBLISH, 1, "publish")                                                                  \
+    X(ROLE_READ, 2, "read")                                                                        \
+    X(ROLE_OPERATE, 3, "operate")                                                                  \
     X(ROLE_ADMIN, 4, "admin")
 enum role { ROLES(ENUM_VALUE) };
 const char *role_text(enum role role);
 /* Finds a role by its name. Returns false if there is none. */
 bool role_find(struct slice text, enum role *ret_role);
 
-/* An API token. Only the SHA-256 digest of its 256 random bits is stored. Such
- * a value cannot be guessed or found in a table, so it needs neither a salt nor
- * a slow hash; those are for passwords. */
+/* An API token. Only the SHA-256 digest of its 256 random bits is stored. Such a value cannot be
+ * guessed or found in a table, so it needs neither a salt nor a slow hash; those are for
+ * passwords. */
 enum { TOKEN_DIGEST_SIZE = 32 };
 struct token {
     uint32_t id; /* 0: the token is in a node's file, not in the store. */
@@ -379,14 +368,14 @@ struct token {
 };
 /* Returns whether the name matches [A-Za-z0-9._-]{1,64}. */
 bool token_name_is_valid(struct slice name);
-/* Validates a token from any source. Returns NULL, or what is wrong with the
- * field in *ret_field. */
+/* Validates a token from any source. Returns NULL, or what is wrong with the field in
+ * *ret_field. */
 const char *token_fault(const struct token *token, const char **ret_field);
 /* Returns whether a list of texts contains this one. */
 bool text_list_has(struct slice list, struct slice text);
 
-/* An idempotent request: a client may repeat it with the same key, and it is
- * carried out once. Route numbers in the log never change. */
+/* An idempotent request: a client may repeat it with the same key, and it is carried out once.
+ * Route numbers in the log never change. */
 enum idempotent_route {
     IDEMPOTENT_MESSAGE = 1,  /* POST /api/messages */
     IDEMPOTENT_BULK = 2,     /* POST /api/bulk_messages */
@@ -406,8 +395,8 @@ struct idempotency {
     uint8_t request_hash[REQUEST_HASH_SIZE]; /* idempotency_hash() */
 };
 
-/* The idempotency key of a message that was recovered from an origin host. It is
- * kept until the host no longer lists the message, however long that takes. */
+/* The idempotency key of a message that was recovered from an origin host. It is kept until the
+ * host no longer lists the message, however long that takes. */
 struct recovered_key {
     uint8_t origin[8]; /* Hash of the host's URL. */
     uint8_t message[REQUEST_HASH_SIZE];

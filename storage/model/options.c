@@ -9,25 +9,23 @@
 /* ---- The tables ---- */
 
 #define DAYS(count) ((count)*24 * 3600)
-#define NUMBER(first, least, most)                                             \
+#define NUMBER(first, least, most)                                                                 \
     OPTION_NUMBER, .standard = (first), .lowest = (least), .highest = (most)
 #define TEXT(bytes_max) OPTION_TEXT, .highest = (bytes_max)
-#define CHOICE(...)                                                            \
-    OPTION_CHOICE,                                                             \
-        .words = (const char *const[]){__VA_ARGS__, NULL},                     \
-        .highest = sizeof(const char *[]){__VA_ARGS__} / sizeof(char *) - 1
-#define LEVEL(what, number, version)                                           \
+#define CHOICE(...)                                                                                \
+    OPTION_CHOICE, .words = (const char *const[]){__VA_ARGS__, NULL},                              \
+                   .highest = sizeof(const char *[]){__VA_ARGS__} / sizeof(char *) - 1
+#define LEVEL(what, number, version)                                                               \
     .level = (number), .too_new = FEATURE_LEVEL_NEEDED(what, number, version)
-#define ROW(options, number, member, text, ...)                                \
-    {.tag = (number),                                                          \
-     .name = (text),                                                           \
-     .offset = offsetof(struct options, member),                               \
-     .size = sizeof((struct options *)NULL)->member,                           \
+#define ROW(options, number, member, text, ...)                                                    \
+    {.tag = (number),                                                                              \
+     .name = (text),                                                                               \
+     .offset = offsetof(struct options, member),                                                   \
+     .size = sizeof((struct options *)NULL)->member,                                               \
      .type = __VA_ARGS__},
 #define TOPIC_ROW(...) ROW(topic_options, __VA_ARGS__)
 #define PUBLISHER_ROW(...) ROW(publisher_options, __VA_ARGS__)
-#define INTERNAL_ROW(tag, member, ...)                                         \
-    PUBLISHER_ROW(tag, member, NULL, __VA_ARGS__)
+#define INTERNAL_ROW(tag, member, ...) PUBLISHER_ROW(tag, member, NULL, __VA_ARGS__)
 
 /* clang-format off */
 static const struct option_info topic_rows[] = {
@@ -39,14 +37,12 @@ static const struct option_info topic_rows[] = {
     TOPIC_ROW(6, indexed_fields, "indexed_fields", OPTION_LIST)
 };
 /* clang-format on */
-static const struct option_info publisher_rows[] = {
-    PUBLISHER_OPTIONS(PUBLISHER_ROW, INTERNAL_ROW)};
+static const struct option_info publisher_rows[] = {PUBLISHER_OPTIONS(PUBLISHER_ROW, INTERNAL_ROW)};
 
 static_assert(ORDERING_STRICT == 2 && POISON_BLOCK == 1 && AT_MOST_ONCE == 1 &&
                   BODY_ENVELOPE == 3 && CLIENT_SECRET_POST == 1,
               "the words of a choice are in the order of its enum");
-static_assert(sizeof(enum ordering) == sizeof(uint32_t),
-              "enums are accessed as numbers");
+static_assert(sizeof(enum ordering) == sizeof(uint32_t), "enums are accessed as numbers");
 
 const struct option_table topic_option_table = {
     .begin = topic_rows,
@@ -72,8 +68,7 @@ const struct option_info *publisher_option_find(const char *name)
 /* Tags count the rows of a table. */
 const struct option_info *option_owner(const struct option_info *option)
 {
-    return option->part_of == 0 ? NULL
-                                : option - (option->tag - option->part_of);
+    return option->part_of == 0 ? NULL : option - (option->tag - option->part_of);
 }
 
 static bool is_slice(const struct option_info *option)
@@ -93,13 +88,11 @@ bool option_is_set(const struct option_info *option, const void *options)
     return *(const uint32_t *)member != option->standard;
 }
 
-static bool differs(const struct option_info *option, const void *old,
-                    const void *new)
+static bool differs(const struct option_info *option, const void *old, const void *new)
 {
     const void *a = option_member(option, old);
     const void *b = option_member(option, new);
-    return is_slice(option) ? !slice_equal(*(const struct slice *)a,
-                                           *(const struct slice *)b)
+    return is_slice(option) ? !slice_equal(*(const struct slice *)a, *(const struct slice *)b)
                             : memcmp(a, b, option->size) != 0;
 }
 
@@ -115,8 +108,7 @@ static bool is_text_list(struct slice list, bool in_pairs)
     return rc == ERR_END && (!in_pairs || count % 2 == 0);
 }
 
-static void field_serialize(struct serializer *s,
-                            const struct option_info *option, void *member)
+static void field_serialize(struct serializer *s, const struct option_info *option, void *member)
 {
     uint16_t tag = option->tag;
     serialize_u16(s, &tag);
@@ -124,8 +116,8 @@ static void field_serialize(struct serializer *s,
     if (is_slice(option)) {
         serialize_string(s, member);
         if (option->type == OPTION_LIST || option->type == OPTION_HEADERS)
-            serialize_check(s, is_text_list(*(struct slice *)member,
-                                            option->type == OPTION_HEADERS));
+            serialize_check(s,
+                            is_text_list(*(struct slice *)member, option->type == OPTION_HEADERS));
         return;
     }
     uint32_t size = option->type == OPTION_CHOICE ? 1 : (uint32_t)option->size;
@@ -146,8 +138,7 @@ static void field_serialize(struct serializer *s,
 
 static bool comes_next(const struct decoder *in, uint16_t tag)
 {
-    return decoder_left(in) >= sizeof tag &&
-           get_u16(in->input.data + in->offset) == tag;
+    return decoder_left(in) >= sizeof tag && get_u16(in->input.data + in->offset) == tag;
 }
 
 /* Input after the known fields is a field of a newer program, or garbage. */
@@ -158,20 +149,17 @@ static void refuse_rest(struct serializer *s, uint16_t last_tag)
     serialize_fail(s, tag > last_tag ? ERR_VERSION : ERR_CORRUPT);
 }
 
-static void options_serialize(struct serializer *s,
-                              const struct option_table *table, void *options)
+static void options_serialize(struct serializer *s, const struct option_table *table, void *options)
 {
     OPTIONS_FOREACH (option, *table) {
         void *member = option_member(option, options);
         if (option->tag <= table->last_required_tag) {
             field_serialize(s, option, member);
-        } else if (option->part_of != 0
-                       ? option_is_set(option_owner(option), options)
-                   : s->in != NULL ? comes_next(s->in, option->tag)
-                                   : option_is_set(option, options)) {
+        } else if (option->part_of != 0 ? option_is_set(option_owner(option), options)
+                   : s->in != NULL      ? comes_next(s->in, option->tag)
+                                        : option_is_set(option, options)) {
             field_serialize(s, option, member);
-            serialize_check(s, option->part_of != 0 ||
-                                   option_is_set(option, options));
+            serialize_check(s, option->part_of != 0 || option_is_set(option, options));
         } else if (s->in != NULL && option->type == OPTION_NUMBER) {
             *(uint32_t *)member = option->standard;
         }
@@ -180,35 +168,28 @@ static void options_serialize(struct serializer *s,
         refuse_rest(s, table->end[-1].tag);
 }
 
-void topic_options_serialize(struct serializer *s,
-                             struct topic_options *options)
+void topic_options_serialize(struct serializer *s, struct topic_options *options)
 {
     options_serialize(s, &topic_option_table, options);
 }
-DEFINE_ENCODER(topic_options_encode, struct topic_options,
-               topic_options_serialize)
-DEFINE_DECODER(topic_options_decode, struct topic_options,
-               topic_options_serialize)
+DEFINE_ENCODER(topic_options_encode, struct topic_options, topic_options_serialize)
+DEFINE_DECODER(topic_options_decode, struct topic_options, topic_options_serialize)
 
-void publisher_options_serialize(struct serializer *s,
-                                 struct publisher_options *options)
+void publisher_options_serialize(struct serializer *s, struct publisher_options *options)
 {
     options_serialize(s, &publisher_option_table, options);
 }
-DEFINE_ENCODER(publisher_options_encode, struct publisher_options,
-               publisher_options_serialize)
-DEFINE_DECODER(publisher_options_decode, struct publisher_options,
-               publisher_options_serialize)
+DEFINE_ENCODER(publisher_options_encode, struct publisher_options, publisher_options_serialize)
+DEFINE_DECODER(publisher_options_decode, struct publisher_options, publisher_options_serialize)
 
 /* ---- All options ---- */
 
-void options_list_changes(struct encoder *out, const struct option_table *table,
-                          const void *old, const void *new)
+void options_list_changes(struct encoder *out, const struct option_table *table, const void *old,
+                          const void *new)
 {
     OPTIONS_FOREACH (option, *table)
         if (option->name != NULL && differs(option, old, new))
-            encoder_print(out, "%s%s", out->length > 0 ? ", " : "",
-                          option->name);
+            encoder_print(out, "%s%s", out->length > 0 ? ", " : "", option->name);
 }
 
 void publisher_options_init(struct publisher_options *options)
@@ -219,8 +200,7 @@ void publisher_options_init(struct publisher_options *options)
             *(uint32_t *)option_member(option, options) = option->standard;
 }
 
-void publisher_options_copy(struct publisher_options *options,
-                            struct arena *arena)
+void publisher_options_copy(struct publisher_options *options, struct arena *arena)
 {
     OPTIONS_FOREACH (option, publisher_option_table) {
         struct slice *text = option_member(option, options);
@@ -233,8 +213,7 @@ static struct slice masked_headers(struct slice headers, struct arena *arena)
 {
     struct encoder list = {0};
     struct slice name, value;
-    while (text_list_next(&headers, &name) == 0 &&
-           text_list_next(&headers, &value) == 0) {
+    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0) {
         text_list_add(&list, name);
         text_list_add(&list, slice_text(SECRET_MASK));
     }
@@ -243,8 +222,8 @@ static struct slice masked_headers(struct slice headers, struct arena *arena)
     return masked;
 }
 
-void publisher_options_mask(struct publisher_options *options,
-                            struct slice mask, struct arena *arena)
+void publisher_options_mask(struct publisher_options *options, struct slice mask,
+                            struct arena *arena)
 {
     OPTIONS_FOREACH (option, publisher_option_table) {
         struct slice *text = option_member(option, options);
@@ -256,8 +235,7 @@ void publisher_options_mask(struct publisher_options *options,
 }
 
 bool publisher_options_differ(const struct publisher_options *old,
-                              const struct publisher_options *new,
-                              enum option_trait trait)
+                              const struct publisher_options *new, enum option_trait trait)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
         if ((option->traits & trait) != 0 && differs(option, old, new))
@@ -265,9 +243,8 @@ bool publisher_options_differ(const struct publisher_options *old,
     return false;
 }
 
-const struct option_info *
-publisher_options_too_new(const struct publisher_options *options,
-                          uint32_t level)
+const struct option_info *publisher_options_too_new(const struct publisher_options *options,
+                                                    uint32_t level)
 {
     OPTIONS_FOREACH (option, publisher_option_table)
         if (option->level > level && option_is_set(option, options))
@@ -276,8 +253,7 @@ publisher_options_too_new(const struct publisher_options *options,
 }
 
 void publisher_secret_rotate(struct publisher_options *options,
-                             const struct publisher_options *stored,
-                             uint64_t now_ms)
+                             const struct publisher_options *stored, uint64_t now_ms)
 {
     options->older_secret = slice_of(NULL, 0);
     options->older_secret_until_ms = 0;
@@ -289,6 +265,5 @@ void publisher_secret_rotate(struct publisher_options *options,
         options->older_secret_until_ms = stored->previous_secret_until_ms;
     }
     options->previous_secret = stored->secret;
-    options->previous_secret_until_ms =
-        stored->secret.length > 0 ? now_ms + SECRET_OVERLAP_MS : 0;
+    options->previous_secret_until_ms = stored->secret.length > 0 ? now_ms + SECRET_OVERLAP_MS : 0;
 }

@@ -1,13 +1,13 @@
 /* options.h - the options of topics and publishers, each described by one row of a table.
  *
- * The encoding, the history, the audit log, the API and definition files all walk these
- * tables. Flags, the web admin's form and the OpenAPI description add words of their own;
+ * The encoding, the history, the audit log, the API and definition files all walk these tables.
+ * Flags, the web admin's form and the OpenAPI description add words of their own;
  * tests/unit/cli/test_options.c compares them with the table.
  *
- * Options are encoded as fields {tag u16, length u32, bytes}, in the order of their tags. The
- * first ones are required, so that a truncated list is never taken for a complete one. Those
- * that were added later are left out while they have their default. A reader skips no field:
- * an unknown tag is ERR_VERSION. Thread: any. */
+ * Options are encoded as fields {tag u16, length u32, bytes}, in the order of their tags. The first
+ * ones are required, so that a truncated list is never taken for a complete one. Those that were
+ * added later are left out while they have their default. A reader skips no field: an unknown tag
+ * is ERR_VERSION. Thread: any. */
 #ifndef POSTOFFICE_STORAGE_MODEL_OPTIONS_H
 #define POSTOFFICE_STORAGE_MODEL_OPTIONS_H
 
@@ -32,12 +32,10 @@ enum option_type {
 };
 
 enum option_trait {
-    OPTION_SECRET = 1 << 0, /* It is masked wherever options are shown. */
-    OPTION_CREDENTIAL =
-        1 << 1, /* If it changes, a target that refused may now accept. */
-    OPTION_SENT =
-        1 << 2, /* It leaves the node, so another server must not inherit it. */
-    OPTION_HTTP_ONLY = 1 << 3, /* Publishers of Pub/Sub refuse it. */
+    OPTION_SECRET = 1 << 0,     /* It is masked wherever options are shown. */
+    OPTION_CREDENTIAL = 1 << 1, /* If it changes, a target that refused may now accept. */
+    OPTION_SENT = 1 << 2,       /* It leaves the node, so another server must not inherit it. */
+    OPTION_HTTP_ONLY = 1 << 3,  /* Publishers of Pub/Sub refuse it. */
 };
 
 struct option_info {
@@ -67,12 +65,11 @@ struct option_table {
 extern const struct option_table topic_option_table;
 extern const struct option_table publisher_option_table;
 
-#define OPTIONS_FOREACH(option, table)                                         \
-    for (const struct option_info *(option) = (table).begin;                   \
-         (option) < (table).end; (option)++)
+#define OPTIONS_FOREACH(option, table)                                                             \
+    for (const struct option_info *(option) = (table).begin; (option) < (table).end; (option)++)
 
-/* A row has the tag, the member of struct publisher_options, the name in the API, the type,
- * and further members of struct option_info. options.c defines the macros in the rows. */
+/* A row has the tag, the member of struct publisher_options, the name in the API, the type, and
+ * further members of struct option_info. options.c defines the macros in the rows. */
 /* clang-format off */
 #define PUBLISHER_OPTIONS(OPTION, INTERNAL) \
     OPTION(1, target, "target", OPTION_TARGET, .highest = 2 * BOUND_TARGET) \
@@ -136,8 +133,7 @@ const struct option_info *publisher_option_find(const char *name);
 /* Returns the option that this one is a part of, or NULL. */
 const struct option_info *option_owner(const struct option_info *option);
 
-static inline void *option_member(const struct option_info *option,
-                                  const void *options)
+static inline void *option_member(const struct option_info *option, const void *options)
 {
     return (char *)serialize_const(options) + option->offset;
 }
@@ -147,46 +143,36 @@ bool option_is_set(const struct option_info *option, const void *options);
 /* ---- All options ---- */
 
 /* The fields reach to the end of the record. */
-void topic_options_serialize(struct serializer *s,
-                             struct topic_options *options);
-void topic_options_encode(struct encoder *out,
-                          const struct topic_options *options);
+void topic_options_serialize(struct serializer *s, struct topic_options *options);
+void topic_options_encode(struct encoder *out, const struct topic_options *options);
 int topic_options_decode(struct slice fields, struct topic_options *ret);
-void publisher_options_serialize(struct serializer *s,
-                                 struct publisher_options *options);
-void publisher_options_encode(struct encoder *out,
-                              const struct publisher_options *options);
-int publisher_options_decode(struct slice fields,
-                             struct publisher_options *ret);
+void publisher_options_serialize(struct serializer *s, struct publisher_options *options);
+void publisher_options_encode(struct encoder *out, const struct publisher_options *options);
+int publisher_options_decode(struct slice fields, struct publisher_options *ret);
 
 /* Appends the names of the options that differ, separated by commas. */
-void options_list_changes(struct encoder *out, const struct option_table *table,
-                          const void *old, const void *new);
+void options_list_changes(struct encoder *out, const struct option_table *table, const void *old,
+                          const void *new);
 
 /* Sets the defaults of an HTTP publisher; its target is empty. */
 void publisher_options_init(struct publisher_options *options);
 /* Replaces all texts by copies in the arena. */
-void publisher_options_copy(struct publisher_options *options,
+void publisher_options_copy(struct publisher_options *options, struct arena *arena);
+/* Replaces each secret that is set by `mask`, and each header's value by SECRET_MASK. The new list
+ * of headers is in the arena. */
+void publisher_options_mask(struct publisher_options *options, struct slice mask,
                             struct arena *arena);
-/* Replaces each secret that is set by `mask`, and each header's value by SECRET_MASK. The new
- * list of headers is in the arena. */
-void publisher_options_mask(struct publisher_options *options,
-                            struct slice mask, struct arena *arena);
 /* Returns whether an option with this trait differs. */
 bool publisher_options_differ(const struct publisher_options *old,
-                              const struct publisher_options *new,
-                              enum option_trait trait);
+                              const struct publisher_options *new, enum option_trait trait);
 /* Returns the first option that is set but needs a higher feature level, or NULL. */
-const struct option_info *
-publisher_options_too_new(const struct publisher_options *options,
-                          uint32_t level);
+const struct option_info *publisher_options_too_new(const struct publisher_options *options,
+                                                    uint32_t level);
 
-/* Rotates to the new secret in `options`: the stored secret, and the one before
- * it, keep signing until their SECRET_OVERLAP_MS are over. After a third
- * rotation the oldest one stays: a user who gets no answer rotates again, and
- * receivers know none of the newer secrets. Borrows from both. */
+/* Rotates to the new secret in `options`: the stored secret, and the one before it, keep signing
+ * until their SECRET_OVERLAP_MS are over. After a third rotation the oldest one stays: a user who
+ * gets no answer rotates again, and receivers know none of the newer secrets. Borrows from both. */
 void publisher_secret_rotate(struct publisher_options *options,
-                             const struct publisher_options *stored,
-                             uint64_t now_ms);
+                             const struct publisher_options *stored, uint64_t now_ms);
 
 #endif

@@ -1,17 +1,15 @@
-/* results.h - plain structs that queries fill and the API shows: publishers
- * with counters, messages with deliveries, explanations, pages of the audit
- * log, terms of a search.
+/* results.h - plain structs that queries fill and the API shows: publishers with counters, messages
+ * with deliveries, explanations, pages of the audit log, terms of a search.
  *
- * Texts and arrays are in the arena that was given to the query. Thread: plain
- * data. */
+ * Texts and arrays are in the arena that was given to the query. Thread: plain data. */
 #ifndef POSTOFFICE_STORAGE_MODEL_RESULTS_H
 #define POSTOFFICE_STORAGE_MODEL_RESULTS_H
 
 #include "audit.h"
 #include "model.h"
 
-/* Sum of XXH3_128(database, key, value) over all primary records. All nodes
- * with the same applied index have the same one. */
+/* Sum of XXH3_128(database, key, value) over all primary records. All nodes with the same applied
+ * index have the same one. */
 struct state_hash {
     uint64_t low;
     uint64_t high;
@@ -46,18 +44,18 @@ struct publisher_view {
     uint64_t first_due_ms; /* First retry; 0: none. */
 };
 
-/* The `state` of a publisher in the API. If several things hold it up, it is the one
- * that must end first. */
-#define PUBLISHER_CONDITIONS(X)                                                \
-    X(PUBLISHER_ACTIVE, 0, "active")                                           \
-    X(PUBLISHER_PAUSED, 1, "paused")                                           \
-    X(PUBLISHER_CIRCUIT_OPEN, 2, "circuit_open")                               \
+/* The `state` of a publisher in the API. If several things hold it up, it is the one that must end
+ * first. */
+#define PUBLISHER_CONDITIONS(X)                                                                    \
+    X(PUBLISHER_ACTIVE, 0, "active")                                                               \
+    X(PUBLISHER_PAUSED, 1, "paused")                                                               \
+    X(PUBLISHER_CIRCUIT_OPEN, 2, "circuit_open")                                                   \
     X(PUBLISHER_THROTTLED, 3, "throttled")
 enum publisher_condition { PUBLISHER_CONDITIONS(ENUM_VALUE) };
 const char *publisher_condition_text(enum publisher_condition condition);
 /* `limited` says that its own rate limit holds it up, which only the leader knows. */
-enum publisher_condition publisher_condition(const struct publisher_view *view,
-                                             bool limited, uint64_t now_ms);
+enum publisher_condition publisher_condition(const struct publisher_view *view, bool limited,
+                                             uint64_t now_ms);
 
 enum publisher_order {
     PUBLISHER_BY_ID,
@@ -68,8 +66,8 @@ enum publisher_order {
 
 /* Position in a list of publishers. */
 struct publisher_cursor {
-    /* The sort key, ascending. By id it is 0, by age the time of the oldest message,
-     * else UINT64_MAX minus the count. UINT64_MAX: the publisher is idle. */
+    /* The sort key, ascending. By id it is 0, by age the time of the oldest message, else
+     * UINT64_MAX minus the count. UINT64_MAX: the publisher is idle. */
     uint64_t rank;
     uint32_t id; /* 0: at the beginning, or end. */
 };
@@ -138,8 +136,8 @@ struct replay_page {
         struct slice topic; /* Name; empty: the publisher was deleted. */
     } * replays;            /* Newest first. */
     uint32_t count;
-    /* `before` of the next page; 0: none. A page may be short, because a query
-     * examines at most BOUND_READ_RECORDS rows. */
+    /* `before` of the next page; 0: none. A page may be short, because a query examines at most
+     * BOUND_READ_RECORDS rows. */
     uint32_t next;
     /* The publishers of the running replays, in their order. */
     struct publisher_view *publishers;
@@ -148,22 +146,22 @@ struct replay_page {
 
 /* ---- Why a message is where it is ---- */
 
-#define EXPLAIN_REASONS(X)                                                     \
-    X(REASON_QUEUED, "queued")                                                 \
-    X(REASON_IN_FLIGHT, "in_flight")                                           \
-    X(REASON_DELIVERED, "delivered")                                           \
-    X(REASON_FILTERED, "filtered")                                             \
-    X(REASON_WAITING_FOR_ORDER, "waiting_for_order")                           \
-    X(REASON_WAITING_FOR_KEY, "waiting_for_key")                               \
-    X(REASON_RATE_LIMITED, "rate_limited") /* Known to the leader alone. */    \
-    X(REASON_RETRY_AFTER, "retry_after")                                       \
-    X(REASON_BACKING_OFF, "backing_off")                                       \
-    X(REASON_CIRCUIT_OPEN, "circuit_open")                                     \
-    X(REASON_PAUSED, "paused")                                                 \
-    X(REASON_SCHEDULED, "scheduled")                                           \
-    X(REASON_DEAD, "dead")                                                     \
-    X(REASON_DISCARDED, "discarded")                                           \
-    X(REASON_AMBIGUOUS, "ambiguous")                                           \
+#define EXPLAIN_REASONS(X)                                                                         \
+    X(REASON_QUEUED, "queued")                                                                     \
+    X(REASON_IN_FLIGHT, "in_flight")                                                               \
+    X(REASON_DELIVERED, "delivered")                                                               \
+    X(REASON_FILTERED, "filtered")                                                                 \
+    X(REASON_WAITING_FOR_ORDER, "waiting_for_order")                                               \
+    X(REASON_WAITING_FOR_KEY, "waiting_for_key")                                                   \
+    X(REASON_RATE_LIMITED, "rate_limited") /* Known to the leader alone. */                        \
+    X(REASON_RETRY_AFTER, "retry_after")                                                           \
+    X(REASON_BACKING_OFF, "backing_off")                                                           \
+    X(REASON_CIRCUIT_OPEN, "circuit_open")                                                         \
+    X(REASON_PAUSED, "paused")                                                                     \
+    X(REASON_SCHEDULED, "scheduled")                                                               \
+    X(REASON_DEAD, "dead")                                                                         \
+    X(REASON_DISCARDED, "discarded")                                                               \
+    X(REASON_AMBIGUOUS, "ambiguous")                                                               \
     X(REASON_BEFORE_FROM_NOW, "before_from_now")
 enum explain_reason {
 #define EXPLAIN_ENUM(name, text) name,
@@ -171,9 +169,9 @@ enum explain_reason {
 #undef EXPLAIN_ENUM
 };
 
-/* Explains the state of a message at one publisher, as far as the store knows.
- * If several reasons apply, `reason` is the one that must end first: a pause,
- * then the circuit, Retry-After, the ordering, the message's own backoff. */
+/* Explains the state of a message at one publisher, as far as the store knows. If several reasons
+ * apply, `reason` is the one that must end first: a pause, then the circuit, Retry-After, the
+ * ordering, the message's own backoff. */
 struct explain {
     enum explain_reason reason;
     uint64_t position; /* 0: none yet. */
@@ -220,23 +218,21 @@ struct audit_query {
     struct slice action;  /* audit_action_text() */
     struct slice subject; /* audit_subject() */
     bool without_tokens;  /* Leaves out entries of tokens. */
-    /* Only entries of these topics and of what belongs to them; text_list_next().
-     * Empty: all. */
+    /* Only entries of these topics and of what belongs to them; text_list_next(). Empty: all. */
     struct slice reach;
 };
 struct audit_page {
     struct audit_entry *entries; /* Newest first. */
     uint32_t count;
-    /* `before` of the next page; 0: none. A page may be short, because a query
-     * examines at most BOUND_READ_RECORDS rows. */
+    /* `before` of the next page; 0: none. A page may be short, because a query examines at most
+     * BOUND_READ_RECORDS rows. */
     uint64_t next;
 };
 
 /* ---- Search ---- */
 
-/* A search term matches an attribute, or the payload's value at a JSON pointer.
- * Values are compared as JSON text, strings without quotes, both as written and
- * decoded. */
+/* A search term matches an attribute, or the payload's value at a JSON pointer. Values are compared
+ * as JSON text, strings without quotes, both as written and decoded. */
 enum search_term_kind {
     SEARCH_ATTRIBUTE = 1,
     SEARCH_FIELD = 2,
@@ -253,8 +249,8 @@ struct search_term {
 /* Position between two pages of a search. */
 struct search_cursor {
     uint64_t ms; /* Set in a search by processed time. */
-    /* The next page has lower ids (at `ms`), or higher ones if the oldest come first;
-     * 0: at the beginning or end. */
+    /* The next page has lower ids (at `ms`), or higher ones if the oldest come first; 0: at the
+     * beginning or end. */
     uint64_t id;
 };
 

@@ -16,8 +16,8 @@ static int hex_digit(uint8_t byte)
 uint8_t target_next_byte(struct slice *text, bool *ret_escaped)
 {
     const uint8_t *at = text->data;
-    *ret_escaped = text->length >= 3 && at[0] == '%' && hex_digit(at[1]) >= 0 &&
-                   hex_digit(at[2]) >= 0;
+    *ret_escaped =
+        text->length >= 3 && at[0] == '%' && hex_digit(at[1]) >= 0 && hex_digit(at[2]) >= 0;
     size_t length = *ret_escaped ? 3 : 1;
     *text = slice_of(at + length, text->length - length);
     if (!*ret_escaped)
@@ -25,8 +25,7 @@ uint8_t target_next_byte(struct slice *text, bool *ret_escaped)
     return (uint8_t)(hex_digit(at[1]) * 16 + hex_digit(at[2]));
 }
 
-/* An escape is kept only if the plain character would mean something else (RFC 3986,
- * 6.2.2.2). */
+/* An escape is kept only if the plain character would mean something else (RFC 3986, 6.2.2.2). */
 static bool needs_no_escape(uint8_t byte)
 {
     bool letter = (byte | 0x20) >= 'a' && (byte | 0x20) <= 'z';
@@ -64,8 +63,7 @@ static void add_path(struct encoder *out, struct slice path)
 struct slice target_place(struct slice url, struct arena *arena)
 {
     struct encoder out = {0};
-    uint32_t scheme =
-        endpoint_take_scheme(&url); /* The scheme's default port. */
+    uint32_t scheme = endpoint_take_scheme(&url); /* The scheme's default port. */
     size_t length = endpoint_authority_length(url);
     struct slice host = slice_of(url.data, length);
     struct slice port = endpoint_split(&host);

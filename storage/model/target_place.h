@@ -1,8 +1,7 @@
 /* target_place.h - normalises the URL of a target.
  *
- * Different URLs can lead to the same place. They may differ in the case of scheme
- * and host, the default port, the root's slash, needless escapes, and a fragment,
- * which is never sent.
+ * Different URLs can lead to the same place. They may differ in the case of scheme and host, the
+ * default port, the root's slash, needless escapes, and a fragment, which is never sent.
  * Thread: any. */
 #ifndef POSTOFFICE_MODEL_TARGET_PLACE_H
 #define POSTOFFICE_MODEL_TARGET_PLACE_H
@@ -12,12 +11,12 @@
 
 #include <stdbool.h>
 
-/* Returns the same text for exactly those URLs that lead to the same place. The URL
- * must come from target_read() (http/target.h). */
+/* Returns the same text for exactly those URLs that lead to the same place. The URL must come from
+ * target_read() (http/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);
 
-/* Removes one byte from the text, which must not be empty. *ret_escaped says that it
- * was written as %XX. */
+/* Removes one byte from the text, which must not be empty. *ret_escaped says that it was written as
+ * %XX. */
 uint8_t target_next_byte(struct slice *text, bool *ret_escaped);
 
 #endif

@@ -1,9 +1,9 @@
 /* faulty_disk.c - a disk that hangs or fails, for LD_PRELOAD.
  *
- * In the directory that FAULTY_DISK names a file `stall`, `slow` or `fail`
- * holds a part of a path, such as "/data/log/": as long as it is there, writes
- * and syncs of files with such a path wait, take 50 ms more, or fail with EIO.
- * Nothing else is changed: what the program does about it is its own. */
+ * In the directory that FAULTY_DISK names a file `stall`, `slow` or `fail` holds a part of a path,
+ * such as "/data/log/": as long as it is there, writes and syncs of files with such a path wait,
+ * take 50 ms more, or fail with EIO. Nothing else is changed: what the program does about it is its
+ * own. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -34,8 +34,7 @@ static bool is_struck(int file, const char *name)
     char target[256];
     read_fault(name, target, sizeof target);
     snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-    ssize_t length =
-        target[0] == '\0' ? -1 : readlink(link, path, sizeof path - 1);
+    ssize_t length = target[0] == '\0' ? -1 : readlink(link, path, sizeof path - 1);
     if (length < 0)
         return false;
     path[length] = '\0';
@@ -56,23 +55,20 @@ static bool reaches_disk(int file)
 }
 
 /* Stands for the function of this name in the C library. */
-#define REPLACE(type, name, parameters, arguments, file)                       \
-    type name parameters                                                       \
-    {                                                                          \
-        static type(*real) parameters;                                         \
-        if (real == NULL)                                                      \
-            *(void **)&real = dlsym(RTLD_NEXT, #name);                         \
-        return reaches_disk(file) ? real arguments : -1;                       \
+#define REPLACE(type, name, parameters, arguments, file)                                           \
+    type name parameters                                                                           \
+    {                                                                                              \
+        static type(*real) parameters;                                                             \
+        if (real == NULL)                                                                          \
+            *(void **)&real = dlsym(RTLD_NEXT, #name);                                             \
+        return reaches_disk(file) ? real arguments : -1;                                           \
     }
 
-REPLACE(ssize_t, pwrite,
-        (int file, const void *from, size_t length, off_t offset),
+REPLACE(ssize_t, pwrite, (int file, const void *from, size_t length, off_t offset),
         (file, from, length, offset), file)
-REPLACE(ssize_t, pwrite64,
-        (int file, const void *from, size_t length, off64_t offset),
+REPLACE(ssize_t, pwrite64, (int file, const void *from, size_t length, off64_t offset),
         (file, from, length, offset), file)
-REPLACE(ssize_t, pwritev,
-        (int file, const struct iovec *from, int count, off_t offset),
+REPLACE(ssize_t, pwritev, (int file, const struct iovec *from, int count, off_t offset),
         (file, from, count, offset), file)
 REPLACE(int, fdatasync, (int file), (file), file)
 REPLACE(int, fsync, (int file), (file), file)

@@ -1,10 +1,8 @@
-/* fuzz.h - what the targets share: taking an input apart, and saying that a
- * rule does not hold.
+/* fuzz.h - what the targets share: taking an input apart, and saying that a rule does not hold.
  *
- * A target is one file, fuzz_NAME.c, and gets bytes from libFuzzer. Whatever
- * they are, the parser must neither crash nor read where it must not; beyond
- * that each target checks what must be true of what was accepted: that it
- * comes out again as it went in, or that another reader agrees.
+ * A target is one file, fuzz_NAME.c, and gets bytes from libFuzzer. Whatever they are, the parser
+ * must neither crash nor read where it must not; beyond that each target checks what must be true
+ * of what was accepted: that it comes out again as it went in, or that another reader agrees.
  * Thread: libFuzzer's one. */
 #ifndef POSTOFFICE_TESTS_FUZZ_H
 #define POSTOFFICE_TESTS_FUZZ_H
@@ -19,17 +17,16 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* The target's rule is broken: libFuzzer keeps the input. */
-#define FUZZ_CHECK(condition)                                                  \
-    do {                                                                       \
-        if (!(condition)) {                                                    \
-            fprintf(stderr, "%s:%d: %s does not hold\n", __FILE__, __LINE__,   \
-                    #condition);                                               \
-            abort();                                                           \
-        }                                                                      \
+#define FUZZ_CHECK(condition)                                                                      \
+    do {                                                                                           \
+        if (!(condition)) {                                                                        \
+            fprintf(stderr, "%s:%d: %s does not hold\n", __FILE__, __LINE__, #condition);          \
+            abort();                                                                               \
+        }                                                                                          \
     } while (0)
 
-/* The first byte, which chooses among the parsers of a target; 0 when there
- * is none. Seeds are readable text: so letters choose. */
+/* The first byte, which chooses among the parsers of a target; 0 when there is none. Seeds are
+ * readable text: so letters choose. */
 static inline unsigned fuzz_choose(struct slice *input, unsigned count)
 {
     if (input->length == 0)
@@ -42,8 +39,7 @@ static inline unsigned fuzz_choose(struct slice *input, unsigned count)
 /* Up to the next line feed, which is dropped. */
 static inline struct slice fuzz_line(struct slice *input)
 {
-    const uint8_t *end =
-        input->length == 0 ? NULL : memchr(input->data, '\n', input->length);
+    const uint8_t *end = input->length == 0 ? NULL : memchr(input->data, '\n', input->length);
     if (end == NULL) {
         struct slice all = *input;
         *input = slice_of(NULL, 0);
@@ -54,8 +50,7 @@ static inline struct slice fuzz_line(struct slice *input)
     return line;
 }
 
-/* A copy of exactly this size on the heap, so that a read beyond its end is
- * seen; to be freed. */
+/* A copy of exactly this size on the heap, so that a read beyond its end is seen; to be freed. */
 static inline uint8_t *fuzz_copy(struct slice input)
 {
     uint8_t *copy = malloc(input.length == 0 ? 1 : input.length);

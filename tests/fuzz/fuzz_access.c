@@ -1,5 +1,5 @@
-/* What lets a client in: the header Authorization, the file of tokens, and the
- * sessions of the web admin. With them another short header. */
+/* What lets a client in: the header Authorization, the file of tokens, and the sessions of the web
+ * admin. With them another short header. */
 #include "fuzz.h"
 
 #include "base/bounds.h"
@@ -50,8 +50,7 @@ static void write_topics(struct encoder *out, struct slice topics)
     struct slice name;
     if (topics.length == 0)
         encoder_bytes(out, slice_text("*"));
-    for (bool first = true; text_list_next(&topics, &name) == 0;
-         first = false) {
+    for (bool first = true; text_list_next(&topics, &name) == 0; first = false) {
         encoder_bytes(out, slice_text(first ? "" : ","));
         encoder_bytes(out, name);
     }
@@ -74,8 +73,7 @@ static void write_list(struct encoder *out, const struct token_list *list)
 static bool is_same(const struct token *a, const struct token *b)
 {
     return slice_equal(a->name, b->name) && a->role == b->role &&
-           slice_equal(a->topics, b->topics) &&
-           memcmp(a->digest, b->digest, sizeof a->digest) == 0;
+           slice_equal(a->topics, b->topics) && memcmp(a->digest, b->digest, sizeof a->digest) == 0;
 }
 
 /* Written in our form, the file says the same. */
@@ -87,8 +85,7 @@ static void try_file(struct slice text)
     struct error error = {0};
     if (token_file_parse(text, &list, &error) == 0) {
         write_list(&written, &list);
-        FUZZ_CHECK(token_file_parse(encoder_slice(&written), &again, &error) ==
-                   0);
+        FUZZ_CHECK(token_file_parse(encoder_slice(&written), &again, &error) == 0);
         FUZZ_CHECK(again.count == list.count);
         for (uint32_t i = 0; i < list.count; i++)
             FUZZ_CHECK(is_same(&list.tokens[i], &again.tokens[i]));
@@ -100,8 +97,7 @@ static void try_file(struct slice text)
     token_list_close(&list);
 }
 
-/* Nobody can write a session. One that is written for the same name and time
- * reads the same. */
+/* Nobody can write a session. One that is written for the same name and time reads the same. */
 static void try_session(struct slice text)
 {
     static const uint8_t cluster_id[SESSION_CLUSTER_ID];
@@ -111,8 +107,7 @@ static void try_session(struct slice text)
     if (!session_read(text, &session))
         return;
     struct token token = {.name = session.name};
-    session_keys_set(&keys, slice_text("sixteen or more of them"),
-                     slice_text("and another"));
+    session_keys_set(&keys, slice_text("sixteen or more of them"), slice_text("and another"));
     FUZZ_CHECK(!session_belongs(&session, &keys, cluster_id, &token));
     if (session.name.length > BOUND_TOKEN_NAME ||
         memchr(session.name.data, '\0', session.name.length) != NULL)
@@ -130,8 +125,7 @@ static void try_encodings(struct slice text)
     struct encoder longer = {0};
     encoder_bytes(&longer, slice_text(" ,br;q=0, "));
     encoder_bytes(&longer, text);
-    FUZZ_CHECK(header_accepts_gzip(encoder_slice(&longer)) ==
-               header_accepts_gzip(text));
+    FUZZ_CHECK(header_accepts_gzip(encoder_slice(&longer)) == header_accepts_gzip(text));
     encoder_close(&longer);
 }
 

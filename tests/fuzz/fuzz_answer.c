@@ -1,5 +1,5 @@
-/* Responses of targets: the same in one piece and in many, and of a head that h2o's
- * parser understands, the same status. */
+/* Responses of targets: the same in one piece and in many, and of a head that h2o's parser
+ * understands, the same status. */
 #include "fuzz.h"
 #include "picohttpparser.h"
 
@@ -23,8 +23,7 @@ static struct result read_all(struct slice input, size_t most)
 {
     struct result result = {.end = RESPONSE_MORE};
     struct response_reader answer = {0};
-    const struct response_port port = {
-        .context = &result.heard, .header = hear, .body = hear};
+    const struct response_port port = {.context = &result.heard, .header = hear, .body = hear};
     response_begin(&answer, &port);
     while (result.end == RESPONSE_MORE && input.length > 0) {
         size_t length = input.length < most ? input.length : most;
@@ -50,8 +49,7 @@ static void compare_pieces(struct slice input, size_t most)
     FUZZ_CHECK(whole.end == pieces.end);
     FUZZ_CHECK(whole.status == pieces.status);
     FUZZ_CHECK(whole.end != RESPONSE_COMPLETE || whole.keeps == pieces.keeps);
-    FUZZ_CHECK(
-        slice_equal(encoder_slice(&whole.heard), encoder_slice(&pieces.heard)));
+    FUZZ_CHECK(slice_equal(encoder_slice(&whole.heard), encoder_slice(&pieces.heard)));
     encoder_close(&whole.heard);
     encoder_close(&pieces.heard);
 }
@@ -64,13 +62,11 @@ static void compare_status(struct slice input)
     const char *reason;
     int minor;
     int status;
-    int length = phr_parse_response((const char *)input.data, input.length,
-                                    &minor, &status, &reason, &reason_length,
-                                    headers, &count, 0);
+    int length = phr_parse_response((const char *)input.data, input.length, &minor, &status,
+                                    &reason, &reason_length, headers, &count, 0);
     if (length <= 0 || status < 100)
         return;
-    struct result ours =
-        read_all(slice_of(input.data, (size_t)length), (size_t)length);
+    struct result ours = read_all(slice_of(input.data, (size_t)length), (size_t)length);
     FUZZ_CHECK(ours.status == status);
     encoder_close(&ours.heard);
 }

@@ -1,14 +1,12 @@
-/* Bodies of requests, by route: whatever is sent, either the problem names what
- * is wrong, or what was read can be stored: it survives being encoded as the
- * command that it becomes. */
+/* Bodies of requests, by route: whatever is sent, either the problem names what is wrong, or what
+ * was read can be stored: it survives being encoded as the command that it becomes. */
 #include "fuzz.h"
 
 #include "base/bounds.h"
 #include "http/request_body.h"
 #include "storage/model/command.h"
 
-static const struct body_limits limits = {.message_bytes_max = 2048,
-                                          .bulk_messages_max = 8};
+static const struct body_limits limits = {.message_bytes_max = 2048, .bulk_messages_max = 8};
 
 /* Each as the log would carry it. */
 static void check_messages(const struct backend_publish *publish)
@@ -63,19 +61,15 @@ static void read_messages(struct desk *desk, struct slice body, unsigned which)
     struct message message;
     struct backend_publish publish = {0};
     /* A publisher's test message has the same fields, so the corpus suits it too. */
-    request_body_test(body, &limits, &desk->arena, &(struct problem){0},
-                      &message);
+    request_body_test(body, &limits, &desk->arena, &(struct problem){0}, &message);
     if (which == 0)
-        request_body_message(body, BODY_NOW_OR_LATER, &limits, &desk->arena,
-                             &desk->attributes, &desk->problem, &message,
-                             &publish);
+        request_body_message(body, BODY_NOW_OR_LATER, &limits, &desk->arena, &desk->attributes,
+                             &desk->problem, &message, &publish);
     else if (which == 1)
-        request_body_message(body, BODY_LATER, &limits, &desk->arena,
-                             &desk->attributes, &desk->problem, &message,
-                             &publish);
+        request_body_message(body, BODY_LATER, &limits, &desk->arena, &desk->attributes,
+                             &desk->problem, &message, &publish);
     else
-        request_body_bulk(body, &limits, &desk->arena, &desk->attributes,
-                          &desk->problem, &publish);
+        request_body_bulk(body, &limits, &desk->arena, &desk->attributes, &desk->problem, &publish);
     if (desk->problem.status == 0)
         check_messages(&publish);
 }
@@ -98,8 +92,7 @@ static void read_publishers(struct desk *desk, struct slice body, bool change)
     struct backend_publisher_create create;
     struct backend_publisher_change changed;
     if (change) {
-        request_body_publisher_change(body, &desk->arena, &desk->problem,
-                                      &changed);
+        request_body_publisher_change(body, &desk->arena, &desk->problem, &changed);
     } else {
         request_body_publisher(body, &desk->arena, &desk->problem, &create);
         if (desk->problem.status == 0)
@@ -148,8 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else
         read_others(&desk, body, which - 7);
     if (desk.problem.status != 0)
-        problem_write(&desk.problem, slice_text("/api"), slice_text("id"),
-                      &answer);
+        problem_write(&desk.problem, slice_text("/api"), slice_text("id"), &answer);
     encoder_close(&answer);
     encoder_close(&desk.attributes);
     arena_close(&desk.arena);

@@ -1,5 +1,5 @@
-/* Client certificates and keys: whatever people paste is refused with words, or
- * kept in a form that reads back as the same bytes. */
+/* Client certificates and keys: whatever people paste is refused with words, or kept in a form that
+ * reads back as the same bytes. */
 #include "fuzz.h"
 
 #include "base/client_certificate.h"

@@ -1,6 +1,6 @@
-/* A log entry: commands back to back, as another node or the disk gives them.
- * What is decoded is encoded again, and must be what came: so a command has
- * one spelling only, and nodes that compare entries compare meanings. */
+/* A log entry: commands back to back, as another node or the disk gives them. What is decoded is
+ * encoded again, and must be what came: so a command has one spelling only, and nodes that compare
+ * entries compare meanings. */
 #include "fuzz.h"
 
 #include "storage/model/command.h"
@@ -11,8 +11,8 @@ static void check_same(const struct encoder *out, struct slice came)
     FUZZ_CHECK(slice_equal(encoder_slice(out), came));
 }
 
-/* Messages are copied, never encoded again: but for the time, which apply
- * sets, a record would come out the same. */
+/* Messages are copied, never encoded again: but for the time, which apply sets, a record would come
+ * out the same. */
 static void check_records(struct slice records)
 {
     struct encoder out = {0};
@@ -42,12 +42,12 @@ static void try_messages(const struct command *command)
 }
 
 /* One per type: true when it was decoded, and `out` has it again. */
-#define AGAIN(decoded, encode)                                                 \
-    do {                                                                       \
-        if ((decoded) != 0)                                                    \
-            return false;                                                      \
-        encode;                                                                \
-        return true;                                                           \
+#define AGAIN(decoded, encode)                                                                     \
+    do {                                                                                           \
+        if ((decoded) != 0)                                                                        \
+            return false;                                                                          \
+        encode;                                                                                    \
+        return true;                                                                               \
     } while (0)
 
 static bool again_topic(struct encoder *out, const struct command *from)
@@ -90,8 +90,7 @@ static bool again_publisher(struct encoder *out, const struct command *from)
     }
 }
 
-static bool again_delivery(struct encoder *out, struct arena *arena,
-                           const struct command *from)
+static bool again_delivery(struct encoder *out, struct arena *arena, const struct command *from)
 {
     struct command_grant grant;
     struct command_outcomes outcomes;
@@ -109,8 +108,7 @@ static bool again_delivery(struct encoder *out, struct arena *arena,
               command_unpark_encode(out, from->time_ms, &unpark));
     default:
         AGAIN(command_positions_decode(from->body, arena, &positions),
-              command_positions_encode(out, from->type, from->time_ms,
-                                       &positions));
+              command_positions_encode(out, from->type, from->time_ms, &positions));
     }
 }
 
@@ -119,15 +117,13 @@ static bool again_decision(struct encoder *out, const struct command *from)
     struct command_decision decision;
     struct command_decision_step step;
     if (from->type == COMMAND_RETRY || from->type == COMMAND_DISCARD)
-        AGAIN(
-            command_decision_decode(from->body, &decision),
-            command_decision_encode(out, from->type, from->time_ms, &decision));
+        AGAIN(command_decision_decode(from->body, &decision),
+              command_decision_encode(out, from->type, from->time_ms, &decision));
     AGAIN(command_decision_step_decode(from->body, &step),
           command_decision_step_encode(out, from->type, from->time_ms, &step));
 }
 
-static bool again_replay(struct encoder *out, struct arena *arena,
-                         const struct command *from)
+static bool again_replay(struct encoder *out, struct arena *arena, const struct command *from)
 {
     struct command_replay_start start;
     struct command_replay_step step;
@@ -198,14 +194,12 @@ static bool again_access(struct encoder *out, const struct command *from)
         AGAIN(command_id_decode(from->body, &id),
               command_id_encode(out, COMMAND_TOKEN_REVOKE, from->time_ms, id));
     default:
-        AGAIN(
-            command_transfer_decode(from->body, &transfer),
-            command_transfer_encode(out, from->type, from->time_ms, &transfer));
+        AGAIN(command_transfer_decode(from->body, &transfer),
+              command_transfer_encode(out, from->type, from->time_ms, &transfer));
     }
 }
 
-static bool again(struct encoder *out, struct arena *arena,
-                  const struct command *from)
+static bool again(struct encoder *out, struct arena *arena, const struct command *from)
 {
     switch (from->type) {
     case COMMAND_TOPIC_CREATE:

@@ -1,6 +1,6 @@
-/* A copy of the state, from a file or from another node. What is accepted must
- * prove itself: a stream with any byte changed is refused, and records inside of
- * sound frames are only ever handed on in order and with their checksums. */
+/* A copy of the state, from a file or from another node. What is accepted must prove itself: a
+ * stream with any byte changed is refused, and records inside of sound frames are only ever handed
+ * on in order and with their checksums. */
 #include "fuzz.h"
 
 #include "storage/copy_reader.h"
@@ -23,16 +23,15 @@ struct seen {
     struct encoder key;
 };
 
-static int see(void *context, enum database database, struct slice key,
-               struct slice value, struct error *error)
+static int see(void *context, enum database database, struct slice key, struct slice value,
+               struct error *error)
 {
     struct seen *seen = context;
     (void)error;
     FUZZ_CHECK(database > DATABASE_META && database < DATABASE_COUNT);
     FUZZ_CHECK(key.length > 0 && key.length <= KEY_SIZE_MAX);
     size_t length = value.length - RECORD_CHECK_SIZE;
-    struct state_hash term =
-        state_hash_term((uint8_t)database, key, slice_of(value.data, length));
+    struct state_hash term = state_hash_term((uint8_t)database, key, slice_of(value.data, length));
     FUZZ_CHECK(get_u64(value.data + length) == term.low);
     FUZZ_CHECK((int)database >= seen->database);
     if ((int)database == seen->database)
@@ -67,14 +66,13 @@ static bool accepted(struct slice stream, size_t piece)
 
 /* ---- Making ---- */
 
-static void add(struct copy_writer *writer, enum database database,
-                struct slice key, struct slice content)
+static void add(struct copy_writer *writer, enum database database, struct slice key,
+                struct slice content)
 {
     struct encoder value = {0};
     encoder_bytes(&value, content);
     encoder_u64(&value, state_hash_term((uint8_t)database, key, content).low);
-    FUZZ_CHECK(copy_writer_add(writer, database, key, encoder_slice(&value),
-                               NULL) == 0);
+    FUZZ_CHECK(copy_writer_add(writer, database, key, encoder_slice(&value), NULL) == 0);
     encoder_close(&value);
 }
 
@@ -87,12 +85,10 @@ static struct encoder make_sound(void)
     struct copy_head head = {.version = slice_text("0.2.0"), .level = 1};
     for (size_t i = 0; i < RECORDS; i++)
         state_hash_add(&head.hash,
-                       state_hash_term((uint8_t)(1 + i / 3),
-                                       slice_of(keys + i, 1), content));
+                       state_hash_term((uint8_t)(1 + i / 3), slice_of(keys + i, 1), content));
     FUZZ_CHECK(copy_writer_begin(&writer, gather, &stream, &head, NULL) == 0);
     for (size_t i = 0; i < RECORDS; i++)
-        add(&writer, (enum database)(1 + i / 3), slice_of(keys + i, 1),
-            content);
+        add(&writer, (enum database)(1 + i / 3), slice_of(keys + i, 1), content);
     FUZZ_CHECK(copy_writer_end(&writer, NULL) == 0);
     copy_writer_close(&writer);
     return stream;
@@ -105,8 +101,7 @@ static void try_damage(struct slice changes, size_t piece)
     struct encoder stream = make_sound();
     struct encoder sound = make_sound();
     for (; changes.length >= CHANGE_BYTES;
-         changes = slice_of(changes.data + CHANGE_BYTES,
-                            changes.length - CHANGE_BYTES))
+         changes = slice_of(changes.data + CHANGE_BYTES, changes.length - CHANGE_BYTES))
         stream.data[get_u16(changes.data) % stream.length] ^= changes.data[2];
     FUZZ_CHECK(accepted(encoder_slice(&stream), piece) ==
                slice_equal(encoder_slice(&stream), encoder_slice(&sound)));
@@ -114,8 +109,7 @@ static void try_damage(struct slice changes, size_t piece)
     encoder_close(&sound);
 }
 
-/* Lines as the payloads of frames whose checks are right: kind, database,
- * flags, payload. */
+/* Lines as the payloads of frames whose checks are right: kind, database, flags, payload. */
 static void try_frames(struct slice input, size_t piece)
 {
     struct encoder stream = {0};
@@ -145,8 +139,7 @@ static void try_records(struct slice input, size_t piece)
     struct copy_head head = {.level = 1};
     FUZZ_CHECK(copy_writer_begin(&writer, gather, &stream, &head, NULL) == 0);
     while (input.length > 0) {
-        enum database database =
-            (enum database)(1 + fuzz_choose(&input, DATABASE_COUNT - 1));
+        enum database database = (enum database)(1 + fuzz_choose(&input, DATABASE_COUNT - 1));
         struct slice key = fuzz_line(&input);
         struct slice content = fuzz_line(&input);
         add(&writer, database, key, content);

@@ -1,7 +1,6 @@
-/* A log segment and a vote file that a disk has damaged. The files are sound
- * ones with bytes changed, cut or appended as the input says; a recovery either
- * refuses with words or finds what was there: of entries the first ones, of
- * votes the vote, never another. */
+/* A log segment and a vote file that a disk has damaged. The files are sound ones with bytes
+ * changed, cut or appended as the input says; a recovery either refuses with words or finds what
+ * was there: of entries the first ones, of votes the vote, never another. */
 #include "fuzz.h"
 
 #include "raft/log.h"
@@ -67,8 +66,7 @@ static struct image image_read(const char *name)
 
 static void image_write(const char *name, const uint8_t *bytes, size_t length)
 {
-    int file =
-        openat(directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    int file = openat(directory, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     FUZZ_CHECK(file >= 0 && write(file, bytes, length) == (ssize_t)length);
     close(file);
 }
@@ -90,8 +88,7 @@ static void make_log(void)
     struct error error;
     for (unsigned i = 0; i < ENTRIES; i++) {
         memset(texts[i], (int)('a' + i), sizeof texts[i]);
-        struct slice payload =
-            slice_of(texts[i], i == 0 ? 0 : sizeof texts[i] - 3 * i);
+        struct slice payload = slice_of(texts[i], i == 0 ? 0 : sizeof texts[i] - 3 * i);
         struct buffer *buffer = entry_copy(payload);
         entries[i] = (struct entry){.index = i + 1,
                                     .term = term_of(i),
@@ -100,8 +97,7 @@ static void make_log(void)
                                     .payload = buffer_slice(buffer),
                                     .buffer = buffer};
     }
-    FUZZ_CHECK(log_create(directory, LOG_ID, SEGMENT_BYTES, entries, ENTRIES,
-                          &error) == 0);
+    FUZZ_CHECK(log_create(directory, LOG_ID, SEGMENT_BYTES, entries, ENTRIES, &error) == 0);
     for (unsigned i = 0; i < ENTRIES; i++)
         entry_unref(&entries[i]);
     segment_name(1, segment);
@@ -132,8 +128,7 @@ static bool damage(struct image *image, struct slice changes)
 {
     bool changed = false;
     for (; changes.length >= CHANGE_BYTES;
-         changes = slice_of(changes.data + CHANGE_BYTES,
-                            changes.length - CHANGE_BYTES)) {
+         changes = slice_of(changes.data + CHANGE_BYTES, changes.length - CHANGE_BYTES)) {
         size_t at = get_u16(changes.data) % image->length;
         uint8_t value = changes.data[2];
         if (changes.data[3] % 8 == 7) {
@@ -162,9 +157,8 @@ static void try_log(struct slice changes)
     struct error error = {0};
     bool changed = damage(&image, changes);
     image_write(segment, image.bytes, image.length);
-    const struct log_options options = {.directory = directory,
-                                        .log_id = LOG_ID,
-                                        .segment_bytes = SEGMENT_BYTES};
+    const struct log_options options = {
+        .directory = directory, .log_id = LOG_ID, .segment_bytes = SEGMENT_BYTES};
     int rc = log_recover(&options, &recovery, &error);
     if (rc == 0) {
         FUZZ_CHECK(recovery.found.count <= ENTRIES);
@@ -214,8 +208,8 @@ static void try_records(struct slice input)
         memcpy(bytes + SEGMENT_BLOCK, input.data, input.length);
     segment_header_encode(&header, bytes);
     struct segment_cursor cursor = segment_begin(&header);
-    FUZZ_CHECK(segment_next(&cursor, slice_of(bytes, SEGMENT_BYTES), &record,
-                            &payload) != SEGMENT_RECORD);
+    FUZZ_CHECK(segment_next(&cursor, slice_of(bytes, SEGMENT_BYTES), &record, &payload) !=
+               SEGMENT_RECORD);
     memset(&record, 0, sizeof record);
     struct log_base base;
     record.type = RECORD_BASE;

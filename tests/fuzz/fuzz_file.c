@@ -1,5 +1,5 @@
-/* What people hand to the command line: files of messages in any encoding, and numbers
- * with units. */
+/* What people hand to the command line: files of messages in any encoding, and numbers with
+ * units. */
 #include "fuzz.h"
 
 #include "base/quantity.h"
@@ -33,8 +33,7 @@ static void check_values(struct slice text, bool whole_lists)
         encoder_bytes(&lines, value.span);
         encoder_u8(&lines, '\n');
     }
-    FUZZ_CHECK(values.scan.failure != NULL ||
-               values.scan.at == values.scan.end);
+    FUZZ_CHECK(values.scan.failure != NULL || values.scan.at == values.scan.end);
     struct json_values again = json_values_of(encoder_slice(&lines), true);
     struct encoder other = {0};
     while (json_values_next(&again, &value)) {
@@ -67,8 +66,7 @@ static void try_quantity(struct slice text)
     for (int unit = QUANTITY_PLAIN; unit <= QUANTITY_BYTES; unit++) {
         uint64_t number, again;
         char plain[24];
-        if (!quantity_parse(encoder_text(&word), (enum quantity_unit)unit,
-                            &number))
+        if (!quantity_parse(encoder_text(&word), (enum quantity_unit)unit, &number))
             continue;
         snprintf(plain, sizeof plain, "%" PRIu64, number);
         FUZZ_CHECK(quantity_parse(plain, QUANTITY_PLAIN, &again));

@@ -1,6 +1,5 @@
-/* A filter on the first line, a payload behind it: what a stranger filters by,
- * against what another one sends. Asked twice, in short and in words, the
- * answer is the same. */
+/* A filter on the first line, a payload behind it: what a stranger filters by, against what another
+ * one sends. Asked twice, in short and in words, the answer is the same. */
 #include "fuzz.h"
 
 #include "base/bounds.h"
@@ -31,8 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         filter_explain(filter, encoder_slice(&attributes), sent, &verdict);
         FUZZ_CHECK(verdict.matches == matches);
         FUZZ_CHECK(matches || verdict.text[0] != '\0');
-        /* Encoded attributes that were damaged match nothing, or at least
-         * nothing is read behind them. */
+        /* Encoded attributes that were damaged match nothing, or at least nothing is read behind
+         * them. */
         filter_match(filter, sent, sent);
     } else {
         FUZZ_CHECK(error.text[0] != '\0');

@@ -1,6 +1,6 @@
-/* A frame of another member. Its checksums are made to fit, since no chance
- * would: type and lengths from the first bytes, then fields and payload. What
- * is accepted is encoded again, and must be what came. */
+/* A frame of another member. Its checksums are made to fit, since no chance would: type and lengths
+ * from the first bytes, then fields and payload. What is accepted is encoded again, and must be
+ * what came. */
 #include "fuzz.h"
 
 #include "base/bounds.h"
@@ -17,8 +17,8 @@ enum {
     PREFIX = 3, /* Type, length of the fields. */
 };
 
-static void make_header(uint8_t header[FRAME_HEADER], uint8_t type,
-                        struct slice fields, size_t payload)
+static void make_header(uint8_t header[FRAME_HEADER], uint8_t type, struct slice fields,
+                        size_t payload)
 {
     memset(header, 0, FRAME_HEADER);
     put_u64(header + 8, XXH3_64bits(fields.data, fields.length));
@@ -46,8 +46,8 @@ static void fit_entries(struct buffer *body, size_t fields)
     }
 }
 
-static void check_again(const struct frame *frame, const uint8_t *header,
-                        const struct buffer *body, size_t fields)
+static void check_again(const struct frame *frame, const uint8_t *header, const struct buffer *body,
+                        size_t fields)
 {
     struct frame_size size;
     FUZZ_CHECK(frame_measure(frame, &size) == 0);
@@ -73,8 +73,7 @@ static void try_body(uint8_t type, struct slice input, size_t fields)
         memcpy(body->data, input.data, input.length);
     if (type == FRAME_APPEND_ENTRIES)
         fit_entries(body, fields);
-    make_header(header, type, slice_of(body->data, fields),
-                input.length - fields);
+    make_header(header, type, slice_of(body->data, fields), input.length - fields);
     if (frame_header_decode(header, &decoded, &error) == 0 &&
         frame_decode(&decoded, body, 0x10002, entries, &frame, &error) == 0)
         check_again(&frame, header, body, fields);

@@ -1,5 +1,5 @@
-/* What Google Cloud answers, and files of credentials: any bytes are judged
- * without a fault, and a file that is taken has what its use needs. */
+/* What Google Cloud answers, and files of credentials: any bytes are judged without a fault, and a
+ * file that is taken has what its use needs. */
 #include "fuzz.h"
 
 #include "src/targets/google_credentials.h"
@@ -8,9 +8,8 @@
 static void judge_answer(struct slice input)
 {
     struct encoder words = {0};
-    enum pubsub_fault fault = pubsub_answer_read(
-        input.length > 0 ? (uint16_t)(300 + input.data[0]) : 400, input,
-        &words);
+    enum pubsub_fault fault =
+        pubsub_answer_read(input.length > 0 ? (uint16_t)(300 + input.data[0]) : 400, input, &words);
     FUZZ_CHECK(fault <= PUBSUB_INVALID);
     encoder_close(&words);
 }
@@ -21,11 +20,9 @@ static void read_credentials(struct slice input)
     struct encoder form = {0};
     struct slice subject;
     struct error error;
-    if (google_credentials_read(&credentials, input, &error) == 0 &&
-        credentials.key == NULL) {
+    if (google_credentials_read(&credentials, input, &error) == 0 && credentials.key == NULL) {
         FUZZ_CHECK(credentials.token_url.length > 0);
-        if (google_credentials_subject(&credentials, input, &subject, &error) ==
-            0)
+        if (google_credentials_subject(&credentials, input, &subject, &error) == 0)
             google_credentials_form(&credentials, subject, &form);
     }
     encoder_close(&form);

@@ -1,6 +1,6 @@
-/* Two members shake hands over a line on which somebody changes bytes, and
- * makes the hello's checksum fit again; and a stranger who says anything. The
- * stranger never gets in, and both ends agree only on what both have said. */
+/* Two members shake hands over a line on which somebody changes bytes, and makes the hello's
+ * checksum fit again; and a stranger who says anything. The stranger never gets in, and both ends
+ * agree only on what both have said. */
 #include "fuzz.h"
 
 #include "raft/handshake.h"
@@ -33,8 +33,7 @@ static void open_end(struct handshake *handshake, enum handshake_role role)
 }
 
 /* What goes from one end to the other, changed on its way. */
-static bool carry(struct line *line, struct handshake *from,
-                  struct handshake *to)
+static bool carry(struct line *line, struct handshake *from, struct handshake *to)
 {
     uint8_t bytes[HANDSHAKE_HELLO];
     struct error error;
@@ -55,8 +54,7 @@ static bool carry(struct line *line, struct handshake *from,
     if (memcmp(bytes, said.data, said.length) != 0)
         line->changed = true;
     line->offset += said.length;
-    return handshake_receive(to, slice_of(bytes, said.length), &used, &error) ==
-           0;
+    return handshake_receive(to, slice_of(bytes, said.length), &used, &error) == 0;
 }
 
 static void try_line(struct slice input)
@@ -71,8 +69,7 @@ static void try_line(struct slice input)
     open_end(&listener, HANDSHAKE_LISTENER);
     bool going = true;
     for (int turn = 0; turn < TURNS && going; turn++)
-        going = carry(&line, &dialer, &listener) &&
-                carry(&line, &listener, &dialer);
+        going = carry(&line, &dialer, &listener) && carry(&line, &listener, &dialer);
     bool both = handshake_done(&dialer) && handshake_done(&listener);
     FUZZ_CHECK(!both || !line.changed);
     FUZZ_CHECK(both || line.changed);
@@ -86,8 +83,7 @@ static void try_stranger(struct slice input, enum handshake_role role)
     while (input.length > 0) {
         size_t used = 0;
         size_t length = input.length < 50 ? input.length : 50;
-        int rc = handshake_receive(&handshake, slice_of(input.data, length),
-                                   &used, &error);
+        int rc = handshake_receive(&handshake, slice_of(input.data, length), &used, &error);
         FUZZ_CHECK(used <= length);
         handshake_output(&handshake);
         if (rc != 0 || used == 0)

@@ -1,5 +1,5 @@
-/* What a client sends to an HTTP thread: the same requests in one piece and in many, and
- * the first head as another parser reads it. */
+/* What a client sends to an HTTP thread: the same requests in one piece and in many, and the first
+ * head as another parser reads it. */
 #include "fuzz.h"
 #include "picohttpparser.h"
 
@@ -25,23 +25,20 @@ static struct encoder seen; /* Its requests. */
 static void compare_head(struct slice bytes, const struct exchange *exchange)
 {
     static struct phr_header headers[HEAD_FIELDS_MAX];
-    __typeof__(phr_parse_request) *parse =
-        dlsym(RTLD_NEXT, "phr_parse_request");
+    __typeof__(phr_parse_request) *parse = dlsym(RTLD_NEXT, "phr_parse_request");
     const char *method, *path;
     size_t method_length, path_length, count = HEAD_FIELDS_MAX;
     size_t skipped = head_skip(bytes);
     int minor;
-    FUZZ_CHECK(parse((const char *)bytes.data + skipped, bytes.length - skipped,
-                     &method, &method_length, &path, &path_length, &minor,
-                     headers, &count, 0) > 0);
+    FUZZ_CHECK(parse((const char *)bytes.data + skipped, bytes.length - skipped, &method,
+                     &method_length, &path, &path_length, &minor, headers, &count, 0) > 0);
     FUZZ_CHECK(slice_equal(exchange->method, slice_of(method, method_length)));
     FUZZ_CHECK(slice_equal(exchange->target, slice_of(path, path_length)));
     FUZZ_CHECK(exchange->old == (minor == 0));
     FUZZ_CHECK(exchange->field_count == count);
     for (size_t i = 0; i < count; i++)
-        FUZZ_CHECK(
-            slice_equal(exchange->fields[i].name,
-                        slice_of(headers[i].name, headers[i].name_length)));
+        FUZZ_CHECK(slice_equal(exchange->fields[i].name,
+                               slice_of(headers[i].name, headers[i].name_length)));
 }
 
 static void on_arrived(void *context, struct exchange *exchange)
@@ -106,11 +103,9 @@ static struct encoder read_all(struct slice input, size_t most)
     while (input.length > 0 && turn(pair[0])) {
         if (ioctl(pair[0], SIOCOUTQ, &unread) != 0 || unread > 0)
             continue;
-        ssize_t length = write(pair[0], input.data,
-                               input.length < most ? input.length : most);
+        ssize_t length = write(pair[0], input.data, input.length < most ? input.length : most);
         if (length > 0)
-            input =
-                slice_of(input.data + length, input.length - (size_t)length);
+            input = slice_of(input.data + length, input.length - (size_t)length);
     }
     shutdown(pair[0], SHUT_WR);
     while (turn(pair[0]))

@@ -1,7 +1,6 @@
-/* JSON of strangers: payloads, bodies, what a filter walks through. Our
- * scanner against jansson, which is stricter where it builds numbers and
- * strings; and walked to its depths, where every value must be sound again by
- * itself. */
+/* JSON of strangers: payloads, bodies, what a filter walks through. Our scanner against jansson,
+ * which is stricter where it builds numbers and strings; and walked to its depths, where every
+ * value must be sound again by itself. */
 #include "fuzz.h"
 
 #include "base/bounds.h"
@@ -68,8 +67,7 @@ static void walk(const struct json_value *value, int depth)
         check_text(value);
     if (value->kind == KIND_NUMBER)
         check_number(value);
-    if (depth == 0 ||
-        !(value->kind == KIND_OBJECT || value->kind == KIND_ARRAY))
+    if (depth == 0 || !(value->kind == KIND_OBJECT || value->kind == KIND_ARRAY))
         return;
     FUZZ_CHECK(json_scan_enter(&scan, value->kind));
     if (value->kind == KIND_OBJECT) {
@@ -84,25 +82,23 @@ static void walk(const struct json_value *value, int depth)
     FUZZ_CHECK(json_scan_end(&scan));
 }
 
-/* What it refuses and we do not: numbers beyond its types, a NUL in a name, and
- * half of a surrogate pair, all of which the grammar allows. */
+/* What it refuses and we do not: numbers beyond its types, a NUL in a name, and half of a surrogate
+ * pair, all of which the grammar allows. */
 static bool is_beyond_jansson(const json_error_t *error)
 {
     return json_error_code(error) == json_error_numeric_overflow ||
            json_error_code(error) == json_error_null_byte_in_key ||
-           strstr(error->text, "Unicode") != NULL ||
-           strstr(error->text, "too big") != NULL ||
+           strstr(error->text, "Unicode") != NULL || strstr(error->text, "too big") != NULL ||
            strstr(error->text, "overflow") != NULL;
 }
 
 static void compare(struct slice text, bool accepted)
 {
     json_error_t error;
-    json_t *other = json_loadb((const char *)text.data, text.length,
-                               JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
+    json_t *other =
+        json_loadb((const char *)text.data, text.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     /* jansson takes a zero byte for the end of its input. */
-    bool ends_early =
-        text.length > 0 && memchr(text.data, 0, text.length) != NULL;
+    bool ends_early = text.length > 0 && memchr(text.data, 0, text.length) != NULL;
     struct json_scan scan = json_scan_of(text);
     struct json_value value;
     bool too_deep = !json_scan_value(&scan, &value) && scan.failure != NULL &&
@@ -119,14 +115,12 @@ static void try_pointer(struct slice text)
     struct arena arena = {0};
     struct json_token *tokens;
     uint32_t count;
-    if (json_pointer_split(text, &arena, BOUND_FILTER_DEPTH, &tokens, &count) ==
-        0) {
+    if (json_pointer_split(text, &arena, BOUND_FILTER_DEPTH, &tokens, &count) == 0) {
         size_t room = 2 * text.length + 2;
         char *again = arena_take(&arena, room);
         size_t length = 0;
         for (uint32_t i = 0; i < count; i++)
-            length += json_pointer_append(again + length, room - length,
-                                          tokens[i].name);
+            length += json_pointer_append(again + length, room - length, tokens[i].name);
         FUZZ_CHECK(slice_equal(slice_of(again, length), text));
     }
     arena_close(&arena);

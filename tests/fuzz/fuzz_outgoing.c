@@ -1,7 +1,6 @@
-/* A message of one stranger on its way to another: whatever is sound JSON as a
- * payload gives a sound body in every format, and headers that are lines. An
- * input is a key, an attribute's name, its value, and the payload, a line
- * each. */
+/* A message of one stranger on its way to another: whatever is sound JSON as a payload gives a
+ * sound body in every format, and headers that are lines. An input is a key, an attribute's name,
+ * its value, and the payload, a line each. */
 #include "fuzz.h"
 
 #include "base/json_scan.h"
@@ -19,8 +18,7 @@ static bool is_sound(struct slice text)
 
 static bool is_text(struct slice text)
 {
-    json_t *string = json_stringn(
-        text.length == 0 ? "" : (const char *)text.data, text.length);
+    json_t *string = json_stringn(text.length == 0 ? "" : (const char *)text.data, text.length);
     json_decref(string);
     return string != NULL;
 }
@@ -41,14 +39,11 @@ static void try_formats(struct shared_message *shared)
     static struct signer *signer;
     struct outgoing outgoing = {0};
     struct publisher_options options = {0};
-    struct delivery_send send = {.shared = shared,
-                                 .options = &options,
-                                 .topic = slice_text("orders"),
-                                 .attempt = 1};
+    struct delivery_send send = {
+        .shared = shared, .options = &options, .topic = slice_text("orders"), .attempt = 1};
     if (signer == NULL)
         signer = signer_new();
-    struct outgoing_context context = {
-        .public_id = "msg_1", .now_ms = 1000000, .signer = signer};
+    struct outgoing_context context = {.public_id = "msg_1", .now_ms = 1000000, .signer = signer};
     options.secret = slice_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
     for (int format = BODY_PAYLOAD; format <= BODY_ENVELOPE; format++) {
         options.body_format = (enum body_format)format;
@@ -67,9 +62,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice name = fuzz_line(&input);
     struct slice value = fuzz_line(&input);
     struct shared_message shared = {.message = {.id = 42, .received_ms = 1000}};
-    if (!is_text(key) || !is_text(name) || !is_text(value) ||
-        !is_sound(input) || name.length > UINT16_MAX ||
-        value.length > UINT16_MAX)
+    if (!is_text(key) || !is_text(name) || !is_text(value) || !is_sound(input) ||
+        name.length > UINT16_MAX || value.length > UINT16_MAX)
         return 0;
     attribute_encode(&attributes, name, value);
     shared.message.key = key;

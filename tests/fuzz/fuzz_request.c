@@ -1,14 +1,14 @@
-/* A whole request as another node sends it on, through the real server with a
- * backend that answers anything: routes, queries, bodies, and the answer. An
- * input is the bytes of such a request, or a text that becomes one:
+/* A whole request as another node sends it on, through the real server with a backend that answers
+ * anything: routes, queries, bodies, and the answer. An input is the bytes of such a request, or a
+ * text that becomes one:
  *
  *     POST /api/messages?a=b
  *     content-type, empty: none
  *     idempotency key, empty: none
  *     the body
  *
- * With `!` in front it comes from somebody who is limited to a topic. There is
- * one answer, of a status that the contract knows, and its JSON is
+ * With `!` in front it comes from somebody who is limited to a topic. There is one answer, of a
+ * status that the contract knows, and its JSON is
  * sound. */
 #include "fuzz.h"
 
@@ -40,16 +40,14 @@ static void open_server(void)
     fake_init(&fake);
     fake.list_total = 3;
     backend = fake_backend(&fake);
-    FUZZ_CHECK(http_server_open(&loop, &options, &backend, &server, &error) ==
-               0);
+    FUZZ_CHECK(http_server_open(&loop, &options, &backend, &server, &error) == 0);
     fake.server = server;
 }
 
 static bool knows(uint16_t status)
 {
-    static const uint16_t known[] = {200, 201, 202, 204, 304, 400, 401,
-                                     403, 404, 405, 406, 409, 413, 415,
-                                     422, 429, 501, 503, 504, 507};
+    static const uint16_t known[] = {200, 201, 202, 204, 304, 400, 401, 403, 404, 405,
+                                     406, 409, 413, 415, 422, 429, 501, 503, 504, 507};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (known[i] == status)
             return true;
@@ -60,10 +58,8 @@ static void check_json(struct slice type, struct slice body)
 {
     struct json_scan scan = json_scan_of(body);
     struct json_value value;
-    if (slice_is(type, "application/json") ||
-        slice_is(type, "application/problem+json"))
-        FUZZ_CHECK(body.length == 0 ||
-                   (json_scan_value(&scan, &value) && json_scan_end(&scan)));
+    if (slice_is(type, "application/json") || slice_is(type, "application/problem+json"))
+        FUZZ_CHECK(body.length == 0 || (json_scan_value(&scan, &value) && json_scan_end(&scan)));
 }
 
 static void on_served(void *context, uint64_t id, struct slice answer)
@@ -78,17 +74,15 @@ static void on_served(void *context, uint64_t id, struct slice answer)
     for (uint8_t left = decoder_u8(&in); left > 0; left--) {
         decoder_string(&in);
         struct slice value = decoder_string(&in);
-        FUZZ_CHECK(value.length == 0 ||
-                   (memchr(value.data, '\n', value.length) == NULL &&
-                    memchr(value.data, '\r', value.length) == NULL));
+        FUZZ_CHECK(value.length == 0 || (memchr(value.data, '\n', value.length) == NULL &&
+                                         memchr(value.data, '\r', value.length) == NULL));
     }
     struct slice body = decoder_string(&in);
     FUZZ_CHECK(decoder_done(&in));
     check_json(type, body);
 }
 
-static void encode_header(struct encoder *out, const char *name,
-                          struct slice value)
+static void encode_header(struct encoder *out, const char *name, struct slice value)
 {
     encoder_string(out, slice_text(name));
     encoder_string(out, value);
@@ -97,8 +91,7 @@ static void encode_header(struct encoder *out, const char *name,
 static void encode_caller(struct encoder *out, bool limited)
 {
     struct encoder topics = {0};
-    struct backend_caller caller = {.role = ROLE_ADMIN,
-                                    .name = slice_text("anonymous")};
+    struct backend_caller caller = {.role = ROLE_ADMIN, .name = slice_text("anonymous")};
     if (limited) {
         text_list_add(&topics, slice_text("orders"));
         caller = (struct backend_caller){.kind = CALLER_OF_FILE,
@@ -118,8 +111,7 @@ static void encode(struct encoder *out, struct slice text)
     struct slice first = fuzz_line(&text);
     struct slice type = fuzz_line(&text);
     struct slice key = fuzz_line(&text);
-    const uint8_t *space =
-        first.length == 0 ? NULL : memchr(first.data, ' ', first.length);
+    const uint8_t *space = first.length == 0 ? NULL : memchr(first.data, ' ', first.length);
     size_t method = space == NULL ? first.length : (size_t)(space - first.data);
     size_t target = space == NULL ? first.length : method + 1;
     encoder_u8(out, FORWARD_VERSION);

@@ -1,6 +1,5 @@
-/* Short texts of strangers: times, Retry-After, Keep-Alive, addresses, targets,
- * ids, a request's raw header, a body in chunks, an idempotency record, a
- * report of another node. */
+/* Short texts of strangers: times, Retry-After, Keep-Alive, addresses, targets, ids, a request's
+ * raw header, a body in chunks, an idempotency record, a report of another node. */
 #include "fuzz.h"
 
 #include "base/endpoint.h"
@@ -33,8 +32,7 @@ static void try_timestamp(struct slice text)
         /* {"t":"2026-..."} */
         struct slice written = encoder_slice(&out);
         FUZZ_CHECK(written.length > 7);
-        FUZZ_CHECK(timestamp_parse(
-            slice_of(written.data + 6, written.length - 7), &again));
+        FUZZ_CHECK(timestamp_parse(slice_of(written.data + 6, written.length - 7), &again));
         FUZZ_CHECK(again == (ms == 0 ? 1 : ms));
     }
     encoder_close(&out);
@@ -60,8 +58,7 @@ static void try_address(struct slice text)
     if (endpoint_parse(copy, &endpoint, NULL) != 0)
         return;
     bool v6 = strchr(endpoint.host, ':') != NULL;
-    snprintf(written, sizeof written, v6 ? "[%s]:%u" : "%s:%u", endpoint.host,
-             endpoint.port);
+    snprintf(written, sizeof written, v6 ? "[%s]:%u" : "%s:%u", endpoint.host, endpoint.port);
     FUZZ_CHECK(endpoint_parse(written, &again, NULL) == 0);
     FUZZ_CHECK(endpoint_same_host(&endpoint, &again));
     FUZZ_CHECK(endpoint.port == again.port);
@@ -106,12 +103,10 @@ static void try_report(struct slice text)
     if (peers_receive(&peers, text, now_ms, now_ms)) {
         FUZZ_CHECK(peers.count == 1);
         peer_report_encode(&out, &peers.reports[0],
-                           text.length > length_without_figures(&peers)
-                               ? FEATURE_LEVEL_FIGURES
-                               : FEATURE_LEVEL_FIRST);
+                           text.length > length_without_figures(&peers) ? FEATURE_LEVEL_FIGURES
+                                                                        : FEATURE_LEVEL_FIRST);
         /* A later version may have added figures, and an earlier one has fewer. */
-        FUZZ_CHECK(text.length != out.length ||
-                   slice_equal(encoder_slice(&out), text));
+        FUZZ_CHECK(text.length != out.length || slice_equal(encoder_slice(&out), text));
         FUZZ_CHECK(peers_receive(&peers, encoder_slice(&out), now_ms, now_ms));
     }
     encoder_close(&out);
@@ -134,14 +129,12 @@ static void try_chunks(struct slice text)
     }
     FUZZ_CHECK((got < 0 ? got : (ssize_t)(text.length - used)) == wanted);
     FUZZ_CHECK(gathered == length && memcmp(at_once, by_bytes, length) == 0);
-    FUZZ_CHECK(wanted <= 0 ||
-               memcmp(at_once + length, text.data + used, (size_t)wanted) == 0);
+    FUZZ_CHECK(wanted <= 0 || memcmp(at_once + length, text.data + used, (size_t)wanted) == 0);
     free(at_once);
     free(by_bytes);
 }
 
-/* Checks that the endpoint that the address policy sees is the one to which
- * libcurl connects. */
+/* Checks that the endpoint that the address policy sees is the one to which libcurl connects. */
 static void check_endpoint(struct slice url)
 {
     struct endpoint endpoint, seen = {.port = 0};
@@ -172,8 +165,7 @@ static void check_place(struct slice url, struct arena *arena)
     struct encoder longer = {0};
     encoder_bytes(&longer, url);
     encoder_bytes(&longer, slice_text("#a"));
-    FUZZ_CHECK(slice_equal(target_place(url, arena),
-                           target_place(encoder_slice(&longer), arena)));
+    FUZZ_CHECK(slice_equal(target_place(url, arena), target_place(encoder_slice(&longer), arena)));
     encoder_close(&longer);
 }
 

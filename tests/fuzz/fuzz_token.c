@@ -1,5 +1,5 @@
-/* Answers of token servers: each gives a token that can stand in a header, or a
- * reason without the client's secret. */
+/* Answers of token servers: each gives a token that can stand in a header, or a reason without the
+ * client's secret. */
 #include "fuzz.h"
 
 #include "src/targets/token_answer.h"
@@ -9,8 +9,7 @@ static void read_answer(struct slice input, const struct attempt *attempt)
 {
     struct arena arena = {0};
     struct token_answer answer;
-    token_answer_read(&answer, attempt, input, "access_token",
-                      slice_text("s3cret"), &arena);
+    token_answer_read(&answer, attempt, input, "access_token", slice_text("s3cret"), &arena);
     FUZZ_CHECK((answer.token.length > 0) != (answer.why[0] != '\0'));
     FUZZ_CHECK(strstr(answer.why, "s3cret") == NULL);
     FUZZ_CHECK(answer.seconds > 0 && answer.seconds <= TOKEN_SECONDS_MAX);

@@ -1,6 +1,6 @@
-/* In place of libFuzzer's main(), for builds without it: gives a target each
- * file of a folder, so that the seeds are a test of every build, and a target
- * that no longer fits the code is seen at once.
+/* In place of libFuzzer's main(), for builds without it: gives a target each file of a folder, so
+ * that the seeds are a test of every build, and a target that no longer fits the code is seen at
+ * once.
  *
  *     replay FOLDER */
 #include "fuzz.h"

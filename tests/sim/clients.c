@@ -25,8 +25,7 @@ struct call {
     uint64_t id;
 };
 
-static void plan(struct client *client, void (*run)(struct event *event),
-                 uint64_t delay_ms)
+static void plan(struct client *client, void (*run)(struct event *event), uint64_t delay_ms)
 {
     struct call *call = memory_new_zeroed(1, sizeof *call);
     struct timeline *timeline = &client->world->timeline;
@@ -61,8 +60,7 @@ static void reply(struct client *client, uint32_t tries, int code, uint64_t id)
     call->tries = tries;
     call->code = code;
     call->id = id;
-    timeline_add(&world->timeline, &call->event,
-                 world->timeline.now_ms + dice_between(dice, 1, 4));
+    timeline_add(&world->timeline, &call->event, world->timeline.now_ms + dice_between(dice, 1, 4));
 }
 
 static void on_done(void *context, uint64_t token, int code, uint64_t index,
@@ -75,8 +73,7 @@ static void on_done(void *context, uint64_t token, int code, uint64_t index,
         code = result->code;
         id = result->id;
         if (code == ERR_EXISTS) {
-            client->world->result->totals.replayed +=
-                client->action == ACTION_PUBLISH;
+            client->world->result->totals.replayed += client->action == ACTION_PUBLISH;
             code = 0;
         }
         /* It may be gone or already decided, which also is an answer. */
@@ -86,29 +83,25 @@ static void on_done(void *context, uint64_t token, int code, uint64_t index,
     reply(client, (uint32_t)token, code, id);
 }
 
-static void encode_messages(struct node *node, const struct client *client,
-                            uint32_t topic_id, struct encoder *out)
+static void encode_messages(struct node *node, const struct client *client, uint32_t topic_id,
+                            struct encoder *out)
 {
     char key[16];
     struct idempotency request = {.route = IDEMPOTENT_MESSAGE};
-    int length =
-        snprintf(key, sizeof key, "k%lu", (unsigned long)client->token);
+    int length = snprintf(key, sizeof key, "k%lu", (unsigned long)client->token);
     request.key = slice_of((const uint8_t *)key, (size_t)length);
     idempotency_hash(request.key, request.request_hash);
     size_t begun = command_messages_begin_once(out, node_wall_ms(node),
-                                               client->keyed ? &request : NULL,
-                                               client->count);
+                                               client->keyed ? &request : NULL, client->count);
     for (uint32_t i = 0; i < client->count; i++) {
         uint64_t token = client->token + i;
-        message_spec_encode(out,
-                            &node->world->ledger->tokens[token].message_spec,
-                            topic_id, token);
+        message_spec_encode(out, &node->world->ledger->tokens[token].message_spec, topic_id, token);
     }
     command_end(out, begun);
 }
 
-static void encode(struct node *node, const struct client *client,
-                   uint32_t topic_id, struct encoder *out)
+static void encode(struct node *node, const struct client *client, uint32_t topic_id,
+                   struct encoder *out)
 {
     if (client->action == ACTION_PUBLISH)
         encode_messages(node, client, topic_id, out);
@@ -122,26 +115,22 @@ static void on_request(struct event *event)
     struct client *client = call->client;
     struct node *node = event->owner;
     char name[8];
-    bool current =
-        call->tries == client->tries && client->action != ACTION_NONE;
+    bool current = call->tries == client->tries && client->action != ACTION_NONE;
     uint32_t tries = call->tries;
     free(call);
     if (!current)
         return; /* The client has given up, and closed its connection. */
     int code = proposer_check(node->proposer, 0);
     snprintf(name, sizeof name, "t%u", client->topic);
-    const struct topic *topic =
-        catalog_topic_named(node->catalog, slice_text(name));
+    const struct topic *topic = catalog_topic_named(node->catalog, slice_text(name));
     if (code == 0 && topic == NULL &&
-        (client->action == ACTION_PUBLISH ||
-         client->action == ACTION_PUBLISHER))
+        (client->action == ACTION_PUBLISH || client->action == ACTION_PUBLISHER))
         code = ERR_NOT_FOUND;
     if (code != 0) {
         reply(client, tries, code == ERR_NOT_FOUND ? code : ERR_UNAVAILABLE, 0);
         return;
     }
-    encode(node, client, topic == NULL ? 0 : topic->id,
-           proposer_begin(node->proposer));
+    encode(node, client, topic == NULL ? 0 : topic->id, proposer_begin(node->proposer));
     proposer_end(node->proposer, on_done, client, tries);
     struct command command;
     if (proposer_can_grant_early(node->proposer, &command))
@@ -161,8 +150,7 @@ static void try_now(struct client *client)
             node = &world->nodes[i];
     client->tries++;
     client->waiting = true;
-    trace(world, TRACE_REQUEST, client->number, node->id, client->token,
-          client->tries);
+    trace(world, TRACE_REQUEST, client->number, node->id, client->token, client->tries);
     plan(client, on_timeout, DECISION_MS);
     if (!node->up || (!world->quiet && dice_chance(dice, 20)))
         return;
@@ -224,8 +212,7 @@ static void on_answer(struct event *event)
     free(call);
     if (!current)
         return;
-    trace(client->world, TRACE_ANSWER, client->number, (uint64_t)(uint32_t)code,
-          id, 0);
+    trace(client->world, TRACE_ANSWER, client->number, (uint64_t)(uint32_t)code, id, 0);
     if (code == ANSWER_OK) {
         finish(client, id);
         retry(client, 0);
@@ -244,9 +231,7 @@ static bool begin_publish(struct client *client)
         return false;
     client->action = ACTION_PUBLISH;
     client->topic = (uint32_t)dice_between(dice, 1, OPERATOR_TOPICS);
-    client->count = dice_chance(dice, 700)
-                        ? 1
-                        : (uint32_t)dice_between(dice, 2, BATCH_COUNT_MAX);
+    client->count = dice_chance(dice, 700) ? 1 : (uint32_t)dice_between(dice, 2, BATCH_COUNT_MAX);
     client->keyed = dice_chance(dice, 600);
     client->token = clients->next_token;
     clients->next_token += client->count;
@@ -254,8 +239,7 @@ static bool begin_publish(struct client *client)
         struct ledger_token *token = &world->ledger->tokens[client->token + i];
         token->keyed = client->keyed;
         token->topic_id = client->topic;
-        token->message_spec =
-            message_spec_draw(dice, WALL_MS + world->timeline.now_ms);
+        token->message_spec = message_spec_draw(dice, WALL_MS + world->timeline.now_ms);
     }
     return true;
 }
@@ -270,8 +254,7 @@ static void on_step(struct event *event)
         return;
     bool busy = client->action != ACTION_NONE;
     if (!busy && !world->clients.still)
-        busy = is_operator(client) ? operator_begin(client)
-                                   : begin_publish(client);
+        busy = is_operator(client) ? operator_begin(client) : begin_publish(client);
     if (busy)
         try_now(client);
     else
@@ -298,8 +281,7 @@ bool clients_are_done(const struct world *world, char *text, size_t size)
 {
     const struct clients *clients = &world->clients;
     for (uint32_t i = 0; i < clients->count; i++)
-        if (clients->clients[i].action != ACTION_NONE ||
-            clients->clients[i].finals < FINALS) {
+        if (clients->clients[i].action != ACTION_NONE || clients->clients[i].finals < FINALS) {
             snprintf(text, size, "client %u is not served", i);
             return false;
         }

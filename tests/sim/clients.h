@@ -1,9 +1,8 @@
 /* clients.h - the clients that publish, and an operator.
  *
- * A client sends one request at a time to any node, and waits until a timeout. After an
- * unknown outcome it retries on another node: always if it has an idempotency key, and
- * sometimes without one, which may store the message twice. operator.c draws the operator's
- * actions. */
+ * A client sends one request at a time to any node, and waits until a timeout. After an unknown
+ * outcome it retries on another node: always if it has an idempotency key, and sometimes without
+ * one, which may store the message twice. operator.c draws the operator's actions. */
 #ifndef POSTOFFICE_TESTS_SIM_CLIENTS_H
 #define POSTOFFICE_TESTS_SIM_CLIENTS_H
 

@@ -27,8 +27,7 @@ bool damage_log_between(struct node *node, uint64_t first, uint64_t last)
     if (entry.payload.length == 0 || entry.type != ENTRY_COMMAND)
         return false;
     struct buffer *buffer = entry_copy(entry.payload);
-    buffer->data[dice_below(dice, buffer->length)] ^=
-        (uint8_t)(1u << dice_below(dice, 8));
+    buffer->data[dice_below(dice, buffer->length)] ^= (uint8_t)(1u << dice_below(dice, 8));
     entry.buffer = buffer;
     entry.payload = buffer_slice(buffer);
     disk_replace(disk, &entry);
@@ -70,8 +69,7 @@ void damage_node(struct node *node)
     struct dice *dice = &node->world->dice;
     uint64_t kind = dice_below(dice, 3);
     uint64_t first = node->disk.durable.base + 1;
-    if (kind == 0 && damage_log_between(node, node->stored_index + 1,
-                                        node->disk.durable.last))
+    if (kind == 0 && damage_log_between(node, node->stored_index + 1, node->disk.durable.last))
         node->damage = DAMAGE_LOG;
     if (kind == 1 && flip_in_store(node))
         node->damage = DAMAGE_STORE;
@@ -92,8 +90,7 @@ bool damage_is_in(const struct entry *entry)
 
 void damage_old_entry(struct node *node)
 {
-    uint64_t stored = node->store == NULL ? node->stored_index
-                                          : store_durable_index(node->store);
+    uint64_t stored = node->store == NULL ? node->stored_index : store_durable_index(node->store);
     if (!damage_log_between(node, node->disk.durable.base + 1, stored))
         return;
     node->world->result->totals.damaged++;
@@ -175,8 +172,7 @@ static struct state_marks marks_of(const struct node *node)
     return marks;
 }
 
-/* Compares a node's state with those of the voters that it hears, as
- * src/node_health.c does. */
+/* Compares a node's state with those of the voters that it hears, as src/node_health.c does. */
 static bool is_wrong(const struct node *node)
 {
     struct state_marks marks[NODES_MAX];
@@ -201,8 +197,7 @@ static bool is_wrong(const struct node *node)
     const struct state_marks own = marks_of(node);
     if (mutant_now == MUTANT_MINORITY_JUDGES)
         voters = 1;
-    return state_check(&own, votes, others, known, voters, &index) ==
-           STATE_WRONG;
+    return state_check(&own, votes, others, known, voters, &index) == STATE_WRONG;
 }
 
 void damage_scrub(struct node *node)
@@ -211,9 +206,7 @@ void damage_scrub(struct node *node)
         return;
     bool wrong = is_wrong(node);
     if (wrong && !node->differs)
-        oracle_violate(node->world,
-                       "node %u judges its correct state to be wrong",
-                       node->id);
+        oracle_violate(node->world, "node %u judges its correct state to be wrong", node->id);
     if (node->damage != DAMAGE_RARE || (node->differs && !wrong))
         return;
     node->asks_to_leave = true;

@@ -1,6 +1,6 @@
-/* damage.h - disk corruption: bits flip in the log or the store, or the log loses its end. The
- * node must detect it. It is harmless where the store has the entry. A running node asks to be
- * removed, and one that cannot start gives up its state; both return as a new incarnation. */
+/* damage.h - disk corruption: bits flip in the log or the store, or the log loses its end. The node
+ * must detect it. It is harmless where the store has the entry. A running node asks to be removed,
+ * and one that cannot start gives up its state; both return as a new incarnation. */
 #ifndef POSTOFFICE_TESTS_SIM_DAMAGE_H
 #define POSTOFFICE_TESTS_SIM_DAMAGE_H
 

@@ -1,7 +1,5 @@
-/* Rules of src/delivery and of the store that can be switched off. The linker
- * redirects calls to these functions, as for the rules of raft/guard
- * (guards.c).
- */
+/* Rules of src/delivery and of the store that can be switched off. The linker redirects calls to
+ * these functions, as for the rules of raft/guard (guards.c). */
 #include "mutants.h"
 
 #include "src/delivery/bucket.h"
@@ -24,8 +22,7 @@ enum { WRONG_MS = 5000, OUTCOMES_AT_ONCE = 512 };
 static struct publisher_options mistake(const struct publisher_options *options)
 {
     struct publisher_options mistaken = *options;
-    if ((mutant_now == MUTANT_STRICT_IGNORED &&
-         options->ordering == ORDERING_STRICT) ||
+    if ((mutant_now == MUTANT_STRICT_IGNORED && options->ordering == ORDERING_STRICT) ||
         (mutant_now == MUTANT_KEY_IGNORED && options->ordering == ORDERING_KEY))
         mistaken.ordering = ORDERING_NONE;
     if (mutant_now == MUTANT_AMBIGUOUS_RESENT)
@@ -35,26 +32,20 @@ static struct publisher_options mistake(const struct publisher_options *options)
     return mistaken;
 }
 
-struct pipeline *__real_pipeline_new(const struct pipeline_view *view,
-                                     uint64_t seed);
-struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view,
-                                     uint64_t seed);
-struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view,
-                                     uint64_t seed)
+struct pipeline *__real_pipeline_new(const struct pipeline_view *view, uint64_t seed);
+struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view, uint64_t seed);
+struct pipeline *__wrap_pipeline_new(const struct pipeline_view *view, uint64_t seed)
 {
     struct pipeline_view mistaken = *view;
     mistaken.publisher.options = mistake(&view->publisher.options);
     return __real_pipeline_new(&mistaken, seed);
 }
 
-void __real_pipeline_update(struct pipeline *pipeline,
-                            const struct publisher_options *options,
+void __real_pipeline_update(struct pipeline *pipeline, const struct publisher_options *options,
                             uint64_t now_ms);
-void __wrap_pipeline_update(struct pipeline *pipeline,
-                            const struct publisher_options *options,
+void __wrap_pipeline_update(struct pipeline *pipeline, const struct publisher_options *options,
                             uint64_t now_ms);
-void __wrap_pipeline_update(struct pipeline *pipeline,
-                            const struct publisher_options *options,
+void __wrap_pipeline_update(struct pipeline *pipeline, const struct publisher_options *options,
                             uint64_t now_ms)
 {
     struct publisher_options mistaken = mistake(options);
@@ -65,19 +56,16 @@ bool __real_filter_match(const struct filter *filter, struct slice attributes,
                          struct slice payload);
 bool __wrap_filter_match(const struct filter *filter, struct slice attributes,
                          struct slice payload);
-bool __wrap_filter_match(const struct filter *filter, struct slice attributes,
-                         struct slice payload)
+bool __wrap_filter_match(const struct filter *filter, struct slice attributes, struct slice payload)
 {
-    return mutant_now == MUTANT_FILTER_IGNORED ||
-           __real_filter_match(filter, attributes, payload);
+    return mutant_now == MUTANT_FILTER_IGNORED || __real_filter_match(filter, attributes, payload);
 }
 
 bool __real_bucket_take(struct bucket *bucket, uint64_t now_ms);
 bool __wrap_bucket_take(struct bucket *bucket, uint64_t now_ms);
 bool __wrap_bucket_take(struct bucket *bucket, uint64_t now_ms)
 {
-    return mutant_now == MUTANT_RATE_IGNORED ||
-           __real_bucket_take(bucket, now_ms);
+    return mutant_now == MUTANT_RATE_IGNORED || __real_bucket_take(bucket, now_ms);
 }
 
 /* ---- Users ---- */
@@ -86,8 +74,7 @@ void __real_pipeline_pause(struct pipeline *pipeline, bool paused);
 void __wrap_pipeline_pause(struct pipeline *pipeline, bool paused);
 void __wrap_pipeline_pause(struct pipeline *pipeline, bool paused)
 {
-    __real_pipeline_pause(pipeline,
-                          paused && mutant_now != MUTANT_PAUSE_IGNORED);
+    __real_pipeline_pause(pipeline, paused && mutant_now != MUTANT_PAUSE_IGNORED);
 }
 
 void __real_pipeline_decided(struct pipeline *pipeline, uint64_t now_ms);
@@ -100,14 +87,12 @@ void __wrap_pipeline_decided(struct pipeline *pipeline, uint64_t now_ms)
 
 /* ---- Requests ---- */
 
-bool __real_pipeline_report(struct pipeline *pipeline,
-                            const struct target_result *result,
+bool __real_pipeline_report(struct pipeline *pipeline, const struct target_result *result,
                             uint64_t now_ms);
-bool __wrap_pipeline_report(struct pipeline *pipeline,
-                            const struct target_result *result,
+bool __wrap_pipeline_report(struct pipeline *pipeline, const struct target_result *result,
                             uint64_t now_ms);
-bool __wrap_pipeline_report(struct pipeline *pipeline,
-                            const struct target_result *result, uint64_t now_ms)
+bool __wrap_pipeline_report(struct pipeline *pipeline, const struct target_result *result,
+                            uint64_t now_ms)
 {
     struct target_result mistaken = *result;
     if (mutant_now == MUTANT_RETRY_AFTER_IGNORED)
@@ -115,23 +100,18 @@ bool __wrap_pipeline_report(struct pipeline *pipeline,
     return __real_pipeline_report(pipeline, &mistaken, now_ms);
 }
 
-bool __real_pipeline_admit(struct pipeline *pipeline, uint64_t token,
-                           uint64_t now_ms);
-bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token,
-                           uint64_t now_ms);
-bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token,
-                           uint64_t now_ms)
+bool __real_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
+bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
+bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 {
-    return mutant_now == MUTANT_WAITING_UNASKED ||
-           __real_pipeline_admit(pipeline, token, now_ms);
+    return mutant_now == MUTANT_WAITING_UNASKED || __real_pipeline_admit(pipeline, token, now_ms);
 }
 
 bool __real_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
                               struct delivery_send *ret);
 bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
                               struct delivery_send *ret);
-bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
-                              struct delivery_send *ret)
+bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret)
 {
     bool goes = __real_pipeline_dispatch(pipeline, now_ms, ret);
     if (goes && ret->fresh && mutant_now == MUTANT_REPEAT_UNMARKED)
@@ -139,15 +119,11 @@ bool __wrap_pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms,
     return goes;
 }
 
-bool __real_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                         uint32_t after);
-bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                         uint32_t after);
-bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history,
-                                         uint32_t after)
+bool __real_attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after);
+bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after);
+bool __wrap_attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after)
 {
-    return mutant_now != MUTANT_DOUBT_UNREAD &&
-           __real_attempt_history_leaves_doubt(history, after);
+    return mutant_now != MUTANT_DOUBT_UNREAD && __real_attempt_history_leaves_doubt(history, after);
 }
 
 void __real_command_outcomes_encode(struct encoder *out, uint64_t time_ms,
@@ -172,8 +148,7 @@ void __wrap_command_outcomes_encode(struct encoder *out, uint64_t time_ms,
 
 /* ---- Orders ---- */
 
-/* A message that is opened does not hold its key, though others are parked
- * behind it. */
+/* A message that is opened does not hold its key, though others are parked behind it. */
 void __real_order_opened(struct order *order, uint64_t key, uint64_t now_ms);
 void __wrap_order_opened(struct order *order, uint64_t key, uint64_t now_ms);
 void __wrap_order_opened(struct order *order, uint64_t key, uint64_t now_ms)
@@ -233,12 +208,9 @@ void __wrap_replay_row_encode(struct encoder *out, const struct replay *row)
 
 /* ---- Expiry and deletion ---- */
 
-int __real_expiry_scan(struct transaction *transaction, struct expiry *expiry,
-                       struct error *error);
-int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry,
-                       struct error *error);
-int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry,
-                       struct error *error)
+int __real_expiry_scan(struct transaction *transaction, struct expiry *expiry, struct error *error);
+int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry, struct error *error);
+int __wrap_expiry_scan(struct transaction *transaction, struct expiry *expiry, struct error *error)
 {
     uint32_t count = expiry->publisher_count;
     if (mutant_now == MUTANT_RETENTION_UNASKED)
@@ -268,12 +240,9 @@ int __wrap_cursor_delete(struct cursor *cursor, struct error *error)
                : __real_cursor_delete(cursor, error);
 }
 
-void __real_scheduler_remove_publisher(struct scheduler *scheduler,
-                                       uint32_t publisher_id);
-void __wrap_scheduler_remove_publisher(struct scheduler *scheduler,
-                                       uint32_t publisher_id);
-void __wrap_scheduler_remove_publisher(struct scheduler *scheduler,
-                                       uint32_t publisher_id)
+void __real_scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id);
+void __wrap_scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id);
+void __wrap_scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id)
 {
     if (mutant_now != MUTANT_DELETION_UNHEARD)
         __real_scheduler_remove_publisher(scheduler, publisher_id);
@@ -288,20 +257,15 @@ bool __wrap_deferred_next(const struct deferred *deferred, size_t *at,
 bool __wrap_deferred_next(const struct deferred *deferred, size_t *at,
                           struct deferred_write *ret_write)
 {
-    return mutant_now != MUTANT_DEFERRED_LOST &&
-           __real_deferred_next(deferred, at, ret_write);
+    return mutant_now != MUTANT_DEFERRED_LOST && __real_deferred_next(deferred, at, ret_write);
 }
 
 /* ---- Counters ---- */
 
-uint64_t __real_progress_backlog(const struct progress *progress,
-                                 uint64_t topic_messages);
-uint64_t __wrap_progress_backlog(const struct progress *progress,
-                                 uint64_t topic_messages);
-uint64_t __wrap_progress_backlog(const struct progress *progress,
-                                 uint64_t topic_messages)
+uint64_t __real_progress_backlog(const struct progress *progress, uint64_t topic_messages);
+uint64_t __wrap_progress_backlog(const struct progress *progress, uint64_t topic_messages);
+uint64_t __wrap_progress_backlog(const struct progress *progress, uint64_t topic_messages)
 {
     uint64_t backlog = __real_progress_backlog(progress, topic_messages);
-    return mutant_now == MUTANT_COUNTERS_DRIFT ? backlog + progress->discarded
-                                               : backlog;
+    return mutant_now == MUTANT_COUNTERS_DRIFT ? backlog + progress->discarded : backlog;
 }

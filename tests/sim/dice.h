@@ -25,8 +25,7 @@ static inline uint64_t dice_below(struct dice *dice, uint64_t limit)
     return dice_bits(dice) % limit;
 }
 
-static inline uint64_t dice_between(struct dice *dice, uint64_t least,
-                                    uint64_t most)
+static inline uint64_t dice_between(struct dice *dice, uint64_t least, uint64_t most)
 {
     return least + dice_below(dice, most - least + 1);
 }

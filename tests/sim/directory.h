@@ -1,5 +1,5 @@
-/* directory.h - the directory for a run's stores. It is in memory (/dev/shm) if possible,
- * because stores sync often and nothing has to outlive the process. */
+/* directory.h - the directory for a run's stores. It is in memory (/dev/shm) if possible, because
+ * stores sync often and nothing has to outlive the process. */
 #ifndef POSTOFFICE_TESTS_SIM_DIRECTORY_H
 #define POSTOFFICE_TESTS_SIM_DIRECTORY_H
 

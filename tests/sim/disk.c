@@ -11,8 +11,7 @@ enum { WAIT_MS = 10 };
 
 /* ---- Entry arrays ---- */
 
-const struct entry *entry_array_at(const struct entry_array *entry_array,
-                                   uint64_t index)
+const struct entry *entry_array_at(const struct entry_array *entry_array, uint64_t index)
 {
     bool there = index > entry_array->base && index <= entry_array->last;
     return there ? &entry_array->items[index] : NULL;
@@ -20,20 +19,17 @@ const struct entry *entry_array_at(const struct entry_array *entry_array,
 
 static void entry_array_cut(struct entry_array *entry_array, uint64_t first)
 {
-    for (; entry_array->last >= first && entry_array->last > entry_array->base;
-         entry_array->last--)
+    for (; entry_array->last >= first && entry_array->last > entry_array->base; entry_array->last--)
         entry_unref(&entry_array->items[entry_array->last]);
 }
 
-static void entry_array_put(struct entry_array *entry_array,
-                            const struct entry *entry)
+static void entry_array_put(struct entry_array *entry_array, const struct entry *entry)
 {
     entry_array_cut(entry_array, entry->index);
     if (entry->index >= entry_array->capacity) {
         entry_array->capacity = (entry->index + 64) * 2;
         entry_array->items =
-            memory_resize(entry_array->items,
-                          entry_array->capacity * sizeof *entry_array->items);
+            memory_resize(entry_array->items, entry_array->capacity * sizeof *entry_array->items);
     }
     entry_array->items[entry->index] = *entry;
     entry_ref(entry);
@@ -42,8 +38,7 @@ static void entry_array_put(struct entry_array *entry_array,
 
 static void entry_array_forget(struct entry_array *entry_array, uint64_t base)
 {
-    for (; entry_array->base < base && entry_array->base < entry_array->last;
-         entry_array->base++)
+    for (; entry_array->base < base && entry_array->base < entry_array->last; entry_array->base++)
         entry_unref(&entry_array->items[entry_array->base + 1]);
 }
 
@@ -124,8 +119,7 @@ static void on_ending(struct event *event);
 static void begin_next(struct disk *disk)
 {
     struct world *world = disk->node->world;
-    uint64_t delay = disk->slow ? dice_between(&world->dice, 5, 120)
-                                : dice_below(&world->dice, 4);
+    uint64_t delay = disk->slow ? dice_between(&world->dice, 5, 120) : dice_below(&world->dice, 4);
     uint64_t from = world->timeline.now_ms;
     if (from < disk->stalled_until_ms)
         from = disk->stalled_until_ms;
@@ -186,9 +180,8 @@ static void queue_write(struct disk *disk, struct write *write)
         begin_next(disk);
 }
 
-void disk_append(struct disk *disk, uint64_t generation,
-                 const struct log_base *base, struct entry *entries,
-                 size_t count)
+void disk_append(struct disk *disk, uint64_t generation, const struct log_base *base,
+                 struct entry *entries, size_t count)
 {
     struct write *write = memory_new_zeroed(1, sizeof *write);
     write->generation = generation;
@@ -209,8 +202,7 @@ void disk_vote(struct disk *disk, uint64_t term, uint64_t vote)
     queue_write(disk, write);
 }
 
-void disk_create_log(struct disk *disk, uint64_t log_id,
-                     const struct entry *first)
+void disk_create_log(struct disk *disk, uint64_t log_id, const struct entry *first)
 {
     disk->log_id = log_id;
     disk->term = 1;
@@ -224,8 +216,7 @@ void disk_create_log(struct disk *disk, uint64_t log_id,
 void disk_crash(struct disk *disk)
 {
     struct dice *dice = &disk->node->world->dice;
-    bool arrives =
-        disk->queue != NULL && !disk->failing && dice_chance(dice, 500);
+    bool arrives = disk->queue != NULL && !disk->failing && dice_chance(dice, 500);
     const struct write *oldest = arrives ? disk->queue : NULL;
     size_t count = journal_crash(disk->node, oldest);
     if (oldest != NULL && count > 0)
@@ -269,10 +260,8 @@ void disk_cut(struct disk *disk, uint64_t first)
 
 void disk_wipe(struct disk *disk)
 {
-    struct disk empty = {.node = disk->node,
-                         .lost_id = disk->raft_id,
-                         .lost_cut = disk->cut,
-                         .lost = disk->durable};
+    struct disk empty = {
+        .node = disk->node, .lost_id = disk->raft_id, .lost_cut = disk->cut, .lost = disk->durable};
     assert(disk->queue == NULL);
     journal_remove(disk->node);
     entry_array_close(&disk->lost);
@@ -282,8 +271,7 @@ void disk_wipe(struct disk *disk)
     disk->queue_end = &disk->queue;
 }
 
-void disk_rebase(struct disk *disk, uint64_t log_id,
-                 const struct log_base *base)
+void disk_rebase(struct disk *disk, uint64_t log_id, const struct log_base *base)
 {
     entry_array_close(&disk->durable);
     entry_array_close(&disk->written);

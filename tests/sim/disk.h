@@ -5,8 +5,8 @@
  *                         a crash loses it, save perhaps a part of the oldest
  *
  * `written` holds what was submitted, `durable` what survives a crash. A write takes time. A
- * stalled disk completes nothing until it resumes; a failed one reports an error, and the node
- * must stop. */
+ * stalled disk completes nothing until it resumes; a failed one reports an error, and the node must
+ * stop. */
 #ifndef POSTOFFICE_TESTS_SIM_DISK_H
 #define POSTOFFICE_TESTS_SIM_DISK_H
 
@@ -39,10 +39,9 @@ struct write {
 
 struct disk {
     struct node *node;
-    uint64_t
-        raft_id; /* The node's incarnation. It is durable, like the fields below. */
-    bool copied;    /* The log continues a snapshot. */
-    uint64_t nonce; /* For bootstrapping. */
+    uint64_t raft_id; /* The node's incarnation. It is durable, like the fields below. */
+    bool copied;      /* The log continues a snapshot. */
+    uint64_t nonce;   /* For bootstrapping. */
     uint64_t log_id;
     uint64_t term; /* Durable. */
     uint64_t vote;
@@ -67,13 +66,11 @@ void disk_init(struct disk *disk, struct node *node);
 void disk_close(struct disk *disk);
 
 /* Takes entries with their references, and truncates the log at the first. */
-void disk_append(struct disk *disk, uint64_t generation,
-                 const struct log_base *base, struct entry *entries,
-                 size_t count);
+void disk_append(struct disk *disk, uint64_t generation, const struct log_base *base,
+                 struct entry *entries, size_t count);
 void disk_vote(struct disk *disk, uint64_t term, uint64_t vote);
 /* Writes the first entry at once, for bootstrapping. */
-void disk_create_log(struct disk *disk, uint64_t log_id,
-                     const struct entry *first);
+void disk_create_log(struct disk *disk, uint64_t log_id, const struct entry *first);
 
 /* These replace an entry, or drop those from an index on, while the process is down. */
 void disk_replace(struct disk *disk, const struct entry *entry);
@@ -82,8 +79,7 @@ void disk_cut(struct disk *disk, uint64_t first);
 /* Replaces the volume by an empty one. The process must be down. */
 void disk_wipe(struct disk *disk);
 /* Installs a snapshot: the log starts again after this base. */
-void disk_rebase(struct disk *disk, uint64_t log_id,
-                 const struct log_base *base);
+void disk_rebase(struct disk *disk, uint64_t log_id, const struct log_base *base);
 
 /* Loses the writes in progress, except perhaps a part of the oldest. */
 void disk_crash(struct disk *disk);
@@ -91,7 +87,6 @@ void disk_crash(struct disk *disk);
 void disk_forget(struct disk *disk, const struct log_base *base);
 
 /* Returns NULL if the entry is not there. */
-const struct entry *entry_array_at(const struct entry_array *entry_array,
-                                   uint64_t index);
+const struct entry *entry_array_at(const struct entry_array *entry_array, uint64_t index);
 
 #endif

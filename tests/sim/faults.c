@@ -53,8 +53,7 @@ static void crash(struct node *node, uint64_t away_ms)
     fault->event.run = on_return;
     fault->world = world;
     fault->node = node->number;
-    timeline_add(&world->timeline, &fault->event,
-                 world->timeline.now_ms + away_ms);
+    timeline_add(&world->timeline, &fault->event, world->timeline.now_ms + away_ms);
 }
 
 static void crash_one(struct world *world)
@@ -63,9 +62,8 @@ static void crash_one(struct world *world)
     if (!node->up)
         return;
     world->result->totals.crashes++;
-    crash(node, dice_chance(&world->dice, 700)
-                    ? dice_between(&world->dice, 5, 500)
-                    : dice_between(&world->dice, 500, 4000));
+    crash(node, dice_chance(&world->dice, 700) ? dice_between(&world->dice, 5, 500)
+                                               : dice_between(&world->dice, 500, 4000));
 }
 
 static void crash_all(struct world *world)
@@ -109,17 +107,15 @@ static void disturb_disk(struct world *world)
     if (dice_chance(dice, 400))
         node->disk.slow = !node->disk.slow;
     else
-        node->disk.stalled_until_ms =
-            world->timeline.now_ms + dice_between(dice, 50, 1500);
-    bool spared = world->members_change ? world->leaving == 0 && !node->away &&
-                                              members_can_lose(world, node)
-                                        : gone < (world->count - 1) / 2;
+        node->disk.stalled_until_ms = world->timeline.now_ms + dice_between(dice, 50, 1500);
+    bool spared = world->members_change
+                      ? world->leaving == 0 && !node->away && members_can_lose(world, node)
+                      : gone < (world->count - 1) / 2;
     if (dice_chance(dice, 60) && spared && !node->disk.failing) {
         node->disk.failing = true;
         world->result->totals.failures++;
     }
-    trace(world, TRACE_DISK, node->id, node->disk.slow,
-          node->disk.stalled_until_ms, 0);
+    trace(world, TRACE_DISK, node->id, node->disk.slow, node->disk.stalled_until_ms, 0);
 }
 
 /* This is safe whichever nodes are down or damaged: the store has the entry. */
@@ -157,9 +153,8 @@ static void cut(struct world *world, unsigned from, unsigned to)
 static void partition(struct world *world)
 {
     struct dice *dice = &world->dice;
-    unsigned side = dice_chance(dice, 500)
-                        ? 1u << leader_or_any(world)->number
-                        : (unsigned)dice_below(dice, 1u << world->count);
+    unsigned side = dice_chance(dice, 500) ? 1u << leader_or_any(world)->number
+                                           : (unsigned)dice_below(dice, 1u << world->count);
     bool one_way = dice_chance(dice, 400);
     bool one_link = dice_chance(dice, 300);
     unsigned other = any_node(world)->number;
@@ -188,8 +183,7 @@ static void hand_over(struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
-        if (node->up && node->leading_term != 0 &&
-            node->paused_until_ms <= world->timeline.now_ms)
+        if (node->up && node->leading_term != 0 && node->paused_until_ms <= world->timeline.now_ms)
             node_begin_handover(node);
     }
 }
@@ -197,8 +191,7 @@ static void hand_over(struct world *world)
 static void change_mode(struct world *world)
 {
     uint64_t id = dice_between(&world->dice, 1, PUBLISHERS_MAX);
-    world->receivers.modes[id] =
-        (enum receiver_mode)dice_below(&world->dice, RECEIVER_MODES);
+    world->receivers.modes[id] = (enum receiver_mode)dice_below(&world->dice, RECEIVER_MODES);
 }
 
 void faults_restate_members(struct world *world)
@@ -259,8 +252,7 @@ static void on_fault(struct event *event)
     else
         change_mode(world);
     timeline_add(&world->timeline, event,
-                 world->timeline.now_ms +
-                     dice_between(dice, 1, 2 * fault->gap_ms));
+                 world->timeline.now_ms + dice_between(dice, 1, 2 * fault->gap_ms));
 }
 
 void faults_start(struct world *world)

@@ -56,23 +56,21 @@ static bool fails(void)
     return number != 0;
 }
 
-#define WRAP(name, ...)                                                        \
-    int __real_##name(__VA_ARGS__);                                            \
-    int __wrap_##name(__VA_ARGS__);                                            \
+#define WRAP(name, ...)                                                                            \
+    int __real_##name(__VA_ARGS__);                                                                \
+    int __wrap_##name(__VA_ARGS__);                                                                \
     int __wrap_##name(__VA_ARGS__)
 
 /* ---- Writing ---- */
 
-static void tear(struct dice *dice, int file, const uint8_t *bytes,
-                 size_t length, uint64_t offset);
+static void tear(struct dice *dice, int file, const uint8_t *bytes, size_t length, uint64_t offset);
 
-WRAP(disk_write, int file, const void *bytes, size_t length, uint64_t offset,
-     const char *name, struct error *error)
+WRAP(disk_write, int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+     struct error *error)
 {
     struct dice *dice = files.stopped ? NULL : files.dice;
     int number = fate();
-    if (mutant_now == MUTANT_ONE_SLOT && strcmp(name, "vote") == 0 &&
-        offset > 0)
+    if (mutant_now == MUTANT_ONE_SLOT && strcmp(name, "vote") == 0 && offset > 0)
         return 0;
     if (number == 0)
         return __real_disk_write(file, bytes, length, offset, name, error);
@@ -81,8 +79,7 @@ WRAP(disk_write, int file, const void *bytes, size_t length, uint64_t offset,
     return error_system(error, number, "write %s", name);
 }
 
-static void tear(struct dice *dice, int file, const uint8_t *bytes,
-                 size_t length, uint64_t offset)
+static void tear(struct dice *dice, int file, const uint8_t *bytes, size_t length, uint64_t offset)
 {
     if (dice_chance(dice, 500)) {
         size_t some = dice_below(dice, length + 1);
@@ -92,8 +89,7 @@ static void tear(struct dice *dice, int file, const uint8_t *bytes,
     for (size_t at = 0; at < length; at += SECTOR) {
         size_t some = length - at < SECTOR ? length - at : SECTOR;
         if (dice_chance(dice, 700))
-            (void)__real_disk_write(file, bytes + at, some, offset + at, "",
-                                    NULL);
+            (void)__real_disk_write(file, bytes + at, some, offset + at, "", NULL);
     }
 }
 

@@ -1,6 +1,6 @@
-/* files.h - the file operations below the log and the vote file. They are replaced at
- * link time, so that the disk can be full, and so that any call can fail. A write that
- * fails leaves its beginning on the disk, or any of its sectors. */
+/* files.h - the file operations below the log and the vote file. They are replaced at link time, so
+ * that the disk can be full, and so that any call can fail. A write that fails leaves its beginning
+ * on the disk, or any of its sectors. */
 #ifndef POSTOFFICE_TESTS_SIM_FILES_H
 #define POSTOFFICE_TESTS_SIM_FILES_H
 

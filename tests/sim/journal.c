@@ -18,15 +18,12 @@
 
 enum { VOTE_SLOT_BYTES = 4096 };
 
-const struct position_segment *
-__real_positions_plan(const struct positions *positions, uint64_t durable_index,
-                      bool tight);
-const struct position_segment *
-__wrap_positions_plan(const struct positions *positions, uint64_t durable_index,
-                      bool tight);
-const struct position_segment *
-__wrap_positions_plan(const struct positions *positions, uint64_t durable_index,
-                      bool tight)
+const struct position_segment *__real_positions_plan(const struct positions *positions,
+                                                     uint64_t durable_index, bool tight);
+const struct position_segment *__wrap_positions_plan(const struct positions *positions,
+                                                     uint64_t durable_index, bool tight);
+const struct position_segment *__wrap_positions_plan(const struct positions *positions,
+                                                     uint64_t durable_index, bool tight)
 {
     return __real_positions_plan(positions, durable_index,
                                  tight && mutant_now != MUTANT_SHORT_WAITS);
@@ -57,12 +54,10 @@ static int directory_of(struct node *node)
 static void expect(struct node *node, int rc, const struct error *error)
 {
     if (rc != 0)
-        oracle_violate(node->world, "node %u: its log: %s", node->id,
-                       error->text);
+        oracle_violate(node->world, "node %u: its log: %s", node->id, error->text);
 }
 
-static struct vote vote_of(const struct node *node, uint64_t term,
-                           uint64_t candidate)
+static struct vote vote_of(const struct node *node, uint64_t term, uint64_t candidate)
 {
     return (struct vote){.stage = VOTE_SERVING,
                          .term = term,
@@ -83,27 +78,19 @@ static void begin_files(struct node *node, uint64_t log_id)
     vote_close(file);
 }
 
-void journal_create(struct node *node, uint64_t log_id,
-                    const struct entry *first)
+void journal_create(struct node *node, uint64_t log_id, const struct entry *first)
 {
     struct error error = {0};
     struct entry entry = *first;
     begin_files(node, log_id);
-    expect(node,
-           log_create(directory_of(node), log_id, SEGMENT_BYTES, &entry, 1,
-                      &error),
-           &error);
+    expect(node, log_create(directory_of(node), log_id, SEGMENT_BYTES, &entry, 1, &error), &error);
 }
 
-void journal_create_after(struct node *node, uint64_t log_id,
-                          const struct log_base *base)
+void journal_create_after(struct node *node, uint64_t log_id, const struct log_base *base)
 {
     struct error error = {0};
     begin_files(node, log_id);
-    expect(node,
-           log_create_after(directory_of(node), log_id, SEGMENT_BYTES, base,
-                            &error),
-           &error);
+    expect(node, log_create_after(directory_of(node), log_id, SEGMENT_BYTES, base, &error), &error);
 }
 
 void journal_close(struct node *node)
@@ -157,12 +144,11 @@ static void on_read(void *context, struct log_read *read)
 }
 
 /* Opens the vote file and the log, as a start of the process does. */
-static int recover(struct node *node, uint64_t applied_index,
-                   struct log_found *ret, struct error *error)
+static int recover(struct node *node, uint64_t applied_index, struct log_found *ret,
+                   struct error *error)
 {
     struct journal *journal = &node->disk.journal;
-    size_t most =
-        mutant_now == MUTANT_LONG_START ? 0 : node->world->entries_max;
+    size_t most = mutant_now == MUTANT_LONG_START ? 0 : node->world->entries_max;
     const struct log_options options = {.directory = directory_of(node),
                                         .log_id = journal->log_id,
                                         .segment_bytes = SEGMENT_BYTES,
@@ -172,8 +158,7 @@ static int recover(struct node *node, uint64_t applied_index,
                                         .wake = ignore,
                                         .written = on_written,
                                         .read = on_read};
-    int rc = vote_open(options.directory, &journal->vote_file, &journal->vote,
-                       error);
+    int rc = vote_open(options.directory, &journal->vote_file, &journal->vote, error);
     if (rc == 0)
         rc = log_open(&options, &journal->log, ret, error);
     if (rc == 0)
@@ -191,8 +176,8 @@ static void spoil(struct node *node, const char *name, uint64_t offset)
     close(file);
 }
 
-/* A start may read three segments more than it needs: it frees whole ones, and does so
- * before it reads the next. */
+/* A start may read three segments more than it needs: it frees whole ones, and does so before it
+ * reads the next. */
 static void check_length(struct node *node, uint64_t applied_index)
 {
     enum { SPARE_SEGMENTS = 3 };
@@ -202,20 +187,18 @@ static void check_length(struct node *node, uint64_t applied_index)
         return;
     uint64_t from = positions->segments[SPARE_SEGMENTS].base.index;
     if (from < applied_index && from + most < positions_last(positions))
-        oracle_violate(node->world, "node %u loads %zu entries at its start",
-                       node->id, positions->count);
+        oracle_violate(node->world, "node %u loads %zu entries at its start", node->id,
+                       positions->count);
 }
 
 /* The log may begin earlier than the disk counts, because only whole segments are freed. */
-static int compare(struct node *node, const struct log_found *found,
-                   struct error *error)
+static int compare(struct node *node, const struct log_found *found, struct error *error)
 {
     const struct entry_array *entry_array = &node->disk.durable;
     const struct positions *positions = log_positions(node->disk.journal.log);
-    bool same = found->base.index <= entry_array->base &&
-                positions_last(positions) == entry_array->last;
-    for (uint64_t i = entry_array->base + 1; same && i <= entry_array->last;
-         i++)
+    bool same =
+        found->base.index <= entry_array->base && positions_last(positions) == entry_array->last;
+    for (uint64_t i = entry_array->base + 1; same && i <= entry_array->last; i++)
         same = positions_term(positions, i) == entry_array->items[i].term;
     /* If the end was lost, entries that it had replaced may reappear. */
     if (!same && node->damage == DAMAGE_SHORT_LOG)
@@ -225,14 +208,13 @@ static int compare(struct node *node, const struct log_found *found,
                        "node %u finds a log from %lu to %lu, and not from %lu "
                        "to %lu",
                        node->id, (unsigned long)found->base.index,
-                       (unsigned long)positions_last(positions),
-                       (unsigned long)entry_array->base,
+                       (unsigned long)positions_last(positions), (unsigned long)entry_array->base,
                        (unsigned long)entry_array->last);
     return 0;
 }
 
-int journal_open(struct node *node, uint64_t applied_index,
-                 struct log_found *ret, struct error *error)
+int journal_open(struct node *node, uint64_t applied_index, struct log_found *ret,
+                 struct error *error)
 {
     struct journal *journal = take(node);
     struct world *world = node->world;
@@ -247,8 +229,7 @@ int journal_open(struct node *node, uint64_t applied_index,
                        (unsigned long)disk->term);
     if (ret->base.index > disk->durable.base) {
         if (!journal->damaged && world->entries_max == 0)
-            oracle_violate(world, "node %u has lost the beginning of its log",
-                           node->id);
+            oracle_violate(world, "node %u has lost the beginning of its log", node->id);
         disk_forget(disk, &ret->base);
         node->has_gap = true;
     }
@@ -275,8 +256,7 @@ static void append(struct log *log, const struct write *write)
     log_work(log, false);
 }
 
-static int write_vote(struct node *node, const struct write *write,
-                      struct error *error)
+static int write_vote(struct node *node, const struct write *write, struct error *error)
 {
     const struct vote vote = vote_of(node, write->term, write->vote);
     return vote_write(node->disk.journal.vote_file, &vote, error);
@@ -315,17 +295,14 @@ static void break_recovery(struct node *node)
     journal_close(node);
 }
 
-static size_t count_arrived(const struct journal *journal,
-                            const struct write *write)
+static size_t count_arrived(const struct journal *journal, const struct write *write)
 {
     const struct positions *positions = log_positions(journal->log);
     size_t there = 0;
     if (write->is_vote)
-        return journal->vote.term == write->term &&
-               journal->vote.vote == write->vote;
+        return journal->vote.term == write->term && journal->vote.vote == write->vote;
     while (there < write->count &&
-           positions_term(positions, write->entries[there].index) ==
-               write->entries[there].term)
+           positions_term(positions, write->entries[there].index) == write->entries[there].term)
         there++;
     return there;
 }
@@ -387,14 +364,12 @@ bool journal_has_room(struct node *node, size_t bytes, size_t reserve)
 
 bool journal_no_space(const struct node *node)
 {
-    return node->disk.journal.log != NULL &&
-           log_no_space(node->disk.journal.log);
+    return node->disk.journal.log != NULL && log_no_space(node->disk.journal.log);
 }
 
 /* ---- Reading ---- */
 
-struct log_read *journal_read(const struct node *node, uint64_t first,
-                              size_t count)
+struct log_read *journal_read(const struct node *node, uint64_t first, size_t count)
 {
     const struct journal *journal = &node->disk.journal;
     const struct positions *positions = log_positions(journal->log);
@@ -415,8 +390,7 @@ void journal_damage(struct node *node, uint64_t index)
     if (!runs && recover(node, node->stored_index, &found, &error) != 0)
         return;
     log_found_close(&found);
-    const struct position *at =
-        positions_find(log_positions(journal->log), index);
+    const struct position *at = positions_find(log_positions(journal->log), index);
     if (at != NULL) {
         segment_name(at->segment, name);
         spoil(node, name, at->offset + RECORD_HEADER);
@@ -438,9 +412,7 @@ void journal_cut(struct node *node, uint64_t first)
     log_found_close(&found);
     const struct positions *positions = log_positions(journal->log);
     const struct position *at = positions_find(positions, first);
-    struct position from =
-        at != NULL ? *at
-                   : *positions_find(positions, positions->base_index + 1);
+    struct position from = at != NULL ? *at : *positions_find(positions, positions->base_index + 1);
     journal->damaged = true;
     uint64_t last = positions->segments[positions->segments_count - 1].number;
     journal_close(node);
@@ -448,8 +420,7 @@ void journal_cut(struct node *node, uint64_t first)
         uint64_t offset = number == from.segment ? from.offset : SEGMENT_BLOCK;
         segment_name(number, name);
         int file = openat(journal->directory - 1, name, O_WRONLY | O_CLOEXEC);
-        (void)disk_write(file, zeros, SEGMENT_BYTES - offset, offset, name,
-                         &error);
+        (void)disk_write(file, zeros, SEGMENT_BYTES - offset, offset, name, &error);
         close(file);
     }
 }

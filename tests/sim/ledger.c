@@ -10,10 +10,8 @@ struct ledger *ledger_new(void)
 {
     struct ledger *ledger = memory_new_zeroed(1, sizeof *ledger);
     ledger->model = model_new();
-    ledger->tracks =
-        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->tracks);
-    ledger->drafts =
-        memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->drafts);
+    ledger->tracks = memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->tracks);
+    ledger->drafts = memory_new_zeroed(PUBLISHERS_MAX + 1, sizeof *ledger->drafts);
     return ledger;
 }
 
@@ -26,13 +24,11 @@ void ledger_free(struct ledger *ledger)
     free(ledger);
 }
 
-struct ledger_entry *ledger_entry(struct ledger *ledger,
-                                        uint64_t index)
+struct ledger_entry *ledger_entry(struct ledger *ledger, uint64_t index)
 {
     if (index >= ledger->capacity) {
         uint64_t capacity = (index + 128) * 2;
-        ledger->entries = memory_resize(
-            ledger->entries, capacity * sizeof *ledger->entries);
+        ledger->entries = memory_resize(ledger->entries, capacity * sizeof *ledger->entries);
         memset(ledger->entries + ledger->capacity, 0,
                (capacity - ledger->capacity) * sizeof *ledger->entries);
         ledger->capacity = capacity;
@@ -43,8 +39,7 @@ struct ledger_entry *ledger_entry(struct ledger *ledger,
 /* ---- Messages ---- */
 
 /* Gives a message the next position. */
-static void take_position(struct world *world, uint64_t id, uint64_t position,
-                          uint32_t topic_id)
+static void take_position(struct world *world, uint64_t id, uint64_t position, uint32_t topic_id)
 {
     struct ledger *ledger = world->ledger;
     ledger->position = position;
@@ -53,7 +48,7 @@ static void take_position(struct world *world, uint64_t id, uint64_t position,
 }
 
 static void record_messages(struct world *world, const struct command *command,
-                          const struct command_result *result)
+                            const struct command_result *result)
 {
     struct ledger *ledger = world->ledger;
     uint32_t count;
@@ -61,8 +56,7 @@ static void record_messages(struct world *world, const struct command *command,
     struct message message;
     if (command_messages_decode(command->body, &count, &records) != 0)
         return;
-    for (uint32_t i = 0; i < count && message_next(&records, &message) == 0;
-         i++) {
+    for (uint32_t i = 0; i < count && message_next(&records, &message) == 0; i++) {
         uint64_t id = result->id + i;
         uint64_t token = token_of_payload(message.payload);
         struct ledger_token *known = &ledger->tokens[token];
@@ -77,10 +71,8 @@ static void record_messages(struct world *world, const struct command *command,
         if (message.schedule_ms <= result->time_ms)
             take_position(world, id, id, message.topic_id);
         /* An idempotency key ends with its topic. */
-        if (known->stored++ > 0 && known->keyed &&
-            known->stored_topic_id == message.topic_id)
-            oracle_violate(world, "token %lu has a key and is stored twice",
-                           (unsigned long)token);
+        if (known->stored++ > 0 && known->keyed && known->stored_topic_id == message.topic_id)
+            oracle_violate(world, "token %lu has a key and is stored twice", (unsigned long)token);
         known->id = id;
         known->stored_topic_id = message.topic_id;
         world->result->totals.messages++;
@@ -89,8 +81,7 @@ static void record_messages(struct world *world, const struct command *command,
 
 /* Gives a scheduled message the next position. All stores must agree with the naive model on
  * that. */
-static bool leave_schedule(struct world *world, uint64_t position,
-                           uint32_t topic_id)
+static bool leave_schedule(struct world *world, uint64_t position, uint32_t topic_id)
 {
     struct ledger *ledger = world->ledger;
     if (position != ledger->position + 1 || position > POSITIONS_MAX) {
@@ -98,13 +89,11 @@ static bool leave_schedule(struct world *world, uint64_t position,
                        (unsigned long)ledger->position);
         return false;
     }
-    take_position(world, model_id_at(ledger->model, position),
-                  position, topic_id);
+    take_position(world, model_id_at(ledger->model, position), position, topic_id);
     return true;
 }
 
-static void record_release(struct world *world,
-                         const struct command_result *result)
+static void record_release(struct world *world, const struct command_result *result)
 {
     for (uint32_t i = 0; i < result->count; i++) {
         uint64_t position = result->position + i;
@@ -114,8 +103,7 @@ static void record_release(struct world *world,
     }
 }
 
-static void record_discard(struct world *world,
-                         const struct command_result *result)
+static void record_discard(struct world *world, const struct command_result *result)
 {
     if (result->position == 0)
         return;
@@ -123,8 +111,7 @@ static void record_discard(struct world *world,
     world->result->totals.unscheduled++;
 }
 
-const struct message_spec *ledger_message(const struct ledger *ledger,
-                                          uint64_t position)
+const struct message_spec *ledger_message(const struct ledger *ledger, uint64_t position)
 {
     return &ledger->tokens[ledger->token_at[position]].message_spec;
 }
@@ -140,8 +127,7 @@ static void record_takeover(struct world *world, uint64_t term, uint64_t index)
         struct ledger_publisher *publisher = &ledger->publishers[id];
         publisher->unanswered = 0;
         publisher->answered = false;
-        for (uint64_t p = 1; publisher->exists && p <= ledger->position;
-             p++) {
+        for (uint64_t p = 1; publisher->exists && p <= ledger->position; p++) {
             struct track *track = &ledger->tracks[id][p];
             track->doubtful |= track->undecided;
             if (!track->open)
@@ -174,15 +160,13 @@ static void tell(struct world *world, const struct command *command,
                  const struct command_result *result, const struct entry *entry,
                  struct arena *arena)
 {
-    trace(world, TRACE_COMMAND, entry->index, command->type,
-          (uint64_t)(uint32_t)result->code, result->id);
+    trace(world, TRACE_COMMAND, entry->index, command->type, (uint64_t)(uint32_t)result->code,
+          result->id);
     if (command->type == COMMAND_REPLAY_STEP && result->code == 0)
         ledger_check_replay_step(world, command, entry, arena);
     if (!model_apply(world->ledger->model, command, result))
-        oracle_violate(world,
-                       "entry %lu: command %u has another result in the naive model than %d",
-                       (unsigned long)entry->index, command->type,
-                       result->code);
+        oracle_violate(world, "entry %lu: command %u has another result in the naive model than %d",
+                       (unsigned long)entry->index, command->type, result->code);
     if (result->code != 0)
         return;
     switch (command->type) {
@@ -207,14 +191,12 @@ static void tell(struct world *world, const struct command *command,
 
 /* ---- Entries ---- */
 
-static uint64_t hash_results(const struct command_result *results,
-                             uint32_t count)
+static uint64_t hash_results(const struct command_result *results, uint32_t count)
 {
     uint64_t hash = 1;
     for (uint32_t i = 0; i < count; i++) {
-        const uint64_t values[] = {(uint64_t)(uint32_t)results[i].code,
-                                   results[i].count, results[i].id,
-                                   results[i].position, results[i].time_ms};
+        const uint64_t values[] = {(uint64_t)(uint32_t)results[i].code, results[i].count,
+                                   results[i].id, results[i].position, results[i].time_ms};
         for (unsigned v = 0; v < 5; v++)
             hash = (hash ^ values[v]) * 0x9e3779b97f4a7c15u ^ hash >> 31;
     }
@@ -225,10 +207,9 @@ static uint64_t hash_results(const struct command_result *results,
 static void check_counters(struct node *node, uint64_t index)
 {
     char text[200];
-    if (!model_counts(node->world->ledger->model, node->store, text,
-                          sizeof text))
-        oracle_violate(node->world, "node %u, after entry %lu: %s", node->id,
-                       (unsigned long)index, text);
+    if (!model_counts(node->world->ledger->model, node->store, text, sizeof text))
+        oracle_violate(node->world, "node %u, after entry %lu: %s", node->id, (unsigned long)index,
+                       text);
 }
 
 void ledger_check_state(struct ledger *ledger, struct node *node)
@@ -238,17 +219,15 @@ void ledger_check_state(struct ledger *ledger, struct node *node)
     struct state_hash state = store_state_hash(node->store);
     if (!store_hash_known(node->store))
         return;
-    if (known->hash_known &&
-        (known->hash.low != state.low || known->hash.high != state.high))
-        oracle_violate(node->world, "node %u: another state after entry %lu",
-                       node->id, (unsigned long)index);
+    if (known->hash_known && (known->hash.low != state.low || known->hash.high != state.high))
+        oracle_violate(node->world, "node %u: another state after entry %lu", node->id,
+                       (unsigned long)index);
     known->hash_known = true;
     known->hash = state;
 }
 
-void ledger_applied(struct ledger *ledger, struct node *node,
-                       const struct entry *entry,
-                       const struct command_result *results, uint32_t count)
+void ledger_applied(struct ledger *ledger, struct node *node, const struct entry *entry,
+                    const struct command_result *results, uint32_t count)
 {
     ledger_check_state(ledger, node);
     struct world *world = node->world;
@@ -256,8 +235,8 @@ void ledger_applied(struct ledger *ledger, struct node *node,
     uint64_t hash = hash_results(results, count);
     if (known->results != 0) {
         if (known->results != hash)
-            oracle_violate(world, "node %u: entry %lu has other results",
-                           node->id, (unsigned long)entry->index);
+            oracle_violate(world, "node %u: entry %lu has other results", node->id,
+                           (unsigned long)entry->index);
         return;
     }
     if (entry->index <= ledger->index)

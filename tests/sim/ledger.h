@@ -1,5 +1,5 @@
-/* ledger.h - what the log says, recorded by the first node that applies each entry. Every
- * other node must agree with it. It also checks what follows for deliveries.
+/* ledger.h - what the log says, recorded by the first node that applies each entry. Every other
+ * node must agree with it. It also checks what follows for deliveries.
  *
  * A track is one message for one publisher, as the log and the network know it. */
 #ifndef POSTOFFICE_TESTS_SIM_LEDGER_H
@@ -30,8 +30,8 @@ struct track {
     enum ordering order; /* The ordering under which it was opened. */
     uint64_t opened_index;
     /* From the network. */
-    bool undecided; /* Sent, and its outcome is not in the log. */
-    bool doubtful;  /* It was undecided when it was sent again or taken over. */
+    bool undecided;          /* Sent, and its outcome is not in the log. */
+    bool doubtful;           /* It was undecided when it was sent again or taken over. */
     uint64_t repeated_index; /* The grant under which it was sent twice. */
     uint64_t repeated_term;  /* The term of the leader that did so. */
     uint32_t
@@ -71,8 +71,8 @@ struct ledger_publisher {
     uint32_t open;
     struct options_version versions[VERSIONS_MAX]; /* Oldest first. */
     uint32_t version_count;
-    /* Consecutive counted attempts without an answer. Below 0: that many may still come from
-     * the previous target. */
+    /* Consecutive counted attempts without an answer. Below 0: that many may still come from the
+     * previous target. */
     int32_t unanswered;
     bool answered;          /* One of the consecutive failures had an answer. */
     uint64_t held_until_ms; /* From Retry-After, as the log has it. */
@@ -100,8 +100,7 @@ struct ledger_replay {
 struct ledger_token {
     uint64_t id; /* Of the last stored copy; 0: none. */
     uint32_t topic_id;
-    uint32_t
-        stored_topic_id; /* A topic that is deleted and created again has a new id. */
+    uint32_t stored_topic_id; /* A topic that is deleted and created again has a new id. */
     struct message_spec message_spec;
     uint32_t stored; /* How often it was stored. */
     uint32_t gone;   /* How many of those copies are gone. */
@@ -135,14 +134,13 @@ struct ledger {
     uint64_t received_ms[POSITIONS_MAX + 1];   /* By id. */
     bool gone[POSITIONS_MAX + 1];              /* By id. */
     struct track (*tracks)[POSITIONS_MAX + 1]; /* [publisher][position] */
-    struct draft (
-        *drafts)[POSITIONS_MAX + 1]; /* [publisher][the grant's `from`] */
+    struct draft (*drafts)[POSITIONS_MAX + 1]; /* [publisher][the grant's `from`] */
     struct ledger_replay replays[REPLAYS_MAX + 1];
     struct ledger_token tokens[TOKENS_MAX];
     uint64_t takeover_term; /* Of the last TAKEOVER. */
     uint64_t takeover_index;
-    /* The term of a leader that drained and then transferred. The next takeover must find
-     * nothing open. */
+    /* The term of a leader that drained and then transferred. The next takeover must find nothing
+     * open. */
     uint64_t drained_term;
 };
 
@@ -153,26 +151,22 @@ struct ledger_entry *ledger_entry(struct ledger *ledger, uint64_t index);
 /* Compares the node's store with the others at the same entry, unless it waits for a commit. */
 void ledger_check_state(struct ledger *ledger, struct node *node);
 /* Records or checks an entry that a node has applied. */
-void ledger_applied(struct ledger *ledger, struct node *node,
-                    const struct entry *entry,
+void ledger_applied(struct ledger *ledger, struct node *node, const struct entry *entry,
                     const struct command_result *results, uint32_t count);
 /* Records that a leader proposes a command about deliveries. */
-void ledger_proposed(struct ledger *ledger, const struct node *node,
-                     const struct command *command);
+void ledger_proposed(struct ledger *ledger, const struct node *node, const struct command *command);
 /* Records a step that a leader has found in its store as of entry `seen`. */
 void ledger_record_read(struct node *node, uint64_t seen, struct slice step);
 /* Returns whether nothing is left of deleted topics and publishers. */
 bool ledger_is_purged(const struct ledger *ledger);
 /* Returns the options that held after this entry, or the first ones for an earlier entry. */
-const struct options_version *
-ledger_options(const struct ledger_publisher *publisher, uint64_t index);
+const struct options_version *ledger_options(const struct ledger_publisher *publisher,
+                                             uint64_t index);
 /* Returns whether the publisher has a message at this position. */
-bool ledger_has(const struct ledger *ledger, uint32_t publisher_id,
-                uint64_t position);
-struct model_delivery ledger_delivery(const struct ledger *ledger,
-                                      uint32_t publisher_id, uint64_t position);
+bool ledger_has(const struct ledger *ledger, uint32_t publisher_id, uint64_t position);
+struct model_delivery ledger_delivery(const struct ledger *ledger, uint32_t publisher_id,
+                                      uint64_t position);
 /* Returns the message as its client made it. */
-const struct message_spec *ledger_message(const struct ledger *ledger,
-                                          uint64_t position);
+const struct message_spec *ledger_message(const struct ledger *ledger, uint64_t position);
 
 #endif

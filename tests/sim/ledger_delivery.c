@@ -1,5 +1,5 @@
-/* Checks outcomes, and an operator's changes to deliveries and publishers: attempt limits, and
- * what an outage may cost. */
+/* Checks outcomes, and an operator's changes to deliveries and publishers: attempt limits, and what
+ * an outage may cost. */
 #include "ledger_internal.h"
 #include "src/delivery/breaker.h"
 
@@ -34,8 +34,7 @@ static bool gives_up(const struct options_version *options_version, uint64_t val
 }
 
 /* A delivery may die only if its attempts are spent or it has expired. */
-static void check_dead(struct world *world, uint32_t id,
-                       const struct outcome *outcome)
+static void check_dead(struct world *world, uint32_t id, const struct outcome *outcome)
 {
     const struct ledger *ledger = world->ledger;
     const struct ledger_publisher *publisher = &ledger->publishers[id];
@@ -45,25 +44,22 @@ static void check_dead(struct world *world, uint32_t id,
     uint64_t at_ms = outcome->attempt.started_ms;
     bool expired = outcome->attempt.class == ATTEMPT_EXPIRED;
     world->result->totals.dead++;
-    if (expired && (told.replay_id != 0 || at_ms < since ||
-                    !ever(publisher, expires_by, at_ms - since)))
+    if (expired &&
+        (told.replay_id != 0 || at_ms < since || !ever(publisher, expires_by, at_ms - since)))
         oracle_violate(world, "publisher %u: position %lu expires early", id,
                        (unsigned long)position);
     if (!expired && !ever(publisher, allows_attempts, told.used))
-        oracle_violate(world,
-                       "publisher %u: position %lu is dead after %u attempts",
-                       id, (unsigned long)position, told.used);
+        oracle_violate(world, "publisher %u: position %lu is dead after %u attempts", id,
+                       (unsigned long)position, told.used);
     if (!expired && told.ordered && !ever(publisher, gives_up, 0) &&
         track_of(world, id, position)->order != ORDERING_NONE)
-        oracle_violate(world,
-                       "publisher %u: position %lu is given up where it blocks",
-                       id, (unsigned long)position);
+        oracle_violate(world, "publisher %u: position %lu is given up where it blocks", id,
+                       (unsigned long)position);
 }
 
-/* An outage must not use up the backlog's attempts: at most five consecutive failures without
- * an answer count. An ambiguous delivery is not retried. */
-static void check_count(struct world *world, uint32_t id,
-                        const struct outcome *outcome)
+/* An outage must not use up the backlog's attempts: at most five consecutive failures without an
+ * answer count. An ambiguous delivery is not retried. */
+static void check_count(struct world *world, uint32_t id, const struct outcome *outcome)
 {
     struct ledger_publisher *publisher = &world->ledger->publishers[id];
     bool answered = outcome->attempt.status != 0;
@@ -78,15 +74,13 @@ static void check_count(struct world *world, uint32_t id,
     } else if (answered || !breaker_is_outage(outcome->attempt.class)) {
         publisher->answered |= outcome->attempt.class != ATTEMPT_EXPIRED;
     } else if (!outcome->uncounted && outcome->state != DELIVERY_AMBIGUOUS &&
-               ++publisher->unanswered > BREAKER_FAILURES &&
-               !publisher->answered) {
-        oracle_violate(world, "publisher %u: %d attempts of an outage count",
-                       id, publisher->unanswered);
+               ++publisher->unanswered > BREAKER_FAILURES && !publisher->answered) {
+        oracle_violate(world, "publisher %u: %d attempts of an outage count", id,
+                       publisher->unanswered);
     }
 }
 
-static void record_outcome(struct world *world, uint32_t id,
-                         const struct outcome *outcome)
+static void record_outcome(struct world *world, uint32_t id, const struct outcome *outcome)
 {
     struct track *track = track_of(world, id, outcome->position);
     struct model_delivery told = ledger_delivery(world->ledger, id, outcome->position);
@@ -102,12 +96,11 @@ static void record_outcome(struct world *world, uint32_t id,
         oracle_violate(world,
                        "publisher %u: position %lu was answered with %d, and "
                        "is in state %d",
-                       id, (unsigned long)outcome->position,
-                       outcome->attempt.class, outcome->state);
+                       id, (unsigned long)outcome->position, outcome->attempt.class,
+                       outcome->state);
     if (outcome->uncounted && told.holds > HOLDS_IN_A_ROW)
-        oracle_violate(world,
-                       "publisher %u: position %lu is held %u times for free",
-                       id, (unsigned long)outcome->position, told.holds);
+        oracle_violate(world, "publisher %u: position %lu is held %u times for free", id,
+                       (unsigned long)outcome->position, told.holds);
     if (outcome->state == DELIVERY_DEAD)
         check_dead(world, id, outcome);
     check_count(world, id, outcome);
@@ -118,14 +111,13 @@ static void record_outcome(struct world *world, uint32_t id,
     world->result->totals.uncounted += outcome->uncounted;
 }
 
-static void record_outcomes(struct world *world, const struct command *command,
-                          struct arena *arena)
+static void record_outcomes(struct world *world, const struct command *command, struct arena *arena)
 {
     struct command_outcomes outcomes;
     if (command_outcomes_decode(command->body, arena, &outcomes) != 0)
         return;
-    /* A command does not keep the order of its results, so a success anywhere in it ends the
-     * series of failures. */
+    /* A command does not keep the order of its results, so a success anywhere in it ends the series
+     * of failures. */
     bool succeeded = false;
     for (uint32_t i = 0; i < outcomes.count; i++)
         succeeded |= outcomes.outcomes[i].state == DELIVERY_DELIVERED;
@@ -141,9 +133,8 @@ static void record_outcomes(struct world *world, const struct command *command,
 
 /* ---- Publishers ---- */
 
-static void add_version(struct world *world,
-                      struct ledger_publisher *publisher, uint64_t index,
-                      const struct publisher_options *options)
+static void add_version(struct world *world, struct ledger_publisher *publisher, uint64_t index,
+                        const struct publisher_options *options)
 {
     if (publisher->version_count == VERSIONS_MAX) {
         oracle_violate(world, "a publisher has changed too often");
@@ -164,7 +155,7 @@ static void add_version(struct world *world,
 }
 
 static void record_create(struct world *world, const struct command *command,
-                        const struct command_result *result, uint64_t index)
+                          const struct command_result *result, uint64_t index)
 {
     struct ledger *ledger = world->ledger;
     struct command_publisher_create create;
@@ -182,14 +173,12 @@ static void record_create(struct world *world, const struct command *command,
 }
 
 /* A new target starts without failures. */
-static void record_update(struct world *world, const struct command *command,
-                        uint64_t index)
+static void record_update(struct world *world, const struct command *command, uint64_t index)
 {
     struct command_publisher_update update;
     if (command_publisher_update_decode(command->body, &update) != 0)
         return;
-    struct ledger_publisher *publisher =
-        &world->ledger->publishers[update.publisher_id];
+    struct ledger_publisher *publisher = &world->ledger->publishers[update.publisher_id];
     add_version(world, publisher, index, &update.options);
     publisher->unanswered = -(int32_t)publisher->open;
     publisher->answered = false;
@@ -197,20 +186,17 @@ static void record_update(struct world *world, const struct command *command,
     world->result->totals.updates++;
 }
 
-static void record_pause(struct world *world, const struct command *command,
-                       uint64_t index)
+static void record_pause(struct world *world, const struct command *command, uint64_t index)
 {
     struct command_pause pause;
     if (command_pause_decode(command->body, &pause) != 0)
         return;
-    struct ledger_publisher *publisher =
-        &world->ledger->publishers[pause.publisher_id];
+    struct ledger_publisher *publisher = &world->ledger->publishers[pause.publisher_id];
     publisher->paused = pause.paused;
     publisher->stopped_index = index;
 }
 
-static void record_delete(struct world *world, const struct command *command,
-                        uint64_t index)
+static void record_delete(struct world *world, const struct command *command, uint64_t index)
 {
     uint32_t id;
     if (command_id_decode(command->body, &id) == 0)
@@ -218,13 +204,12 @@ static void record_delete(struct world *world, const struct command *command,
 }
 
 static void record_circuit(struct world *world, const struct command *command,
-                         const struct entry *entry)
+                           const struct entry *entry)
 {
     struct command_circuit circuit;
     if (command_circuit_decode(command->body, &circuit) != 0)
         return;
-    struct ledger_publisher *publisher =
-        &world->ledger->publishers[circuit.publisher_id];
+    struct ledger_publisher *publisher = &world->ledger->publishers[circuit.publisher_id];
     publisher->held_until_ms = circuit.throttled_until_ms;
     publisher->held_term = entry->term;
     world->result->totals.circuits += circuit.circuit.state == CIRCUIT_OPEN;
@@ -268,16 +253,15 @@ static void record_retry_step(struct world *world, const struct command *command
     struct command_decision_step step;
     if (command_decision_step_decode(command->body, &step) != 0)
         return;
-    for (uint64_t p = step.from;
-         p <= step.upto && p <= world->ledger->position; p++)
+    for (uint64_t p = step.from; p <= step.upto && p <= world->ledger->position; p++)
         ledger_send_again(world, step.publisher_id, p);
 }
 
 /* ---- All ---- */
 
 void ledger_record_delivery(struct world *world, const struct command *command,
-                             const struct command_result *result,
-                             const struct entry *entry, struct arena *arena)
+                            const struct command_result *result, const struct entry *entry,
+                            struct arena *arena)
 {
     switch (command->type) {
     case COMMAND_PUBLISHER_CREATE:

@@ -1,15 +1,15 @@
 /* Checks which deliveries are opened, against the filter and ordering of that time.
  *
  * The naive model has each delivery's state; this file checks what that does not. If options
- * changed while a command was in flight, it may follow either those that its leader had
- * applied or those at its place in the log. */
+ * changed while a command was in flight, it may follow either those that its leader had applied or
+ * those at its place in the log. */
 #include "ledger_internal.h"
 #include "trace.h"
 
 /* ---- Versions of options ---- */
 
 const struct options_version *ledger_options(const struct ledger_publisher *publisher,
-                                    uint64_t index)
+                                             uint64_t index)
 {
     uint32_t at = publisher->version_count - 1;
     while (at > 0 && publisher->versions[at].index > index)
@@ -24,18 +24,15 @@ static const struct options_version *newest(const struct ledger_publisher *publi
 
 /* ---- Tracks ---- */
 
-bool ledger_has(const struct ledger *ledger, uint32_t publisher_id,
-                   uint64_t position)
+bool ledger_has(const struct ledger *ledger, uint32_t publisher_id, uint64_t position)
 {
-    const struct ledger_publisher *publisher =
-        &ledger->publishers[publisher_id];
-    return publisher->exists && position >= publisher->start &&
-           position <= ledger->position &&
+    const struct ledger_publisher *publisher = &ledger->publishers[publisher_id];
+    return publisher->exists && position >= publisher->start && position <= ledger->position &&
            ledger->topic_of[position] == publisher->topic_id;
 }
 
-struct model_delivery ledger_delivery(const struct ledger *ledger,
-                           uint32_t publisher_id, uint64_t position)
+struct model_delivery ledger_delivery(const struct ledger *ledger, uint32_t publisher_id,
+                                      uint64_t position)
 {
     return model_delivery(ledger->model, publisher_id, position);
 }
@@ -47,15 +44,14 @@ static uint8_t key_at(struct world *world, uint64_t position)
 
 /* ---- Orders ---- */
 
-/* Returns whether the message at `before` must be settled before the one at `position` is
- * opened under this ordering. */
-static bool holds_up(struct world *world, uint32_t id, uint64_t before,
-                     uint64_t position, enum ordering order, bool block)
+/* Returns whether the message at `before` must be settled before the one at `position` is opened
+ * under this ordering. */
+static bool holds_up(struct world *world, uint32_t id, uint64_t before, uint64_t position,
+                     enum ordering order, bool block)
 {
     const struct track *track = track_of(world, id, before);
     struct model_delivery told = ledger_delivery(world->ledger, id, before);
-    bool mine = order == ORDERING_STRICT ||
-                key_at(world, before) == key_at(world, position);
+    bool mine = order == ORDERING_STRICT || key_at(world, before) == key_at(world, position);
     if (!mine)
         return false;
     if (told.state == MODEL_PARKED)
@@ -69,11 +65,9 @@ static bool holds_up(struct world *world, uint32_t id, uint64_t before,
 static void check_order(struct world *world, uint32_t id, uint64_t position,
                         const struct options_version *then, const struct options_version *now)
 {
-    bool block =
-        then->on_poison == POISON_BLOCK && now->on_poison == POISON_BLOCK;
+    bool block = then->on_poison == POISON_BLOCK && now->on_poison == POISON_BLOCK;
     struct track *track = track_of(world, id, position);
-    track->order =
-        then->ordering == now->ordering ? now->ordering : ORDERING_NONE;
+    track->order = then->ordering == now->ordering ? now->ordering : ORDERING_NONE;
     if (track->order == ORDERING_KEY && key_at(world, position) == 0)
         track->order = ORDERING_NONE;
     if (track->order == ORDERING_NONE)
@@ -91,34 +85,31 @@ static void check_order(struct world *world, uint32_t id, uint64_t position,
 
 /* ---- Opening ---- */
 
-static void open_track(struct world *world, uint32_t publisher_id,
-                       uint64_t position, uint64_t index)
+static void open_track(struct world *world, uint32_t publisher_id, uint64_t position,
+                       uint64_t index)
 {
-    struct ledger_publisher *publisher =
-        &world->ledger->publishers[publisher_id];
+    struct ledger_publisher *publisher = &world->ledger->publishers[publisher_id];
     struct track *track = track_of(world, publisher_id, position);
     if (track->open)
-        oracle_violate(world, "publisher %u: position %lu is opened again",
-                       publisher_id, (unsigned long)position);
+        oracle_violate(world, "publisher %u: position %lu is opened again", publisher_id,
+                       (unsigned long)position);
     if (track->delivered)
         oracle_violate(world,
                        "publisher %u: position %lu is delivered, and opened "
                        "again",
                        publisher_id, (unsigned long)position);
     if (publisher->paused)
-        oracle_violate(world, "publisher %u: position %lu is opened in a pause",
-                       publisher_id, (unsigned long)position);
+        oracle_violate(world, "publisher %u: position %lu is opened in a pause", publisher_id,
+                       (unsigned long)position);
     track->open = true;
     track->parked = false;
     track->opened_index = index;
     trace(world, TRACE_GRANT, publisher_id, position, index, 0);
     if (++publisher->open > newest(publisher)->max_in_flight)
-        oracle_violate(world, "publisher %u: %u positions are open",
-                       publisher_id, publisher->open);
+        oracle_violate(world, "publisher %u: %u positions are open", publisher_id, publisher->open);
 }
 
-void ledger_close_track(struct world *world, uint32_t publisher_id,
-                           uint64_t position)
+void ledger_close_track(struct world *world, uint32_t publisher_id, uint64_t position)
 {
     struct track *track = track_of(world, publisher_id, position);
     if (track->open)
@@ -126,8 +117,7 @@ void ledger_close_track(struct world *world, uint32_t publisher_id,
     track->open = false;
 }
 
-void ledger_proposed(struct ledger *ledger, const struct node *node,
-                        const struct command *command)
+void ledger_proposed(struct ledger *ledger, const struct node *node, const struct command *command)
 {
     struct arena arena = {0};
     struct command_grant grant;
@@ -152,17 +142,14 @@ void ledger_proposed(struct ledger *ledger, const struct node *node,
                                 .seen = catalog_applied_index(node->catalog)};
 }
 
-/* Checks a position that a grant has passed: whether the filter wants it, and what became of
- * it. */
+/* Checks a position that a grant has passed: whether the filter wants it, and what became of it. */
 static void check_walked(struct world *world, uint32_t id, uint64_t position,
                          const struct options_version *then, uint64_t index)
 {
     const struct ledger *ledger = world->ledger;
     const struct options_version *now = newest(&ledger->publishers[id]);
     enum model_state state = ledger_delivery(ledger, id, position).state;
-    bool wanted =
-        (then->kinds >> ledger_message(ledger, position)->kind & 1u) !=
-        0;
+    bool wanted = (then->kinds >> ledger_message(ledger, position)->kind & 1u) != 0;
     if (state == MODEL_FILTERED && wanted)
         oracle_violate(world, "publisher %u: position %lu is left out", id,
                        (unsigned long)position);
@@ -179,19 +166,17 @@ static void check_walked(struct world *world, uint32_t id, uint64_t position,
 }
 
 static const struct options_version *options_of_draft(struct world *world, uint32_t id,
-                                          uint64_t from,
-                                          const struct entry *entry)
+                                                      uint64_t from, const struct entry *entry)
 {
     const struct draft *draft = &world->ledger->drafts[id][from];
     if (draft->term != entry->term)
-        oracle_violate(world,
-                       "publisher %u: the grant from %lu in term %lu was not proposed",
-                       id, (unsigned long)from, (unsigned long)entry->term);
+        oracle_violate(world, "publisher %u: the grant from %lu in term %lu was not proposed", id,
+                       (unsigned long)from, (unsigned long)entry->term);
     return ledger_options(&world->ledger->publishers[id], draft->seen);
 }
 
 void ledger_record_grant(struct world *world, const struct command *command,
-                          const struct entry *entry, struct arena *arena)
+                         const struct entry *entry, struct arena *arena)
 {
     struct command_grant grant;
     if (command_grant_decode(command->body, arena, &grant) != 0)
@@ -207,7 +192,7 @@ void ledger_record_grant(struct world *world, const struct command *command,
 }
 
 void ledger_record_unpark(struct world *world, const struct command *command,
-                           const struct entry *entry, struct arena *arena)
+                          const struct entry *entry, struct arena *arena)
 {
     struct command_unpark unpark;
     if (command_unpark_decode(command->body, arena, &unpark) != 0)
@@ -223,16 +208,15 @@ void ledger_record_unpark(struct world *world, const struct command *command,
     }
 }
 
-void ledger_record_positions(struct world *world,
-                              const struct command *command, uint64_t index,
-                              struct arena *arena)
+void ledger_record_positions(struct world *world, const struct command *command, uint64_t index,
+                             struct arena *arena)
 {
     struct command_positions list;
     if (command_positions_decode(command->body, arena, &list) != 0)
         return;
     for (uint32_t i = 0; i < list.count; i++) {
-        struct model_delivery told = ledger_delivery(world->ledger, list.publisher_id,
-                                          list.positions[i]);
+        struct model_delivery told =
+            ledger_delivery(world->ledger, list.publisher_id, list.positions[i]);
         if (command->type == COMMAND_WITHDRAW)
             ledger_close_track(world, list.publisher_id, list.positions[i]);
         else if (told.state == MODEL_OPEN)

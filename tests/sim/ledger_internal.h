@@ -1,46 +1,39 @@
-/* ledger_internal.h - what the ledger's files share: ledger.c (entries, messages),
- * ledger_grants.c (opening deliveries), ledger_delivery.c (outcomes, publishers, decisions),
- * ledger_replay.c and ledger_topics.c. */
+/* ledger_internal.h - what the ledger's files share: ledger.c (entries, messages), ledger_grants.c
+ * (opening deliveries), ledger_delivery.c (outcomes, publishers, decisions), ledger_replay.c and
+ * ledger_topics.c. */
 #ifndef POSTOFFICE_TESTS_SIM_LEDGER_INTERNAL_H
 #define POSTOFFICE_TESTS_SIM_LEDGER_INTERNAL_H
 
 #include "world.h"
 
-static inline struct track *track_of(struct world *world, uint32_t publisher_id,
-                                     uint64_t position)
+static inline struct track *track_of(struct world *world, uint32_t publisher_id, uint64_t position)
 {
     return &world->ledger->tracks[publisher_id][position];
 }
 
-void ledger_close_track(struct world *world, uint32_t publisher_id,
-                        uint64_t position);
+void ledger_close_track(struct world *world, uint32_t publisher_id, uint64_t position);
 void ledger_record_grant(struct world *world, const struct command *command,
                          const struct entry *entry, struct arena *arena);
 void ledger_record_unpark(struct world *world, const struct command *command,
                           const struct entry *entry, struct arena *arena);
 /* Records that retries are opened, or that open deliveries are returned. */
-void ledger_record_positions(struct world *world, const struct command *command,
-                             uint64_t index, struct arena *arena);
+void ledger_record_positions(struct world *world, const struct command *command, uint64_t index,
+                             struct arena *arena);
 void ledger_delete_publisher(struct world *world, uint32_t id, uint64_t index);
 /* Returns false if the command is not about topics, retention or purging. */
 bool ledger_record_topic(struct world *world, const struct command *command,
                          const struct command_result *result, uint64_t index);
 /* Allows a message that is to be sent again to reach its receiver again. */
-void ledger_send_again(struct world *world, uint32_t publisher_id,
-                       uint64_t position);
-void ledger_record_replay_start(struct world *world,
-                                const struct command *command,
+void ledger_send_again(struct world *world, uint32_t publisher_id, uint64_t position);
+void ledger_record_replay_start(struct world *world, const struct command *command,
                                 const struct command_result *result);
-void ledger_check_replay_step(struct world *world,
-                              const struct command *command,
+void ledger_check_replay_step(struct world *world, const struct command *command,
                               const struct entry *entry, struct arena *arena);
-void ledger_record_replay_step(struct world *world,
-                               const struct command *command,
-                               const struct command_result *result,
-                               struct arena *arena);
+void ledger_record_replay_step(struct world *world, const struct command *command,
+                               const struct command_result *result, struct arena *arena);
 /* Records an applied command about publishers or their deliveries. */
 void ledger_record_delivery(struct world *world, const struct command *command,
-                            const struct command_result *result,
-                            const struct entry *entry, struct arena *arena);
+                            const struct command_result *result, const struct entry *entry,
+                            struct arena *arena);
 
 #endif

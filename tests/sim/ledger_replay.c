@@ -1,7 +1,7 @@
 /* Checks that each replay takes all that it was asked for, and nothing else.
  *
- * A step names what the leader found in a view, which is a little old when the step is
- * applied. What was settled since, or by the view's last entry, may be taken or left out. */
+ * A step names what the leader found in a view, which is a little old when the step is applied.
+ * What was settled since, or by the view's last entry, may be taken or left out. */
 #include "ledger_internal.h"
 
 /* ---- Jobs ---- */
@@ -30,25 +30,23 @@ static uint32_t model_states_of(const struct command_replay_start *start)
 static struct ledger_replay *replay_of(struct world *world, uint64_t id)
 {
     if (id == 0 || id > REPLAYS_MAX) {
-        oracle_violate(world, "replay %lu: there are not so many",
-                       (unsigned long)id);
+        oracle_violate(world, "replay %lu: there are not so many", (unsigned long)id);
         id = 0;
     }
     return &world->ledger->replays[id];
 }
 
-void ledger_record_replay_start(struct world *world,
-                                 const struct command *command,
-                                 const struct command_result *result)
+void ledger_record_replay_start(struct world *world, const struct command *command,
+                                const struct command_result *result)
 {
     struct command_replay_start start;
     if (command_replay_start_decode(command->body, &start) != 0)
         return;
-    *replay_of(world, result->id) = (struct ledger_replay){
-        .publisher_id = start.publisher_id,
-        .discards = start.request.action == REPLAY_DISCARD,
-        .wanted = model_states_of(&start),
-        .kinds = filter_kinds(start.filter)};
+    *replay_of(world, result->id) =
+        (struct ledger_replay){.publisher_id = start.publisher_id,
+                               .discards = start.request.action == REPLAY_DISCARD,
+                               .wanted = model_states_of(&start),
+                               .kinds = filter_kinds(start.filter)};
 }
 
 /* ---- Steps ---- */
@@ -59,21 +57,18 @@ void ledger_record_read(struct node *node, uint64_t seen, struct slice step)
     struct command command;
     struct command_replay_step decoded;
     uint64_t term = node->leading_term;
-    if (command_next(&step, &command) == 0 &&
-        command.type == COMMAND_REPLAY_STEP &&
+    if (command_next(&step, &command) == 0 && command.type == COMMAND_REPLAY_STEP &&
         command_replay_step_decode(command.body, &arena, &decoded) == 0)
         replay_of(node->world, decoded.replay_id)->drafts[term % DRAFTS_KEPT] =
             (struct draft){.term = term, .seen = seen};
     arena_close(&arena);
 }
 
-static bool asks_for(const struct ledger *ledger,
-                     const struct ledger_replay *replay, uint64_t position,
-                     struct model_delivery told)
+static bool asks_for(const struct ledger *ledger, const struct ledger_replay *replay,
+                     uint64_t position, struct model_delivery told)
 {
     uint8_t kind = ledger_message(ledger, position)->kind;
-    return (replay->wanted >> told.state & 1u) != 0 &&
-           (replay->kinds >> kind & 1u) != 0;
+    return (replay->wanted >> told.state & 1u) != 0 && (replay->kinds >> kind & 1u) != 0;
 }
 
 /* A waiting message may be opened, filtered or withdrawn after the leader's read, and the model
@@ -81,14 +76,12 @@ static bool asks_for(const struct ledger *ledger,
 static bool is_certain(const struct ledger_replay *replay, struct model_delivery told,
                        uint64_t seen_ms)
 {
-    return told.since_ms < seen_ms &&
-           (!replay->discards || told.state >= MODEL_AMBIGUOUS);
+    return told.since_ms < seen_ms && (!replay->discards || told.state >= MODEL_AMBIGUOUS);
 }
 
 /* Runs before the model applies the step, because it checks the previous state. */
-void ledger_check_replay_step(struct world *world,
-                                 const struct command *command,
-                                 const struct entry *entry, struct arena *arena)
+void ledger_check_replay_step(struct world *world, const struct command *command,
+                              const struct entry *entry, struct arena *arena)
 {
     struct ledger *ledger = world->ledger;
     struct command_replay_step step;
@@ -99,28 +92,23 @@ void ledger_check_replay_step(struct world *world,
     uint64_t seen_ms = ledger_entry(ledger, draft->seen)->clock_ms;
     uint32_t named = 0;
     if (draft->term != entry->term)
-        oracle_violate(world,
-                       "a step of replay %u in term %lu was not proposed",
-                       step.replay_id, (unsigned long)entry->term);
+        oracle_violate(world, "a step of replay %u in term %lu was not proposed", step.replay_id,
+                       (unsigned long)entry->term);
     for (uint64_t p = step.from; p <= step.upto; p++) {
         bool taken = named < step.count && step.positions[named] == p;
         named += taken;
         if (!ledger_has(ledger, replay->publisher_id, p))
             continue;
         struct model_delivery told = ledger_delivery(ledger, replay->publisher_id, p);
-        if (is_certain(replay, told, seen_ms) &&
-            taken != asks_for(ledger, replay, p, told))
-            oracle_violate(world, "replay %u %s position %lu (state %d)",
-                           step.replay_id,
-                           taken ? "is not for, and takes," : "leaves out",
-                           (unsigned long)p, told.state);
+        if (is_certain(replay, told, seen_ms) && taken != asks_for(ledger, replay, p, told))
+            oracle_violate(world, "replay %u %s position %lu (state %d)", step.replay_id,
+                           taken ? "is not for, and takes," : "leaves out", (unsigned long)p,
+                           told.state);
     }
 }
 
-void ledger_record_replay_step(struct world *world,
-                                const struct command *command,
-                                const struct command_result *result,
-                                struct arena *arena)
+void ledger_record_replay_step(struct world *world, const struct command *command,
+                               const struct command_result *result, struct arena *arena)
 {
     struct command_replay_step step;
     if (command_replay_step_decode(command->body, arena, &step) != 0)

@@ -1,11 +1,10 @@
-/* Checks topics and removals. Retention removes only what nobody needs; deleting a publisher or
- * a topic removes what it had. No other undelivered message may disappear. */
+/* Checks topics and removals. Retention removes only what nobody needs; deleting a publisher or a
+ * topic removes what it had. No other undelivered message may disappear. */
 #include "ledger_internal.h"
 
 /* ---- Removed messages ---- */
 
-static void check_expired(struct world *world, uint64_t position,
-                          uint64_t cutoff_ms)
+static void check_expired(struct world *world, uint64_t position, uint64_t cutoff_ms)
 {
     struct ledger *ledger = world->ledger;
     for (uint32_t id = 1; id <= ledger->publisher_count; id++) {
@@ -14,8 +13,7 @@ static void check_expired(struct world *world, uint64_t position,
             continue;
         struct model_delivery told = ledger_delivery(ledger, id, position);
         bool settled = told.state == MODEL_DISCARDED || track->delivered;
-        bool done = told.state == MODEL_FILTERED ||
-                    (settled && told.since_ms <= cutoff_ms);
+        bool done = told.state == MODEL_FILTERED || (settled && told.since_ms <= cutoff_ms);
         if (!done || track->open)
             oracle_violate(world,
                            "position %lu expires, and publisher %u has not "
@@ -51,8 +49,7 @@ static void record_expire(struct world *world, const struct command *command)
 
 /* ---- Topics ---- */
 
-static void record_create(struct world *world, const struct command *command,
-                          uint64_t id)
+static void record_create(struct world *world, const struct command *command, uint64_t id)
 {
     struct ledger *ledger = world->ledger;
     struct topic_options options;
@@ -63,8 +60,8 @@ static void record_create(struct world *world, const struct command *command,
         return;
     }
     ledger->topic_count = (uint32_t)id;
-    ledger->topics[id] = (struct ledger_topic){
-        .exists = true, .number = (uint32_t)token_of_payload(options.name)};
+    ledger->topics[id] =
+        (struct ledger_topic){.exists = true, .number = (uint32_t)token_of_payload(options.name)};
 }
 
 void ledger_delete_publisher(struct world *world, uint32_t id, uint64_t index)
@@ -74,8 +71,7 @@ void ledger_delete_publisher(struct world *world, uint32_t id, uint64_t index)
     world->result->totals.deleted++;
 }
 
-static void record_delete(struct world *world, const struct command *command,
-                          uint64_t index)
+static void record_delete(struct world *world, const struct command *command, uint64_t index)
 {
     struct ledger *ledger = world->ledger;
     struct command_topic_delete deletion;
@@ -83,14 +79,13 @@ static void record_delete(struct world *world, const struct command *command,
     if (command_topic_delete_decode(command->body, &deletion) != 0)
         return;
     for (uint32_t id = 1; id <= ledger->publisher_count; id++)
-        if (ledger->publishers[id].exists &&
-            ledger->publishers[id].topic_id == deletion.topic_id) {
+        if (ledger->publishers[id].exists && ledger->publishers[id].topic_id == deletion.topic_id) {
             ledger_delete_publisher(world, id, index);
             publishers++;
         }
     if (publishers > 0 && !deletion.force)
-        oracle_violate(world, "topic %u goes with %u publishers, unforced",
-                       deletion.topic_id, publishers);
+        oracle_violate(world, "topic %u goes with %u publishers, unforced", deletion.topic_id,
+                       publishers);
     ledger->topics[deletion.topic_id].exists = false;
     let_go(world, NULL);
     world->result->totals.topics_deleted++;

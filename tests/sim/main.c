@@ -13,14 +13,12 @@
 
 static void usage(FILE *to)
 {
-    fprintf(
-        to,
-        "usage: sim [--seeds N] [--from S] [--seconds T] [--nodes 1..5]\n"
-        "           [--members stay|change] [--mutant NAME [--expect-red]]\n"
-        "           [--script NAME] [--jobs J] [--twice]\n"
-        "       sim --seed S [--nodes N] [--members stay|change]\n"
-        "           [--mutant NAME] [--script NAME] [--trace]\n"
-        "rules that can be turned off:\n");
+    fprintf(to, "usage: sim [--seeds N] [--from S] [--seconds T] [--nodes 1..5]\n"
+                "           [--members stay|change] [--mutant NAME [--expect-red]]\n"
+                "           [--script NAME] [--jobs J] [--twice]\n"
+                "       sim --seed S [--nodes N] [--members stay|change]\n"
+                "           [--mutant NAME] [--script NAME] [--trace]\n"
+                "rules that can be turned off:\n");
     for (int i = 1; i < MUTANT_COUNT; i++)
         fprintf(to, "    %-22s %s\n", mutant_name((enum mutant)i),
                 mutant_description((enum mutant)i));
@@ -61,10 +59,8 @@ static void read_choice(struct arguments *arguments, int option)
             return;
         break;
     case 'b':
-        arguments->runner.members =
-            strcmp(optarg, "stay") == 0 ? MEMBERS_STAY : MEMBERS_CHANGE;
-        if (arguments->runner.members == MEMBERS_STAY ||
-            strcmp(optarg, "change") == 0)
+        arguments->runner.members = strcmp(optarg, "stay") == 0 ? MEMBERS_STAY : MEMBERS_CHANGE;
+        if (arguments->runner.members == MEMBERS_STAY || strcmp(optarg, "change") == 0)
             return;
         break;
     case 'h':
@@ -80,20 +76,13 @@ static void read_choice(struct arguments *arguments, int option)
 static void read_arguments(int argc, char **argv, struct arguments *arguments)
 {
     static const struct option options[] = {
-        {"seeds", required_argument, NULL, 'n'},
-        {"from", required_argument, NULL, 'f'},
-        {"seconds", required_argument, NULL, 't'},
-        {"nodes", required_argument, NULL, 'c'},
-        {"members", required_argument, NULL, 'b'},
-        {"jobs", required_argument, NULL, 'j'},
-        {"seed", required_argument, NULL, 's'},
-        {"mutant", required_argument, NULL, 'm'},
-        {"script", required_argument, NULL, 'x'},
-        {"trace", no_argument, NULL, 'v'},
-        {"twice", no_argument, NULL, '2'},
-        {"expect-red", no_argument, NULL, 'r'},
-        {"help", no_argument, NULL, 'h'},
-        {NULL, 0, NULL, 0},
+        {"seeds", required_argument, NULL, 'n'},   {"from", required_argument, NULL, 'f'},
+        {"seconds", required_argument, NULL, 't'}, {"nodes", required_argument, NULL, 'c'},
+        {"members", required_argument, NULL, 'b'}, {"jobs", required_argument, NULL, 'j'},
+        {"seed", required_argument, NULL, 's'},    {"mutant", required_argument, NULL, 'm'},
+        {"script", required_argument, NULL, 'x'},  {"trace", no_argument, NULL, 'v'},
+        {"twice", no_argument, NULL, '2'},         {"expect-red", no_argument, NULL, 'r'},
+        {"help", no_argument, NULL, 'h'},          {NULL, 0, NULL, 0},
     };
     int option;
     bool seeds = false;
@@ -124,8 +113,8 @@ static void read_arguments(int argc, char **argv, struct arguments *arguments)
     }
     if (!seeds && arguments->runner.seconds != 0)
         arguments->runner.seeds = UINT64_MAX;
-    if (optind < argc || arguments->runner.nodes > 5 ||
-        arguments->runner.jobs == 0 || arguments->runner.jobs > 64) {
+    if (optind < argc || arguments->runner.nodes > 5 || arguments->runner.jobs == 0 ||
+        arguments->runner.jobs > 64) {
         usage(stderr);
         exit(2);
     }
@@ -147,8 +136,7 @@ static int run_one(const struct arguments *arguments)
     const struct sim_options options = {
         .seed = arguments->seed,
         .nodes = runner_nodes(&arguments->runner, arguments->seed),
-        .members_change =
-            runner_changes_members(&arguments->runner, arguments->seed),
+        .members_change = runner_changes_members(&arguments->runner, arguments->seed),
         .mutant = arguments->runner.mutant,
         .trace = arguments->trace,
         .directory = directory,
@@ -159,11 +147,10 @@ static int run_one(const struct arguments *arguments)
         sim_run(&options, &result);
     directory_remove(directory);
     print_totals(&result.totals);
-    printf("seed %" PRIu64 ", %u nodes: trace %016" PRIx64 "\n", options.seed,
-           options.nodes, result.hash);
+    printf("seed %" PRIu64 ", %u nodes: trace %016" PRIx64 "\n", options.seed, options.nodes,
+           result.hash);
     if (result.violation[0] != '\0')
-        printf("RED at %" PRIu64 " ms: %s\n", result.violation_ms,
-               result.violation);
+        printf("RED at %" PRIu64 " ms: %s\n", result.violation_ms, result.violation);
     return result.violation[0] != '\0';
 }
 
@@ -185,9 +172,9 @@ static int run_many(const struct arguments *arguments)
     bool whole = runner->mutant == MUTANT_NONE;
     if (whole)
         printf("traces %016" PRIx64 "\n", report.hash);
-    printf("%" PRIu64 " seeds from %" PRIu64 "%s%s: %" PRIu64 " red\n",
-           report.seeds, runner->from, whole ? "" : " without the rule: ",
-           whole ? "" : mutant_description(runner->mutant), report.red);
+    printf("%" PRIu64 " seeds from %" PRIu64 "%s%s: %" PRIu64 " red\n", report.seeds, runner->from,
+           whole ? "" : " without the rule: ", whole ? "" : mutant_description(runner->mutant),
+           report.red);
     return arguments->expect_red ? report.red == 0 : report.red != 0;
 }
 

@@ -24,22 +24,20 @@ struct task {
     bool off;  /* It was off at the last check. */
 };
 
-static void plan(struct world *world, void (*run)(struct event *event),
-                 unsigned number, uint64_t delay_ms)
+static void plan(struct world *world, void (*run)(struct event *event), unsigned number,
+                 uint64_t delay_ms)
 {
     struct task *task = memory_new_zeroed(1, sizeof *task);
     task->event.run = run;
     task->world = world;
     task->number = number;
-    timeline_add(&world->timeline, &task->event,
-                 world->timeline.now_ms + delay_ms);
+    timeline_add(&world->timeline, &task->event, world->timeline.now_ms + delay_ms);
 }
 
 /* ---- Which members can be spared ---- */
 
 /* Decodes the newest configuration on a disk. The caller closes it. */
-static bool newest_configuration(const struct node *node,
-                                 struct raft_configuration *ret)
+static bool newest_configuration(const struct node *node, struct raft_configuration *ret)
 {
     const struct entry_array *entry_array = &node->disk.written;
     const struct buffer *bytes = node->disk.base.configuration;
@@ -50,21 +48,19 @@ static bool newest_configuration(const struct node *node,
         }
     if (bytes == NULL)
         return false;
-    struct raft_buffer raw = {.base = (void *)bytes->data,
-                              .len = bytes->length};
+    struct raft_buffer raw = {.base = (void *)bytes->data, .len = bytes->length};
     return raft_configuration_decode(&raw, ret) == 0;
 }
 
 static bool is_sound(const struct node *node, uint64_t raft_id)
 {
-    return node->disk.raft_id == raft_id && node->disk.log_id != 0 &&
-           !node->gone && !node->disk.failing && node->damage == DAMAGE_NONE;
+    return node->disk.raft_id == raft_id && node->disk.log_id != 0 && !node->gone &&
+           !node->disk.failing && node->damage == DAMAGE_NONE;
 }
 
 /* Also counts with the learners, which may be voters in a moment. `left`: the node leaves the
  * configuration, too. */
-static bool keeps_majority(struct world *world,
-                           const struct raft_configuration *configuration,
+static bool keeps_majority(struct world *world, const struct raft_configuration *configuration,
                            const struct node *without, bool left)
 {
     unsigned voters[2] = {0};
@@ -81,19 +77,16 @@ static bool keeps_majority(struct world *world,
         voters[1]++;
         sound[1] += counts;
     }
-    return sound[0] > voters[0] / 2 &&
-           (sound[1] > voters[1] / 2 || voters[1] == voters[0]);
+    return sound[0] > voters[0] / 2 && (sound[1] > voters[1] / 2 || voters[1] == voters[0]);
 }
 
-static bool can_miss(const struct world *world, const struct node *without,
-                     bool left)
+static bool can_miss(const struct world *world, const struct node *without, bool left)
 {
     for (unsigned i = 0; i < world->count; i++) {
         struct raft_configuration configuration;
         if (!newest_configuration(&world->nodes[i], &configuration))
             continue;
-        bool keeps = keeps_majority((struct world *)world, &configuration,
-                                    without, left);
+        bool keeps = keeps_majority((struct world *)world, &configuration, without, left);
         raft_configuration_close(&configuration);
         if (!keeps)
             return false;
@@ -157,8 +150,8 @@ static bool is_imitated(const struct node *node)
 static void lose_volume(struct world *world)
 {
     struct node *node = &world->nodes[dice_below(&world->dice, world->count)];
-    if (node->away || node->disk.log_id == 0 || is_imitated(node) ||
-        world->leaving != 0 || !can_miss(world, node, false))
+    if (node->away || node->disk.log_id == 0 || is_imitated(node) || world->leaving != 0 ||
+        !can_miss(world, node, false))
         return;
     world->result->totals.emptied++;
     members_empty(node);
@@ -167,9 +160,8 @@ static void lose_volume(struct world *world)
 static void damage_one(struct world *world)
 {
     struct node *node = &world->nodes[dice_below(&world->dice, world->count)];
-    if (node->away || node->gone || node->disk.log_id == 0 ||
-        node->damage != DAMAGE_NONE || is_imitated(node) ||
-        world->leaving != 0 || !can_miss(world, node, false))
+    if (node->away || node->gone || node->disk.log_id == 0 || node->damage != DAMAGE_NONE ||
+        is_imitated(node) || world->leaving != 0 || !can_miss(world, node, false))
         return;
     node_crash(node);
     damage_node(node);
@@ -187,8 +179,7 @@ struct node *members_add(struct world *world)
     return node;
 }
 
-static bool has_sound_voter(const struct node *leader,
-                            const struct node *without)
+static bool has_sound_voter(const struct node *leader, const struct node *without)
 {
     for (unsigned i = 0; i < replica_members(leader->replica); i++) {
         struct replica_member member = replica_member(leader->replica, i);
@@ -199,29 +190,27 @@ static bool has_sound_voter(const struct node *leader,
     return false;
 }
 
-/* Returns whether a machine has lost its disk, or is about to. The leader may still think that
- * it is up, and remove another member. */
+/* Returns whether a machine has lost its disk, or is about to. The leader may still think that it
+ * is up, and remove another member. */
 static bool is_one_lost(const struct world *world)
 {
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
-        if (!node->away &&
-            (node->gone || node->disk.failing || node->disk.log_id == 0 ||
-             (node->damage != DAMAGE_NONE && node->damage != DAMAGE_RARE)))
+        if (!node->away && (node->gone || node->disk.failing || node->disk.log_id == 0 ||
+                            (node->damage != DAMAGE_NONE && node->damage != DAMAGE_RARE)))
             return true;
     }
     return false;
 }
 
-/* Causes damage that only a scrub finds, as long as a voter remains that can send snapshots.
- * The damaged members then leave one by one. */
+/* Causes damage that only a scrub finds, as long as a voter remains that can send snapshots. The
+ * damaged members then leave one by one. */
 static void damage_rarely_read(struct world *world)
 {
     struct node *node = &world->nodes[dice_below(&world->dice, world->count)];
     const struct node *leader = leader_of(world);
     if (leader == NULL || node->replica == NULL || world->leaving != 0 ||
-        node->damage != DAMAGE_NONE || is_imitated(node) ||
-        !has_sound_voter(leader, node) ||
+        node->damage != DAMAGE_NONE || is_imitated(node) || !has_sound_voter(leader, node) ||
         (is_one_lost(world) && !can_miss(world, node, true)))
         return;
     /* Only a majority can detect a divergent state, so one member has it at a time. */
@@ -271,14 +260,13 @@ static bool ask_to_remove(struct world *world, struct node *leaving)
     if (leader == leaving && !leader->transfer.active)
         node_begin_handover(leader);
     else if (leader->replica != NULL && leader != leaving)
-        rc = replica_remove(leader->replica, node_clock_ms(leader), leaving->id,
-                            &error);
+        rc = replica_remove(leader->replica, node_clock_ms(leader), leaving->id, &error);
     node_turn(leader);
     return rc == 0 || rc == ERR_NOT_FOUND;
 }
 
-/* The operator asks until it is done. An emptied machine would ask to join again, so it is
- * switched off first. */
+/* The operator asks until it is done. An emptied machine would ask to join again, so it is switched
+ * off first. */
 static void on_ask(struct event *event)
 {
     struct task *task = (struct task *)event;
@@ -304,8 +292,8 @@ static void on_ask(struct event *event)
 static void remove_machine(struct world *world)
 {
     struct node *node = &world->nodes[dice_below(&world->dice, world->count)];
-    if (world->leaving != 0 || node->away || is_imitated(node) ||
-        members_left(world) < 2 || !can_miss(world, node, true))
+    if (world->leaving != 0 || node->away || is_imitated(node) || members_left(world) < 2 ||
+        !can_miss(world, node, true))
         return;
     world->leaving = node->id;
     trace(world, TRACE_LEAVES, node->id, 0, 0, 0);
@@ -358,11 +346,10 @@ void members_refused(struct node *node)
     struct world *world = node->world;
     struct node *leader = leader_of(world);
     struct error error = {0};
-    if (node->number == MEMBERS_MAX || node->disk.log_id != 0 ||
-        leader == NULL || leader->replica == NULL || !has_former(leader, node))
+    if (node->number == MEMBERS_MAX || node->disk.log_id != 0 || leader == NULL ||
+        leader->replica == NULL || !has_former(leader, node))
         return;
-    (void)replica_remove(leader->replica, node_clock_ms(leader), node->id,
-                         &error);
+    (void)replica_remove(leader->replica, node_clock_ms(leader), node->id, &error);
     node_turn(leader);
 }
 
@@ -382,8 +369,8 @@ static void start_impostor(struct world *world)
 {
     struct node *impostor = &world->nodes[MEMBERS_MAX];
     struct node *other = &world->nodes[dice_below(&world->dice, world->count)];
-    if (impostor->up || other->away || other->disk.log_id == 0 ||
-        other->damage != DAMAGE_NONE || world->leaving == other->id)
+    if (impostor->up || other->away || other->disk.log_id == 0 || other->damage != DAMAGE_NONE ||
+        world->leaving == other->id)
         return;
     if (impostor->world == NULL)
         node_init(impostor, world, MEMBERS_MAX);
@@ -405,8 +392,7 @@ static void start_impostor(struct world *world)
 static bool is_ready(struct world *world)
 {
     struct node *leader = leader_of(world);
-    return leader != NULL &&
-           catalog_identity(leader->catalog)->level >= FEATURE_LEVEL_KNOWN;
+    return leader != NULL && catalog_identity(leader->catalog)->level >= FEATURE_LEVEL_KNOWN;
 }
 
 static void on_change(struct event *event)
@@ -480,14 +466,12 @@ bool members_are_settled(const struct world *world, char *text, size_t size)
     if (!world->members_change)
         return true;
     if (leader == NULL || world->leaving != 0) {
-        snprintf(text, size,
-                 leader == NULL ? "nobody leads" : "a member does not leave");
+        snprintf(text, size, leader == NULL ? "nobody leads" : "a member does not leave");
         return false;
     }
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
-        if (node->damage == DAMAGE_NONE || node->away ||
-            stays_damaged(leader, node))
+        if (node->damage == DAMAGE_NONE || node->away || stays_damaged(leader, node))
             continue;
         snprintf(text, size, "node %u is damaged", i + 1);
         return false;
@@ -496,14 +480,12 @@ bool members_are_settled(const struct world *world, char *text, size_t size)
         wanted += !world->nodes[i].away && !world->nodes[i].gone;
     for (unsigned i = 0; i < replica_members(leader->replica); i++) {
         struct replica_member member = replica_member(leader->replica, i);
-        const struct node *node =
-            world_machine((struct world *)world, member.id);
+        const struct node *node = world_machine((struct world *)world, member.id);
         voters += member.voter && node->disk.raft_id == member.id &&
                   strcmp(node->address, member.address) == 0;
     }
     if (voters == wanted && replica_members(leader->replica) == wanted)
         return true;
-    snprintf(text, size, "%u of %u members are voters where they should be",
-             voters, wanted);
+    snprintf(text, size, "%u of %u members are voters where they should be", voters, wanted);
     return false;
 }

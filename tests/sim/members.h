@@ -1,8 +1,8 @@
 /* members.h - membership faults: machines are added, removed, moved or emptied, and one has a
  * mistyped id.
  *
- * Like a careful operator, it takes away nothing that the others need: in every configuration
- * that some log has, a majority of the voters stays healthy. */
+ * Like a careful operator, it takes away nothing that the others need: in every configuration that
+ * some log has, a majority of the voters stays healthy. */
 #ifndef POSTOFFICE_TESTS_SIM_MEMBERS_H
 #define POSTOFFICE_TESTS_SIM_MEMBERS_H
 

@@ -14,8 +14,7 @@ static struct replica_newcomer last_newcomer;
 static char last_address[64];
 static bool replaces;
 
-static const struct replica_member *find_node(const struct membership *now,
-                                              uint64_t id)
+static const struct replica_member *find_node(const struct membership *now, uint64_t id)
 {
     for (unsigned i = 0; i < now->count; i++)
         if ((now->members[i].id & 0xffff) == (id & 0xffff))
@@ -23,22 +22,18 @@ static const struct replica_member *find_node(const struct membership *now,
     return NULL;
 }
 
-int __real_membership_admit(const struct membership *now,
-                            const struct replica_newcomer *newcomer,
+int __real_membership_admit(const struct membership *now, const struct replica_newcomer *newcomer,
                             struct membership_change *ret, struct error *error);
-int __wrap_membership_admit(const struct membership *now,
-                            const struct replica_newcomer *newcomer,
+int __wrap_membership_admit(const struct membership *now, const struct replica_newcomer *newcomer,
                             struct membership_change *ret, struct error *error);
-int __wrap_membership_admit(const struct membership *now,
-                            const struct replica_newcomer *newcomer,
+int __wrap_membership_admit(const struct membership *now, const struct replica_newcomer *newcomer,
                             struct membership_change *ret, struct error *error)
 {
     const struct replica_member *known = find_node(now, newcomer->id);
     struct replica_newcomer wrong = *newcomer;
     last_newcomer = *newcomer;
     snprintf(last_address, sizeof last_address, "%s", newcomer->address);
-    if (mutant_now == MUTANT_SAME_LIFE && known != NULL &&
-        known->id == newcomer->id)
+    if (mutant_now == MUTANT_SAME_LIFE && known != NULL && known->id == newcomer->id)
         wrong.empty = false;
     if (mutant_now == MUTANT_MISTYPED && known != NULL && newcomer->empty &&
         known->id != newcomer->id)
@@ -49,11 +44,9 @@ int __wrap_membership_admit(const struct membership *now,
 }
 
 int __real_membership_remove(const struct membership *now, uint32_t node_id,
-                             struct membership_change *ret,
-                             struct error *error);
+                             struct membership_change *ret, struct error *error);
 int __wrap_membership_remove(const struct membership *now, uint32_t node_id,
-                             struct membership_change *ret,
-                             struct error *error);
+                             struct membership_change *ret, struct error *error);
 int __wrap_membership_remove(const struct membership *now, uint32_t node_id,
                              struct membership_change *ret, struct error *error)
 {
@@ -80,26 +73,21 @@ static void exchange(struct raft_configuration *configuration, uint64_t id)
 }
 
 int __real_membership_apply(const struct raft_configuration *before,
-                            const struct membership_change *change,
-                            struct raft_configuration *ret);
+                            const struct membership_change *change, struct raft_configuration *ret);
 int __wrap_membership_apply(const struct raft_configuration *before,
-                            const struct membership_change *change,
-                            struct raft_configuration *ret);
+                            const struct membership_change *change, struct raft_configuration *ret);
 int __wrap_membership_apply(const struct raft_configuration *before,
-                            const struct membership_change *change,
-                            struct raft_configuration *ret)
+                            const struct membership_change *change, struct raft_configuration *ret)
 {
     struct membership_change wrong = *change;
-    bool exchanges = mutant_now == MUTANT_EXCHANGE && replaces &&
-                     change->kind == MEMBERSHIP_REMOVE;
+    bool exchanges = mutant_now == MUTANT_EXCHANGE && replaces && change->kind == MEMBERSHIP_REMOVE;
     replaces = false;
     if (exchanges)
         wrong.kind = MEMBERSHIP_KEEP;
     int rc = __real_membership_apply(before, &wrong, ret);
     if (rc == 0 && exchanges)
         exchange(ret, change->id);
-    for (unsigned i = 0;
-         rc == 0 && mutant_now == MUTANT_TWO_VOTERS && i < ret->n; i++)
+    for (unsigned i = 0; rc == 0 && mutant_now == MUTANT_TWO_VOTERS && i < ret->n; i++)
         ret->servers[i].role = RAFT_VOTER;
     return rc;
 }
@@ -110,19 +98,14 @@ bool __real_replica_led_at(const struct replica *replica, uint64_t time_ms);
 bool __wrap_replica_led_at(const struct replica *replica, uint64_t time_ms);
 bool __wrap_replica_led_at(const struct replica *replica, uint64_t time_ms)
 {
-    return mutant_now == MUTANT_STALE_VERDICT ||
-           __real_replica_led_at(replica, time_ms);
+    return mutant_now == MUTANT_STALE_VERDICT || __real_replica_led_at(replica, time_ms);
 }
 
-bool __real_replica_has(const struct replica *replica,
-                        const struct entry *entry);
-bool __wrap_replica_has(const struct replica *replica,
-                        const struct entry *entry);
-bool __wrap_replica_has(const struct replica *replica,
-                        const struct entry *entry)
+bool __real_replica_has(const struct replica *replica, const struct entry *entry);
+bool __wrap_replica_has(const struct replica *replica, const struct entry *entry);
+bool __wrap_replica_has(const struct replica *replica, const struct entry *entry)
 {
-    return mutant_now == MUTANT_STALE_READ ||
-           __real_replica_has(replica, entry);
+    return mutant_now == MUTANT_STALE_READ || __real_replica_has(replica, entry);
 }
 
 /* ---- Snapshots ---- */

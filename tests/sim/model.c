@@ -21,15 +21,13 @@ void model_free(struct model *model)
     free(model);
 }
 
-static struct command_result
-record_messages(struct model *model, const struct command *command,
-                const struct command_result *result)
+static struct command_result record_messages(struct model *model, const struct command *command,
+                                             const struct command_result *result)
 {
     struct message messages[BATCH_MAX];
     uint32_t count;
     struct slice records;
-    if (result->code != 0 ||
-        command_messages_decode(command->body, &count, &records) != 0 ||
+    if (result->code != 0 || command_messages_decode(command->body, &count, &records) != 0 ||
         count > BATCH_MAX)
         return *result; /* It was refused or repeated, and changes nothing. */
     for (uint32_t i = 0; i < count; i++)
@@ -38,8 +36,7 @@ record_messages(struct model *model, const struct command *command,
     return naive_messages(model->naive, messages, count);
 }
 
-static struct command_result record_publisher(struct model *model,
-                                              const struct command *command)
+static struct command_result record_publisher(struct model *model, const struct command *command)
 {
     struct command_publisher_create create;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -48,25 +45,21 @@ static struct command_result record_publisher(struct model *model,
                : naive_publisher_create(model->naive, &create);
 }
 
-static struct command_result record_topic(struct model *model,
-                                          const struct command *command)
+static struct command_result record_topic(struct model *model, const struct command *command)
 {
     struct topic_options options;
     struct command_result broken = {.code = ERR_CORRUPT};
     char name[16];
     if (topic_options_decode(command->body, &options) != 0)
         return broken;
-    snprintf(name, sizeof name, "%.*s", (int)options.name.length,
-             (const char *)options.name.data);
+    snprintf(name, sizeof name, "%.*s", (int)options.name.length, (const char *)options.name.data);
     struct command_result result = naive_topic_create(model->naive, name);
     if (result.code == 0)
-        model->naive->topics[result.id].retention_seconds =
-            options.retention_seconds;
+        model->naive->topics[result.id].retention_seconds = options.retention_seconds;
     return result;
 }
 
-static struct command_result record_circuit(struct model *model,
-                                            const struct command *command)
+static struct command_result record_circuit(struct model *model, const struct command *command)
 {
     struct command_circuit circuit;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -75,8 +68,7 @@ static struct command_result record_circuit(struct model *model,
                : naive_circuit(model->naive, &circuit);
 }
 
-static struct command_result record_delivery(struct model *model,
-                                             const struct command *command)
+static struct command_result record_delivery(struct model *model, const struct command *command)
 {
     struct naive *naive = model->naive;
     struct arena *arena = &model->arena;
@@ -86,9 +78,8 @@ static struct command_result record_delivery(struct model *model,
     struct command_outcomes outcomes;
     struct command_positions list;
     if (command->type == COMMAND_GRANT)
-        return command_grant_decode(command->body, arena, &grant) != 0
-                   ? broken
-                   : naive_grant(naive, &grant);
+        return command_grant_decode(command->body, arena, &grant) != 0 ? broken
+                                                                       : naive_grant(naive, &grant);
     if (command->type == COMMAND_UNPARK)
         return command_unpark_decode(command->body, arena, &unpark) != 0
                    ? broken
@@ -103,8 +94,7 @@ static struct command_result record_delivery(struct model *model,
                                            : naive_withdraw(naive, &list);
 }
 
-static struct command_result record_edit(struct model *model,
-                                         const struct command *command,
+static struct command_result record_edit(struct model *model, const struct command *command,
                                          const struct command_result *result)
 {
     struct naive *naive = model->naive;
@@ -149,15 +139,13 @@ static struct command_result record_edit(struct model *model,
     return *result;
 }
 
-static struct command_result record_decision(struct model *model,
-                                             const struct command *command)
+static struct command_result record_decision(struct model *model, const struct command *command)
 {
     struct naive *naive = model->naive;
     struct command_decision decision;
     struct command_decision_step step;
     struct command_result broken = {.code = ERR_CORRUPT};
-    bool discard = command->type == COMMAND_DISCARD ||
-                   command->type == COMMAND_DISCARD_STEP;
+    bool discard = command->type == COMMAND_DISCARD || command->type == COMMAND_DISCARD_STEP;
     if (command->type == COMMAND_RETRY || command->type == COMMAND_DISCARD)
         return command_decision_decode(command->body, &decision) != 0
                    ? broken
@@ -167,8 +155,7 @@ static struct command_result record_decision(struct model *model,
                : naive_decision_step(naive, discard, &step);
 }
 
-static struct command_result record_replay(struct model *model,
-                                           const struct command *command)
+static struct command_result record_replay(struct model *model, const struct command *command)
 {
     struct naive *naive = model->naive;
     struct command_replay_start start;
@@ -180,17 +167,13 @@ static struct command_result record_replay(struct model *model,
                    ? broken
                    : naive_replay_start(naive, &start);
     if (command->type == COMMAND_REPLAY_STEP)
-        return command_replay_step_decode(command->body, &model->arena,
-                                          &step) != 0
+        return command_replay_step_decode(command->body, &model->arena, &step) != 0
                    ? broken
                    : naive_replay_step(naive, &step);
-    return command_id_decode(command->body, &id) != 0
-               ? broken
-               : naive_replay_cancel(naive, id);
+    return command_id_decode(command->body, &id) != 0 ? broken : naive_replay_cancel(naive, id);
 }
 
-static struct command_result record_release(struct model *model,
-                                            const struct command *command)
+static struct command_result record_release(struct model *model, const struct command *command)
 {
     struct command_release release;
     struct command_result broken = {.code = ERR_CORRUPT};
@@ -199,8 +182,7 @@ static struct command_result record_release(struct model *model,
                : naive_release(model->naive, &release);
 }
 
-static struct command_result tell(struct model *model,
-                                  const struct command *command,
+static struct command_result tell(struct model *model, const struct command *command,
                                   const struct command_result *result)
 {
     uint32_t id;
@@ -248,9 +230,8 @@ bool model_apply(struct model *model, const struct command *command,
     if (mine.code != result->code)
         return false;
     /* For circuits, purges and the like, only the result's code matters. */
-    bool counts =
-        command->type == COMMAND_MESSAGES || command->type == COMMAND_RELEASE ||
-        command->type == COMMAND_EXPIRE || command->type >= COMMAND_GRANT;
+    bool counts = command->type == COMMAND_MESSAGES || command->type == COMMAND_RELEASE ||
+                  command->type == COMMAND_EXPIRE || command->type >= COMMAND_GRANT;
     return result->code != 0 || !counts ||
            (mine.id == result->id && mine.position == result->position &&
             mine.count == result->count);

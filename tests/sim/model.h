@@ -14,16 +14,14 @@ void model_free(struct model *model);
 /* Returns false if the model has another result. */
 bool model_apply(struct model *model, const struct command *command,
                  const struct command_result *result);
-/* Returns false, with a text, if the store differs from the model. `deep` compares every
- * message, otherwise a few. */
-bool model_equals(struct model *model, struct view *view, bool deep,
-                  uint64_t *random, char *text, size_t size);
+/* Returns false, with a text, if the store differs from the model. `deep` compares every message,
+ * otherwise a few. */
+bool model_equals(struct model *model, struct view *view, bool deep, uint64_t *random, char *text,
+                  size_t size);
 /* Does the same for all counters, which need no view. */
-bool model_counts(const struct model *model, const struct store *store,
-                  char *text, size_t size);
+bool model_counts(const struct model *model, const struct store *store, char *text, size_t size);
 /* Returns false if anything deleted or expired is left. */
-bool model_nothing_left(const struct model *model, struct view *view,
-                        char *text, size_t size);
+bool model_nothing_left(const struct model *model, struct view *view, char *text, size_t size);
 
 /* The model's state of a message at a publisher. */
 enum model_state {
@@ -47,8 +45,8 @@ struct model_delivery {
     uint64_t due_ms;
     uint64_t since_ms; /* When it entered this state, by the log's clock. */
 };
-struct model_delivery model_delivery(const struct model *model,
-                                     uint32_t publisher_id, uint64_t position);
+struct model_delivery model_delivery(const struct model *model, uint32_t publisher_id,
+                                     uint64_t position);
 /* Returns the id of the message at a position; 0: none. */
 uint64_t model_id_at(const struct model *model, uint64_t position);
 /* Returns a message's position; 0: none yet. */

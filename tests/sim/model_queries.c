@@ -1,22 +1,16 @@
 #include "model_internal.h"
 
-struct model_delivery model_delivery(const struct model *model,
-                                     uint32_t publisher_id, uint64_t position)
+struct model_delivery model_delivery(const struct model *model, uint32_t publisher_id,
+                                     uint64_t position)
 {
     static const enum model_state states[NAIVE_STATUSES] = {
-        [NAIVE_UNSEEN] = MODEL_UNSEEN,
-        [NAIVE_OPEN] = MODEL_OPEN,
-        [NAIVE_WAITING] = MODEL_WAITING,
-        [NAIVE_DEAD] = MODEL_DEAD,
-        [NAIVE_AMBIGUOUS] = MODEL_AMBIGUOUS,
-        [NAIVE_DELIVERED] = MODEL_DELIVERED,
-        [NAIVE_FILTERED] = MODEL_FILTERED,
-        [NAIVE_PARKED] = MODEL_PARKED,
-        [NAIVE_DISCARDED] = MODEL_DISCARDED,
-        [NAIVE_ABSENT] = MODEL_FILTERED,
+        [NAIVE_UNSEEN] = MODEL_UNSEEN,       [NAIVE_OPEN] = MODEL_OPEN,
+        [NAIVE_WAITING] = MODEL_WAITING,     [NAIVE_DEAD] = MODEL_DEAD,
+        [NAIVE_AMBIGUOUS] = MODEL_AMBIGUOUS, [NAIVE_DELIVERED] = MODEL_DELIVERED,
+        [NAIVE_FILTERED] = MODEL_FILTERED,   [NAIVE_PARKED] = MODEL_PARKED,
+        [NAIVE_DISCARDED] = MODEL_DISCARDED, [NAIVE_ABSENT] = MODEL_FILTERED,
     };
-    const struct naive_publisher *publisher =
-        &model->naive->publishers[publisher_id];
+    const struct naive_publisher *publisher = &model->naive->publishers[publisher_id];
     struct model_delivery told = {.state = MODEL_UNSEEN};
     if (!publisher->exists || publisher->cells == NULL)
         return told;
@@ -52,8 +46,7 @@ uint64_t model_expired(const struct model *model, uint64_t longer_ms)
     const struct naive *naive = model->naive;
     for (uint64_t id = 1; id <= naive->sequence; id++) {
         const struct naive_message *message = &naive->messages[id];
-        uint64_t kept_ms =
-            naive->topics[message->topic_id].retention_seconds * 1000;
+        uint64_t kept_ms = naive->topics[message->topic_id].retention_seconds * 1000;
         if (!message->gone && kept_ms != 0 &&
             naive_has_expired(naive, id, naive->clock_ms - kept_ms - longer_ms))
             return id;
@@ -73,9 +66,8 @@ uint64_t model_scheduled(const struct model *model, uint64_t due_by_ms)
 {
     const struct naive *naive = model->naive;
     for (uint64_t id = 1; id <= naive->sequence; id++)
-        if (naive->messages[id].topic_id != 0 &&
-            naive->messages[id].position == 0 && !naive->messages[id].gone &&
-            naive->messages[id].schedule_ms <= due_by_ms)
+        if (naive->messages[id].topic_id != 0 && naive->messages[id].position == 0 &&
+            !naive->messages[id].gone && naive->messages[id].schedule_ms <= due_by_ms)
             return id;
     return 0;
 }
@@ -89,23 +81,20 @@ uint32_t model_running_replay(const struct model *model)
     return 0;
 }
 
-bool model_equals(struct model *model, struct view *view, bool deep,
-                  uint64_t *random, char *text, size_t size)
+bool model_equals(struct model *model, struct view *view, bool deep, uint64_t *random, char *text,
+                  size_t size)
 {
-    bool equal = naive_equals(model->naive, view, &model->arena, deep, random,
-                              text, size);
+    bool equal = naive_equals(model->naive, view, &model->arena, deep, random, text, size);
     arena_close(&model->arena);
     return equal;
 }
 
-bool model_nothing_left(const struct model *model, struct view *view,
-                        char *text, size_t size)
+bool model_nothing_left(const struct model *model, struct view *view, char *text, size_t size)
 {
     return naive_nothing_left(model->naive, view, text, size);
 }
 
-bool model_counts(const struct model *model, const struct store *store,
-                  char *text, size_t size)
+bool model_counts(const struct model *model, const struct store *store, char *text, size_t size)
 {
     return naive_counters_equal(model->naive, store, text, size);
 }

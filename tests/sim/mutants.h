@@ -1,122 +1,93 @@
 /* mutants.h - rules that can be turned off, to see that the oracles notice.
  *
- * The linker replaces the rules of raft/guard (guards.c), and those of src/delivery and
- * storage (deliveries.c). The others are turned off where the simulation connects the parts.
- * Some rules have no mutant, because no run would miss them: B6 (with B5 the core's commit
- * index never goes back); B8 (the packaged core ignores such results, or they cost an
- * election); the limit of a disruptive election to one term (the transfer's target lacks the
- * barrier after which the lease resumes); B9, B11 and B13 (their triggers never occur).
- * tests/unit/raft has a case for each. */
+ * The linker replaces the rules of raft/guard (guards.c), and those of src/delivery and storage
+ * (deliveries.c). The others are turned off where the simulation connects the parts. Some rules
+ * have no mutant, because no run would miss them: B6 (with B5 the core's commit index never goes
+ * back); B8 (the packaged core ignores such results, or they cost an election); the limit of a
+ * disruptive election to one term (the transfer's target lacks the barrier after which the lease
+ * resumes); B9, B11 and B13 (their triggers never occur). tests/unit/raft has a case for each. */
 #ifndef POSTOFFICE_TESTS_SIM_MUTANTS_H
 #define POSTOFFICE_TESTS_SIM_MUTANTS_H
 
-#define MUTANTS(X)                                                             \
-    X(NONE, "none", "all rules hold")                                          \
-    X(ACKNOWLEDGE_EARLY, "acknowledge-early",                                  \
-      "entries are reported durable too early")                                \
-    X(FORGET_VOTES, "forget-votes", "votes are not persisted")                 \
-    X(IGNORE_LEASE, "ignore-lease", "a leader sends without a lease")          \
-    X(TRANSFER_KEEPS_LEASE, "transfer-keeps-lease",                            \
-      "the lease holds while another is asked to lead")                        \
-    X(FORGET_PROMISE, "forget-promise",                                        \
-      "a follower of a live leader votes for others")                          \
-    X(ASK_BEFORE_DRAINED, "ask-before-drained",                                \
-      "another is asked to lead before all is settled")                        \
-    X(FORGET_DOUBT, "forget-doubt", "a new leader forgets what is in doubt")   \
-    X(NO_TAKEOVER, "no-takeover", "a new leader sends before its takeover")    \
-    X(GRANTS_UNSEEN, "grants-unseen", "a proposed grant counts as applied")    \
-    X(OLD_ANSWERS, "old-answers", "answers to an earlier epoch count")         \
-    X(OLD_REQUESTS, "old-requests", "requests of an earlier epoch go out")     \
-    X(KEEP_TOO_LITTLE, "keep-too-little",                                      \
-      "the log forgets the entry before what a member lacks")                  \
-    X(FILTER_IGNORED, "filter-ignored", "every message passes the filter")     \
-    X(STRICT_IGNORED, "strict-ignored", "a leader knows no strict order")      \
-    X(KEY_IGNORED, "key-ignored", "a leader knows no order by key")            \
-    X(UNPARK_EARLY, "unpark-early",                                            \
-      "a parked message is opened while its key is in flight")                 \
-    X(POISON_IGNORED, "poison-ignored",                                        \
-      "a message that should block is given up")                               \
-    X(AMBIGUOUS_RESENT, "ambiguous-resent",                                    \
-      "a message that may have arrived is sent again under at_most_once")      \
-    X(REPEAT_UNMARKED, "repeat-unmarked",                                      \
-      "a request on a stale connection is repeated unmarked")                  \
-    X(DOUBT_UNREAD, "doubt-unread",                                            \
-      "an unanswered request is repeated unmarked")                            \
-    X(HALF_DELIVERED, "half-delivered", "half a message counts as delivered")  \
-    X(RATE_IGNORED, "rate-ignored", "a rate limits nothing")                   \
-    X(RETRY_AFTER_IGNORED, "retry-after-ignored", "Retry-After is ignored")    \
-    X(WAITING_UNASKED, "waiting-unasked",                                      \
-      "a request that waited for a connection is sent unchecked")              \
-    X(PAUSE_IGNORED, "pause-ignored",                                          \
-      "granted messages are sent during a pause")                              \
-    X(DECISION_DROPPED, "decision-dropped",                                    \
-      "a leader ignores an operator's retry or discard")                       \
-    X(OUTAGE_COUNTED, "outage-counted", "an outage uses up attempts")          \
-    X(FAILURE_UNCOUNTED, "failure-uncounted", "no failure uses up an attempt") \
-    X(RELEASE_EARLY, "release-early", "scheduled messages come early")         \
-    X(RELEASE_LATE, "release-late", "scheduled messages come late")            \
-    X(REPLAY_SKIPS, "replay-skips",                                            \
-      "a replay leaves out the last that it should send")                      \
-    X(REPLAY_UNMARKED, "replay-unmarked", "replayed messages are not marked")  \
-    X(CANCEL_IGNORED, "cancel-ignored", "a cancelled replay goes on")          \
-    X(RETENTION_UNASKED, "retention-unasked",                                  \
-      "retention removes what publishers still need")                          \
-    X(RETENTION_IDLE, "retention-idle", "retention removes nothing")           \
-    X(PURGE_LEAVES, "purge-leaves",                                            \
-      "outcomes of a deleted publisher are left behind")                       \
-    X(DELETION_UNHEARD, "deletion-unheard",                                    \
-      "a leader goes on sending to a deleted publisher")                       \
-    X(COUNTERS_DRIFT, "counters-drift", "discarded messages count as backlog") \
-    X(DEFERRED_LOST, "deferred-lost",                                          \
-      "what is applied during a commit is not written")                        \
-    X(LEVEL_UNASKED, "level-unasked",                                          \
-      "absent members are taken to know the next feature level")               \
-    X(SAME_LIFE, "same-life",                                                  \
-      "a member that lost its volume keeps its incarnation")                   \
-    X(MISTYPED, "mistyped", "an empty node evicts the one whose id it has")    \
-    X(EXCHANGE, "exchange", "one change swaps an incarnation for the next")    \
-    X(TWO_VOTERS, "two-voters", "a change makes voters of all learners")       \
-    X(PROMOTE_EARLY, "promote-early", "a learner votes before it has all")     \
-    X(CHANGE_EARLY, "change-early",                                            \
-      "members change before the leader has committed anything")               \
-    X(EMPTIED_FOUND, "emptied-found",                                          \
-      "emptied members bootstrap without the rest")                            \
-    X(COPY_CUT, "copy-cut", "a truncated snapshot counts as whole")            \
-    X(DAMAGE_UNSEEN, "damage-unseen", "a damaged log is used as it is")        \
-    X(COPY_FORGETS, "copy-forgets", "a snapshot replaces a longer log")        \
-    X(SERVE_ABSENT, "serve-absent",                                            \
-      "a node that has disconnected is admitted")                              \
-    X(STALE_VERDICT, "stale-verdict", "a paused leader says who is a member")  \
-    X(DAMAGE_COSTS_ALL, "damage-costs-all",                                    \
-      "a damaged entry of the log costs a node its whole state")               \
-    X(LEAVE_UNASKED, "leave-unasked",                                          \
-      "a damaged member leaves without asking")                                \
-    X(LAGGING_COUNTS, "lagging-counts",                                        \
-      "a voter without the log counts when a member is removed")               \
-    X(SHORT_WAITS, "short-waits",                                              \
-      "a log waits for the next segment while the disk is short")              \
-    X(STALE_READ, "stale-read",                                                \
-      "entries read from disk are sent in a later leadership")                 \
-    X(ONE_SLOT, "one-slot", "a vote is written to one slot of its file")       \
-    X(LONG_START, "long-start", "a start loads the whole log")                 \
-    X(SUSPEND_LEADER, "suspend-leader",                                        \
-      "a machine is suspended while it delivers")                              \
-    X(MINORITY_JUDGES, "minority-judges",                                      \
-      "one member with another state makes a node leave")                      \
-    X(LAST_UNREADABLE, "last-unreadable",                                      \
-      "no snapshot replaces an unreadable last entry")                         \
-    X(DAMAGED_STAYS, "damaged-stays",                                          \
-      "a damaged leader leads until its first entry is committed")             \
-    X(B1, "b1", "messages of an older term are stepped")                       \
-    X(B2, "b2", "a leader without a barrier of its own")                       \
-    X(B3, "b3", "a CHANGE anywhere in a message")                              \
-    X(B3_SETTLE, "b3-settle", "a CHANGE over one not known as committed")      \
-    X(B4, "b4", "a sole voter leads again in the same term")                   \
-    X(B5, "b5", "entries below the commit are not left out")                   \
-    X(B7, "b7", "a refused vote echoes the candidate's term")                  \
-    X(B10, "b10", "a voter that does not know it yet gives no vote")           \
-    X(B12, "b12", "stale rejections are stepped")                              \
-    X(B14, "b14", "writes that were cut off count as durable")                 \
+#define MUTANTS(X)                                                                                 \
+    X(NONE, "none", "all rules hold")                                                              \
+    X(ACKNOWLEDGE_EARLY, "acknowledge-early", "entries are reported durable too early")            \
+    X(FORGET_VOTES, "forget-votes", "votes are not persisted")                                     \
+    X(IGNORE_LEASE, "ignore-lease", "a leader sends without a lease")                              \
+    X(TRANSFER_KEEPS_LEASE, "transfer-keeps-lease",                                                \
+      "the lease holds while another is asked to lead")                                            \
+    X(FORGET_PROMISE, "forget-promise", "a follower of a live leader votes for others")            \
+    X(ASK_BEFORE_DRAINED, "ask-before-drained", "another is asked to lead before all is settled")  \
+    X(FORGET_DOUBT, "forget-doubt", "a new leader forgets what is in doubt")                       \
+    X(NO_TAKEOVER, "no-takeover", "a new leader sends before its takeover")                        \
+    X(GRANTS_UNSEEN, "grants-unseen", "a proposed grant counts as applied")                        \
+    X(OLD_ANSWERS, "old-answers", "answers to an earlier epoch count")                             \
+    X(OLD_REQUESTS, "old-requests", "requests of an earlier epoch go out")                         \
+    X(KEEP_TOO_LITTLE, "keep-too-little", "the log forgets the entry before what a member lacks")  \
+    X(FILTER_IGNORED, "filter-ignored", "every message passes the filter")                         \
+    X(STRICT_IGNORED, "strict-ignored", "a leader knows no strict order")                          \
+    X(KEY_IGNORED, "key-ignored", "a leader knows no order by key")                                \
+    X(UNPARK_EARLY, "unpark-early", "a parked message is opened while its key is in flight")       \
+    X(POISON_IGNORED, "poison-ignored", "a message that should block is given up")                 \
+    X(AMBIGUOUS_RESENT, "ambiguous-resent",                                                        \
+      "a message that may have arrived is sent again under at_most_once")                          \
+    X(REPEAT_UNMARKED, "repeat-unmarked", "a request on a stale connection is repeated unmarked")  \
+    X(DOUBT_UNREAD, "doubt-unread", "an unanswered request is repeated unmarked")                  \
+    X(HALF_DELIVERED, "half-delivered", "half a message counts as delivered")                      \
+    X(RATE_IGNORED, "rate-ignored", "a rate limits nothing")                                       \
+    X(RETRY_AFTER_IGNORED, "retry-after-ignored", "Retry-After is ignored")                        \
+    X(WAITING_UNASKED, "waiting-unasked",                                                          \
+      "a request that waited for a connection is sent unchecked")                                  \
+    X(PAUSE_IGNORED, "pause-ignored", "granted messages are sent during a pause")                  \
+    X(DECISION_DROPPED, "decision-dropped", "a leader ignores an operator's retry or discard")     \
+    X(OUTAGE_COUNTED, "outage-counted", "an outage uses up attempts")                              \
+    X(FAILURE_UNCOUNTED, "failure-uncounted", "no failure uses up an attempt")                     \
+    X(RELEASE_EARLY, "release-early", "scheduled messages come early")                             \
+    X(RELEASE_LATE, "release-late", "scheduled messages come late")                                \
+    X(REPLAY_SKIPS, "replay-skips", "a replay leaves out the last that it should send")            \
+    X(REPLAY_UNMARKED, "replay-unmarked", "replayed messages are not marked")                      \
+    X(CANCEL_IGNORED, "cancel-ignored", "a cancelled replay goes on")                              \
+    X(RETENTION_UNASKED, "retention-unasked", "retention removes what publishers still need")      \
+    X(RETENTION_IDLE, "retention-idle", "retention removes nothing")                               \
+    X(PURGE_LEAVES, "purge-leaves", "outcomes of a deleted publisher are left behind")             \
+    X(DELETION_UNHEARD, "deletion-unheard", "a leader goes on sending to a deleted publisher")     \
+    X(COUNTERS_DRIFT, "counters-drift", "discarded messages count as backlog")                     \
+    X(DEFERRED_LOST, "deferred-lost", "what is applied during a commit is not written")            \
+    X(LEVEL_UNASKED, "level-unasked", "absent members are taken to know the next feature level")   \
+    X(SAME_LIFE, "same-life", "a member that lost its volume keeps its incarnation")               \
+    X(MISTYPED, "mistyped", "an empty node evicts the one whose id it has")                        \
+    X(EXCHANGE, "exchange", "one change swaps an incarnation for the next")                        \
+    X(TWO_VOTERS, "two-voters", "a change makes voters of all learners")                           \
+    X(PROMOTE_EARLY, "promote-early", "a learner votes before it has all")                         \
+    X(CHANGE_EARLY, "change-early", "members change before the leader has committed anything")     \
+    X(EMPTIED_FOUND, "emptied-found", "emptied members bootstrap without the rest")                \
+    X(COPY_CUT, "copy-cut", "a truncated snapshot counts as whole")                                \
+    X(DAMAGE_UNSEEN, "damage-unseen", "a damaged log is used as it is")                            \
+    X(COPY_FORGETS, "copy-forgets", "a snapshot replaces a longer log")                            \
+    X(SERVE_ABSENT, "serve-absent", "a node that has disconnected is admitted")                    \
+    X(STALE_VERDICT, "stale-verdict", "a paused leader says who is a member")                      \
+    X(DAMAGE_COSTS_ALL, "damage-costs-all",                                                        \
+      "a damaged entry of the log costs a node its whole state")                                   \
+    X(LEAVE_UNASKED, "leave-unasked", "a damaged member leaves without asking")                    \
+    X(LAGGING_COUNTS, "lagging-counts", "a voter without the log counts when a member is removed") \
+    X(SHORT_WAITS, "short-waits", "a log waits for the next segment while the disk is short")      \
+    X(STALE_READ, "stale-read", "entries read from disk are sent in a later leadership")           \
+    X(ONE_SLOT, "one-slot", "a vote is written to one slot of its file")                           \
+    X(LONG_START, "long-start", "a start loads the whole log")                                     \
+    X(SUSPEND_LEADER, "suspend-leader", "a machine is suspended while it delivers")                \
+    X(MINORITY_JUDGES, "minority-judges", "one member with another state makes a node leave")      \
+    X(LAST_UNREADABLE, "last-unreadable", "no snapshot replaces an unreadable last entry")         \
+    X(DAMAGED_STAYS, "damaged-stays", "a damaged leader leads until its first entry is committed") \
+    X(B1, "b1", "messages of an older term are stepped")                                           \
+    X(B2, "b2", "a leader without a barrier of its own")                                           \
+    X(B3, "b3", "a CHANGE anywhere in a message")                                                  \
+    X(B3_SETTLE, "b3-settle", "a CHANGE over one not known as committed")                          \
+    X(B4, "b4", "a sole voter leads again in the same term")                                       \
+    X(B5, "b5", "entries below the commit are not left out")                                       \
+    X(B7, "b7", "a refused vote echoes the candidate's term")                                      \
+    X(B10, "b10", "a voter that does not know it yet gives no vote")                               \
+    X(B12, "b12", "stale rejections are stepped")                                                  \
+    X(B14, "b14", "writes that were cut off count as durable")                                     \
     X(B15, "b15", "a leader takes entries of its own term")
 
 enum mutant {

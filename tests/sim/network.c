@@ -17,7 +17,7 @@ struct packet_between {
     unsigned from;
     uint64_t from_id; /* Raft id. */
     char address[16]; /* The sender's address. */
-    bool too_far; /* The receiver lacks entries that are gone from the log. */
+    bool too_far;     /* The receiver lacks entries that are gone from the log. */
     bool is_bootstrap;
     uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES];
     struct raft_message message;
@@ -37,23 +37,21 @@ static void on_arrival(struct event *event)
 {
     struct packet_between *packet = (struct packet_between *)event;
     if (packet->is_bootstrap) {
-        node_receive_bootstrap(packet->to, packet->from,
-                               packet->bootstrap_message);
+        node_receive_bootstrap(packet->to, packet->from, packet->bootstrap_message);
     } else {
         /* The replica takes its references. */
         packet->to->joining.behind |= packet->too_far;
         if (packet->to->replica != NULL)
             node_note_address(packet->to, packet->from_id, packet->address);
-        node_receive(packet->to, packet->from_id, &packet->message,
-                     &packet->stamp, packet->entries);
+        node_receive(packet->to, packet->from_id, &packet->message, &packet->stamp,
+                     packet->entries);
     }
     free(packet);
 }
 
 static struct packet_between *packet_between_new(unsigned count)
 {
-    struct packet_between *packet =
-        memory_new(sizeof *packet + count * sizeof packet->entries[0]);
+    struct packet_between *packet = memory_new(sizeof *packet + count * sizeof packet->entries[0]);
     memset(packet, 0, sizeof *packet);
     packet->event.run = on_arrival;
     packet->event.drop = drop;
@@ -79,12 +77,10 @@ static void put(struct world *world, struct packet_between *packet)
         delay += dice_below(dice, LATE_MS);
     packet->event.owner = packet->to;
     packet->event.boot = packet->to->boot;
-    timeline_add(&world->timeline, &packet->event,
-                 world->timeline.now_ms + delay);
+    timeline_add(&world->timeline, &packet->event, world->timeline.now_ms + delay);
 }
 
-static bool passes(const struct network *network,
-                   const struct packet_between *packet)
+static bool passes(const struct network *network, const struct packet_between *packet)
 {
     enum raft_message_type type = packet->message.type;
     enum pass pass = network->pass[packet->from][packet->to->number];
@@ -94,16 +90,14 @@ static bool passes(const struct network *network,
             (pass == PASS_NO_ENTRIES && packet->count == 0));
 }
 
-/* Takes the packet. A node that is down does not get it, nor does its next process, which has
- * other connections. Returns false if it will not arrive. */
+/* Takes the packet. A node that is down does not get it, nor does its next process, which has other
+ * connections. Returns false if it will not arrive. */
 static bool post(struct world *world, struct packet_between *packet)
 {
     struct network *network = &world->network;
     struct dice *dice = &world->dice;
-    memcpy(packet->address, world->nodes[packet->from].address,
-           sizeof packet->address);
-    if (!packet->to->up || !passes(network, packet) ||
-        dice_chance(dice, network->loss)) {
+    memcpy(packet->address, world->nodes[packet->from].address, sizeof packet->address);
+    if (!packet->to->up || !passes(network, packet) || dice_chance(dice, network->loss)) {
         event_drop(&packet->event);
         return false;
     }
@@ -113,22 +107,17 @@ static bool post(struct world *world, struct packet_between *packet)
     return true;
 }
 
-static bool post_message(struct node *from, struct node *to,
-                         const struct raft_message *message,
-                         const struct frame_stamp *stamp,
-                         const struct entry *entries)
+static bool post_message(struct node *from, struct node *to, const struct raft_message *message,
+                         const struct frame_stamp *stamp, const struct entry *entries)
 {
-    unsigned count = message->type == RAFT_APPEND_ENTRIES
-                         ? message->append_entries.n_entries
-                         : 0;
+    unsigned count = message->type == RAFT_APPEND_ENTRIES ? message->append_entries.n_entries : 0;
     struct packet_between *packet = packet_between_new(count);
     packet->to = to;
     packet->from = from->number;
     packet->from_id = from->disk.raft_id;
     packet->message = *message;
     packet->stamp = *stamp;
-    packet->too_far = message->type == RAFT_APPEND_ENTRIES &&
-                      from->senders[to->number].too_far;
+    packet->too_far = message->type == RAFT_APPEND_ENTRIES && from->senders[to->number].too_far;
     for (unsigned i = 0; i < count; i++) {
         packet->entries[i] = entries[i];
         entry_ref(&entries[i]);
@@ -152,19 +141,16 @@ static bool post_entries(const struct line *line, const struct frame *frame)
     unsigned count = append->n_entries;
     if (count > 1 && dice_chance(dice, 100)) {
         append->n_entries = (unsigned)dice_between(dice, 1, count - 1);
-        if (!post_message(line->from, line->to, &part, &frame->stamp,
-                          frame->entries))
+        if (!post_message(line->from, line->to, &part, &frame->stamp, frame->entries))
             return false;
     } else {
-        return post_message(line->from, line->to, &part, &frame->stamp,
-                            frame->entries);
+        return post_message(line->from, line->to, &part, &frame->stamp, frame->entries);
     }
     unsigned first = append->n_entries;
     append->prev_log_index += first;
     append->prev_log_term = frame->entries[first - 1].term;
     append->n_entries = count - first;
-    return post_message(line->from, line->to, &part, &frame->stamp,
-                        frame->entries + first);
+    return post_message(line->from, line->to, &part, &frame->stamp, frame->entries + first);
 }
 
 /* A connection that breaks is noticed, but not at once. */
@@ -178,8 +164,7 @@ static int send_frame(void *context, const struct frame *frame)
     return line->to->up && unnoticed ? 0 : -1;
 }
 
-static struct sender_context context_of(const struct node *from,
-                                        struct line *line)
+static struct sender_context context_of(const struct node *from, struct line *line)
 {
     return (struct sender_context){
         .replica = from->replica,
@@ -193,15 +178,12 @@ static struct sender_context context_of(const struct node *from,
 static void check_too_far(const struct node *from, const struct node *to)
 {
     const struct world *world = from->world;
-    if (!world->short_logs && !from->disk.copied && !to->disk.copied &&
-        !from->has_gap && !to->gone)
-        oracle_violate(from->world,
-                       "node %u is too far behind for the log of %u", to->id,
+    if (!world->short_logs && !from->disk.copied && !to->disk.copied && !from->has_gap && !to->gone)
+        oracle_violate(from->world, "node %u is too far behind for the log of %u", to->id,
                        from->id);
 }
 
-static void send_log(struct node *from, struct node *to,
-                     const struct raft_message *message,
+static void send_log(struct node *from, struct node *to, const struct raft_message *message,
                      const struct frame_stamp *stamp)
 {
     struct line line = {.from = from, .to = to};
@@ -214,8 +196,7 @@ static void send_log(struct node *from, struct node *to,
     }
     if (message->type == RAFT_INSTALL_SNAPSHOT) {
         check_too_far(from, to);
-        now = (struct frame_stamp){.time_ms = node_clock_ms(from),
-                                   .promise_ms = ELECTION_MS};
+        now = (struct frame_stamp){.time_ms = node_clock_ms(from), .promise_ms = ELECTION_MS};
     }
     sender_send(sender, &sender_context, message, &now);
 }
@@ -245,24 +226,20 @@ static void on_read(struct event *event)
         event_drop(event);
         return;
     }
-    if (!sender_take_read(&from->senders[reading->to], &sender_context,
-                          reading->read))
+    if (!sender_take_read(&from->senders[reading->to], &sender_context, reading->read))
         from->has_gap |=
-            (mutant_now == MUTANT_LAST_UNREADABLE ? replica_compact
-                                                  : replica_skip_unreadable)(
-                from->replica, node_clock_ms(from),
-                store_durable_index(from->store), first);
+            (mutant_now == MUTANT_LAST_UNREADABLE ? replica_compact : replica_skip_unreadable)(
+                from->replica, node_clock_ms(from), store_durable_index(from->store), first);
     free(event);
 }
 
-/* Reads what the disk has now, committed or not. The result arrives later, whatever has become
- * of the log by then. */
+/* Reads what the disk has now, committed or not. The result arrives later, whatever has become of
+ * the log by then. */
 static struct log_read *read_entries(const struct node *from, uint64_t first)
 {
     enum { READ_MAX = 100 };
     uint64_t count = from->disk.durable.last - first + 1;
-    return journal_read(from, first,
-                        count < READ_MAX ? (size_t)count : READ_MAX);
+    return journal_read(from, first, count < READ_MAX ? (size_t)count : READ_MAX);
 }
 
 void network_read(struct node *from)
@@ -299,8 +276,7 @@ static struct node *find_receiver(const struct node *from, uint64_t raft_id)
 {
     struct node *to = world_machine(from->world, raft_id);
     const char *address = node_reaches_at(from, raft_id);
-    return address != NULL && strcmp(address, to->address) == 0 &&
-                   to->disk.raft_id == raft_id
+    return address != NULL && strcmp(address, to->address) == 0 && to->disk.raft_id == raft_id
                ? to
                : NULL;
 }
@@ -309,8 +285,7 @@ static uint64_t index_in(const struct raft_message *message)
 {
     switch (message->type) {
     case RAFT_APPEND_ENTRIES:
-        return message->append_entries.prev_log_index +
-               message->append_entries.n_entries;
+        return message->append_entries.prev_log_index + message->append_entries.n_entries;
     case RAFT_APPEND_ENTRIES_RESULT:
         return message->append_entries_result.last_log_index;
     case RAFT_REQUEST_VOTE:
@@ -326,26 +301,23 @@ void network_send(struct node *from, const struct raft_message *message,
     struct world *world = from->world;
     struct node *to = find_receiver(from, message->server_id);
     oracle_message(from, message);
-    trace(world, TRACE_SAY, from->id, message->server_id & 0xffff,
-          message->type, index_in(message));
+    trace(world, TRACE_SAY, from->id, message->server_id & 0xffff, message->type,
+          index_in(message));
     if (to == NULL)
         return;
-    if (message->type == RAFT_INSTALL_SNAPSHOT ||
-        message->type == RAFT_APPEND_ENTRIES)
+    if (message->type == RAFT_INSTALL_SNAPSHOT || message->type == RAFT_APPEND_ENTRIES)
         send_log(from, to, message, stamp);
     else
         (void)post_message(from, to, message, stamp, NULL);
 }
 
-void network_send_bootstrap(
-    struct node *from, unsigned to,
-    const uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES])
+void network_send_bootstrap(struct node *from, unsigned to,
+                            const uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES])
 {
     struct packet_between *packet = packet_between_new(0);
     packet->to = &from->world->nodes[to];
     packet->from = from->number;
     packet->is_bootstrap = true;
-    memcpy(packet->bootstrap_message, bootstrap_message,
-           BOOTSTRAP_MESSAGE_BYTES);
+    memcpy(packet->bootstrap_message, bootstrap_message, BOOTSTRAP_MESSAGE_BYTES);
     (void)post(from->world, packet);
 }

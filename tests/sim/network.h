@@ -1,5 +1,5 @@
-/* network.h - messages between members. They may be late, lost, duplicated or reordered, and a
- * link may be cut in one direction or both. Entries travel by reference. */
+/* network.h - messages between members. They may be late, lost, duplicated or reordered, and a link
+ * may be cut in one direction or both. Entries travel by reference. */
 #ifndef POSTOFFICE_TESTS_SIM_NETWORK_H
 #define POSTOFFICE_TESTS_SIM_NETWORK_H
 
@@ -33,8 +33,7 @@ void network_send(struct node *from, const struct raft_message *message,
                   const struct frame_stamp *stamp);
 /* Reads entries from disk for the members that lack them. */
 void network_read(struct node *from);
-void network_send_bootstrap(
-    struct node *from, unsigned to,
-    const uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES]);
+void network_send_bootstrap(struct node *from, unsigned to,
+                            const uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES]);
 
 #endif

@@ -32,8 +32,7 @@ static uint64_t clock_at(const struct node *node, uint64_t time_ms)
 uint64_t node_clock_ms(const struct node *node)
 {
     uint64_t now = node->world->timeline.now_ms;
-    return clock_at(
-        node, now < node->suspended_until_ms ? node->suspended_until_ms : now);
+    return clock_at(node, now < node->suspended_until_ms ? node->suspended_until_ms : now);
 }
 
 void node_suspend(struct node *node, uint64_t ms)
@@ -43,8 +42,7 @@ void node_suspend(struct node *node, uint64_t ms)
         return;
     node->clock_offset -= clock_at(node, now + ms) - clock_at(node, now);
     node->suspended_until_ms = node->paused_until_ms = now + ms;
-    if (node->replica != NULL &&
-        replica_status(node->replica).state == RAFT_LEADER)
+    if (node->replica != NULL && replica_status(node->replica).state == RAFT_LEADER)
         node->suspended_term = replica_status(node->replica).term;
     node->world->result->totals.suspended++;
     trace(node->world, TRACE_SUSPEND, node->id, now + ms, 0, 0);
@@ -52,15 +50,13 @@ void node_suspend(struct node *node, uint64_t ms)
 
 bool node_overslept(const struct node *node)
 {
-    return node->leading_term != 0 &&
-           node->leading_term == node->suspended_term &&
+    return node->leading_term != 0 && node->leading_term == node->suspended_term &&
            mutant_now != MUTANT_SUSPEND_LEADER;
 }
 
 uint64_t node_wall_ms(const struct node *node)
 {
-    return WALL_MS + (uint64_t)((int64_t)node->world->timeline.now_ms +
-                                node->wall_offset);
+    return WALL_MS + (uint64_t)((int64_t)node->world->timeline.now_ms + node->wall_offset);
 }
 
 uint64_t node_due_ms(const struct node *node, uint64_t clock_ms)
@@ -88,8 +84,7 @@ void node_schedule(struct node *node, struct event *event, uint64_t delay_ms)
 {
     event->owner = node;
     event->boot = node->boot;
-    timeline_add(&node->world->timeline, event,
-                 node->world->timeline.now_ms + delay_ms);
+    timeline_add(&node->world->timeline, event, node->world->timeline.now_ms + delay_ms);
 }
 
 static void on_timer(struct event *event)
@@ -119,8 +114,8 @@ static void perform_append(struct node *node, struct replica_effect *effect)
 {
     uint64_t generation = effect->append.generation;
     oracle_appends(node, effect->append.entries, effect->append.count);
-    disk_append(&node->disk, generation, &effect->append.base,
-                effect->append.entries, effect->append.count);
+    disk_append(&node->disk, generation, &effect->append.base, effect->append.entries,
+                effect->append.count);
     effect->append.base.configuration = NULL;
     effect->append.entries = NULL;
     effect->append.count = 0;
@@ -163,8 +158,8 @@ static bool hand_over_one(struct node *node)
         if (found == NULL && node->world->options.mutant != MUTANT_NONE)
             found = entry_array_at(&node->disk.written, entry.index);
         if (found == NULL) {
-            oracle_violate(node->world, "node %u lacks committed entry %lu",
-                           node->id, (unsigned long)entry.index);
+            oracle_violate(node->world, "node %u lacks committed entry %lu", node->id,
+                           (unsigned long)entry.index);
             return false;
         }
     }
@@ -184,8 +179,7 @@ void node_turn(struct node *node)
     while (!world_is_red(node->world) && hand_over_one(node))
         ;
     replica_allow_changes(node->replica,
-                          catalog_identity(node->catalog)->level >=
-                              FEATURE_LEVEL_KNOWN);
+                          catalog_identity(node->catalog)->level >= FEATURE_LEVEL_KNOWN);
     node_announce(node);
     node_transfer_step(node);
     leadership_run(node->leadership, node_wall_ms(node));
@@ -220,21 +214,18 @@ const char *node_address_of(const struct node *node, uint64_t raft_id)
     return NULL;
 }
 
-void node_receive(struct node *node, uint64_t from,
-                  const struct raft_message *message,
+void node_receive(struct node *node, uint64_t from, const struct raft_message *message,
                   const struct frame_stamp *stamp, struct entry *entries)
 {
     if (node->replica == NULL) {
-        for (unsigned i = 0; message->type == RAFT_APPEND_ENTRIES &&
-                             i < message->append_entries.n_entries;
-             i++)
+        for (unsigned i = 0;
+             message->type == RAFT_APPEND_ENTRIES && i < message->append_entries.n_entries; i++)
             entry_unref(&entries[i]);
         return;
     }
     node_level_hear(node, from);
     mutate(node);
-    replica_receive(node->replica, node_clock_ms(node), from, message, stamp,
-                    entries);
+    replica_receive(node->replica, node_clock_ms(node), from, message, stamp, entries);
     mutate(node);
 }
 
@@ -272,8 +263,7 @@ static struct entry first_entry(const struct world *world)
     raft_configuration_init(&configuration);
     for (unsigned i = 0; i < world->initial_members; i++) {
         snprintf(address, sizeof address, "n%u:1", i + 1);
-        raft_configuration_add(&configuration, FIRST_INCARNATION | (i + 1),
-                               address, RAFT_VOTER);
+        raft_configuration_add(&configuration, FIRST_INCARNATION | (i + 1), address, RAFT_VOTER);
     }
     raft_configuration_encode(&configuration, &bytes);
     raft_configuration_close(&configuration);
@@ -304,9 +294,8 @@ static void start_replica(struct node *node)
     uint64_t applied = store_applied_index(node->store);
     int rc = journal_open(node, applied, &found, &error);
     if (rc == 0 && entry_array->last < applied)
-        rc = error_set(
-            &error, ERR_CORRUPT, "the store has %lu, the log ends at %lu",
-            (unsigned long)applied, (unsigned long)entry_array->last);
+        rc = error_set(&error, ERR_CORRUPT, "the store has %lu, the log ends at %lu",
+                       (unsigned long)applied, (unsigned long)entry_array->last);
     if (rc != 0) {
         log_found_close(&found);
         damage_met(node, &error);
@@ -324,8 +313,7 @@ static void start_replica(struct node *node)
     if (replica_new(&options, &start, &node->replica, &error) != 0)
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
     log_found_close(&found);
-    node->seen_commit =
-        entry_array->base > applied ? entry_array->base : applied;
+    node->seen_commit = entry_array->base > applied ? entry_array->base : applied;
 }
 
 static void record_state(struct node *node, unsigned to)
@@ -362,8 +350,7 @@ static void found(struct node *node, uint64_t log_id)
 }
 
 /* Others have a cluster that this node cannot follow: it has lost its data, or is only late. */
-static void check_missed_bootstrap(struct node *node, int rc,
-                                   const struct error *error)
+static void check_missed_bootstrap(struct node *node, int rc, const struct error *error)
 {
     uint64_t now = node->world->timeline.now_ms;
     uint64_t *since = &node->joining.waits_since_ms;
@@ -379,13 +366,11 @@ static void mutate_bootstrap(struct node *node, unsigned from)
 {
     struct bootstrap *bootstrap = &node->bootstrap;
     for (unsigned i = 0; node->disk.lost_id != 0 && i < bootstrap->count; i++)
-        if (bootstrap->members[i].nonce == 0 &&
-            bootstrap->members[i].node_id != from + 1)
+        if (bootstrap->members[i].nonce == 0 && bootstrap->members[i].node_id != from + 1)
             bootstrap->members[i].nonce = 1;
 }
 
-void node_receive_bootstrap(struct node *node, unsigned from,
-                            const uint8_t *bootstrap_message)
+void node_receive_bootstrap(struct node *node, unsigned from, const uint8_t *bootstrap_message)
 {
     struct slice bytes = slice_of(bootstrap_message, BOOTSTRAP_MESSAGE_BYTES);
     struct error error = {0};
@@ -394,12 +379,10 @@ void node_receive_bootstrap(struct node *node, unsigned from,
         return;
     if (mutant_now == MUTANT_EMPTIED_FOUND)
         mutate_bootstrap(node, from);
-    int rc =
-        bootstrap_receive(&node->bootstrap, from + 1, bytes, &log_id, &error);
+    int rc = bootstrap_receive(&node->bootstrap, from + 1, bytes, &log_id, &error);
     if (rc == 0 && log_id != 0 && node->replica == NULL)
         found(node, log_id);
-    else if (rc != 0 ||
-             (node->replica == NULL && !bootstrap_sender_waits(bytes)))
+    else if (rc != 0 || (node->replica == NULL && !bootstrap_sender_waits(bytes)))
         check_missed_bootstrap(node, rc, &error);
     if (bootstrap_sender_waits(bytes) && node->bootstrap.log_id != 0)
         record_state(node, from);
@@ -409,16 +392,13 @@ static void begin_bootstrap(struct node *node)
 {
     struct world *world = node->world;
     struct cluster_address members[NODES_MAX];
-    static const char *const addresses[NODES_MAX] = {"n1:1", "n2:1", "n3:1",
-                                                     "n4:1", "n5:1"};
+    static const char *const addresses[NODES_MAX] = {"n1:1", "n2:1", "n3:1", "n4:1", "n5:1"};
     for (unsigned i = 0; i < world->initial_members; i++)
-        members[i] =
-            (struct cluster_address){.node_id = i + 1, .address = addresses[i]};
+        members[i] = (struct cluster_address){.node_id = i + 1, .address = addresses[i]};
     node->joining.waits_since_ms = 0;
     if (node->disk.nonce == 0)
         node->disk.nonce = dice_bits(&world->dice) | 1;
-    bootstrap_init(&node->bootstrap, node->id, node->disk.nonce, members,
-                   world->initial_members);
+    bootstrap_init(&node->bootstrap, node->id, node->disk.nonce, members, world->initial_members);
     for (unsigned i = 0; i < world->initial_members; i++)
         bootstrap_set_peer(&node->bootstrap, i + 1, true, false);
     if (world->initial_members == 1) {
@@ -436,8 +416,7 @@ void node_init(struct node *node, struct world *world, unsigned number)
 {
     struct dice *dice = &world->dice;
     *node = (struct node){.world = world, .number = number, .id = number + 1};
-    snprintf(node->directory, sizeof node->directory, "%s/n%u",
-             world->options.directory, number);
+    snprintf(node->directory, sizeof node->directory, "%s/n%u", world->options.directory, number);
     node->clock_offset = dice_below(dice, 1000000);
     node->clock_ppm = (int64_t)dice_below(dice, 40001) - 20000;
     node->wall_offset = (int64_t)dice_below(dice, 2001) - 1000;
@@ -456,8 +435,7 @@ void node_wipe(struct node *node)
     node->asks_to_leave = false;
     node->newcomer = false;
     /* A node that began alone must be told that there are others now. */
-    if (node->number >= node->world->initial_members ||
-        node->world->initial_members == 1)
+    if (node->number >= node->world->initial_members || node->world->initial_members == 1)
         node_join_empty(node);
 }
 
@@ -471,8 +449,7 @@ void node_boot(struct node *node)
     node->paused_until_ms = 0;
     node->seen_term = 0;
     node->seen_state = -1;
-    trace(node->world, TRACE_BOOT, node->id, node->boot,
-          node->disk.durable.last, node->disk.term);
+    trace(node->world, TRACE_BOOT, node->id, node->boot, node->disk.durable.last, node->disk.term);
     node_level_boot(node);
     node_join_boot(node);
     node_store_open(node);
@@ -484,8 +461,7 @@ void node_boot(struct node *node)
     } else if (node->disk.log_id == 0) {
         begin_bootstrap(node);
     } else {
-        bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce,
-                            node->disk.log_id);
+        bootstrap_init_done(&node->bootstrap, node->id, node->disk.nonce, node->disk.log_id);
         start_replica(node);
     }
     node_turn(node);
@@ -495,8 +471,7 @@ void node_crash(struct node *node)
 {
     if (!node->up)
         return;
-    trace(node->world, TRACE_CRASH, node->id, node->disk.durable.last,
-          node->disk.term, 0);
+    trace(node->world, TRACE_CRASH, node->id, node->disk.durable.last, node->disk.term, 0);
     oracle_crashed(node);
     node->up = false;
     leadership_free(node->leadership);

@@ -1,5 +1,5 @@
-/* node.h - one node: the real replica, store, proposer, catalog and leadership,
- * wired as in src/node, on a simulated clock, disk and network.
+/* node.h - one node: the real replica, store, proposer, catalog and leadership, wired as in
+ * src/node, on a simulated clock, disk and network.
  *
  *   node.c              start and stop, the loop's turn, messages and the disk
  *   node_store.c        the store's writer and its readers
@@ -58,8 +58,7 @@ struct waiting {
 /* The address that a member's newest incarnation has announced. */
 struct address {
     uint64_t raft_id;
-    uint64_t
-        configuration; /* Index of the newest configuration at that time. */
+    uint64_t configuration; /* Index of the newest configuration at that time. */
     char text[16];
 };
 
@@ -70,8 +69,7 @@ struct joining {
     uint32_t leader;            /* Node id from the last redirect; 0: none. */
     uint64_t request;           /* Number of the last join request. */
     struct copy_loader *loader; /* Loads the snapshot that answers it. */
-    uint64_t
-        waits_since_ms; /* Since when it has waited to bootstrap a cluster that exists. */
+    uint64_t waits_since_ms;    /* Since when it has waited to bootstrap a cluster that exists. */
     struct address heard[NODES_MAX];
     /* Durable: the snapshot that the next start installs. */
     bool ready;
@@ -95,15 +93,11 @@ struct node {
     bool newcomer; /* It will join an existing cluster. */
     struct joining joining;
     enum damage damage;
-    bool
-        has_gap; /* An entry of its log is unreadable, so others need a snapshot. */
-    bool
-        differs; /* Its DAMAGE_RARE is a divergent state, which no scrub finds. */
-    bool
-        asks_to_leave; /* The damage was found while it ran: it asks to be removed. */
-    uint64_t
-        stepped_down_ms;   /* When it last stepped down for that; 0: never. */
-    uint64_t stored_index; /* Of its store, when the process ended. */
+    bool has_gap;             /* An entry of its log is unreadable, so others need a snapshot. */
+    bool differs;             /* Its DAMAGE_RARE is a divergent state, which no scrub finds. */
+    bool asks_to_leave;       /* The damage was found while it ran: it asks to be removed. */
+    uint64_t stepped_down_ms; /* When it last stepped down for that; 0: never. */
+    uint64_t stored_index;    /* Of its store, when the process ended. */
     /* The process. */
     bool up;
     uint64_t boot;
@@ -122,7 +116,7 @@ struct node {
     struct leadership_transfer leadership_transfer;
     struct transfer transfer;
     uint64_t leading_term; /* As last announced. */
-    bool elected; /* It leads once it has applied the earlier entries. */
+    bool elected;          /* It leads once it has applied the earlier entries. */
     uint64_t in_flight;
     uint64_t armed_ms;  /* The replica's timer; 0: none. */
     uint64_t wake_ms;   /* The leadership's; 0: none. */
@@ -159,9 +153,9 @@ uint64_t node_due_ms(const struct node *node, uint64_t clock_ms);
 
 /* Suspends the machine: the process pauses, and so does its clock_ms(). */
 void node_suspend(struct node *node, uint64_t ms);
-/* Returns whether it was suspended as the leader, and so may trust an expired lease. No program
- * can notice that. Once it is replaced, its requests reach no receiver here, and everything
- * else must hold. */
+/* Returns whether it was suspended as the leader, and so may trust an expired lease. No program can
+ * notice that. Once it is replaced, its requests reach no receiver here, and everything else must
+ * hold. */
 bool node_overslept(const struct node *node);
 
 /* ---- Start and stop ---- */
@@ -181,11 +175,9 @@ void node_turn(struct node *node);
 
 /* ---- Events ---- */
 
-void node_receive_bootstrap(struct node *node, unsigned from,
-                            const uint8_t *bootstrap_message);
+void node_receive_bootstrap(struct node *node, unsigned from, const uint8_t *bootstrap_message);
 /* `from` is a Raft id. */
-void node_receive(struct node *node, uint64_t from,
-                  const struct raft_message *message,
+void node_receive(struct node *node, uint64_t from, const struct raft_message *message,
                   const struct frame_stamp *stamp, struct entry *entries);
 void node_vote_written(struct node *node);
 void node_entries_written(struct node *node, uint64_t generation);
@@ -193,9 +185,8 @@ void node_disk_failed(struct node *node);
 
 /* Returns the member's address in the node's newest configuration, or NULL. */
 const char *node_address_of(const struct node *node, uint64_t raft_id);
-/* Records the address that a member announces. One that has moved, or is only in a
- * configuration that this node lacks, must be reachable: it may be needed to commit that, or
- * even lead. */
+/* Records the address that a member announces. One that has moved, or is only in a configuration
+ * that this node lacks, must be reachable: it may be needed to commit that, or even lead. */
 void node_note_address(struct node *node, uint64_t from, const char *address);
 /* Returns the announced address, or else the configured one. */
 const char *node_reaches_at(const struct node *node, uint64_t raft_id);
@@ -238,8 +229,7 @@ struct leadership *node_leadership_new(struct node *node);
 
 /* ---- node_maintenance.c ---- */
 
-void node_maintenance_lead(
-    struct node *node); /* Call it when the node begins to lead. */
+void node_maintenance_lead(struct node *node); /* Call it when the node begins to lead. */
 
 /* node_level.c */
 void node_level_boot(struct node *node);

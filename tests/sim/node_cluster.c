@@ -1,5 +1,5 @@
-/* What proposer and leadership need of raft/cluster: submitting, leading, the lease, transfers.
- * The rules are those of cluster.c and cluster_transfer.c, which need libuv. */
+/* What proposer and leadership need of raft/cluster: submitting, leading, the lease, transfers. The
+ * rules are those of cluster.c and cluster_transfer.c, which need libuv. */
 #include "node.h"
 
 #include "base/memory.h"
@@ -31,12 +31,10 @@ bool cluster_can_submit(const struct cluster *cluster)
     if (!leads(node) || node->transfer.active)
         return false;
     struct replica_status status = replica_status(node->replica);
-    return !status.transferring && !status.pausing &&
-           status.commit_index >= node->in_flight;
+    return !status.transferring && !status.pausing && status.commit_index >= node->in_flight;
 }
 
-int cluster_submit(struct cluster *cluster, struct buffer *entry,
-                   uint64_t *ret_index)
+int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
 {
     struct node *node = cluster->node;
     uint64_t index;
@@ -69,8 +67,8 @@ static uint64_t lease_until(const struct node *node)
     if (node->world->options.mutant == MUTANT_IGNORE_LEASE)
         return UINT64_MAX;
     if (node->world->options.mutant == MUTANT_TRANSFER_KEEPS_LEASE)
-        return lease_until_ms(&replica->lease, &replica->raft.configuration,
-                              replica->raft.id, now, ELECTION_MS);
+        return lease_until_ms(&replica->lease, &replica->raft.configuration, replica->raft.id, now,
+                              ELECTION_MS);
     return replica_lease_until_ms(replica, now);
 }
 
@@ -139,8 +137,7 @@ static void end_transfer(struct node *node, int code)
         node->world->result->totals.handed_over++;
     }
     if (node->leadership_transfer.state == TRANSFER_ASKING)
-        leadership_transfer_end(&node->leadership_transfer, node->leadership,
-                                node_wall_ms(node));
+        leadership_transfer_end(&node->leadership_transfer, node->leadership, node_wall_ms(node));
 }
 
 /* Returns the voter with most of the log. */
@@ -162,12 +159,10 @@ static uint64_t choose(const struct node *node)
 static void ask(struct node *node)
 {
     uint64_t to = choose(node);
-    if (to == 0 ||
-        replica_transfer(node->replica, node_clock_ms(node), to) != 0)
+    if (to == 0 || replica_transfer(node->replica, node_clock_ms(node), to) != 0)
         return;
     node->transfer.asked = true;
-    trace(node->world, TRACE_ASKED, node->id, to & 0xffff,
-          node->leadership_transfer.drained, 0);
+    trace(node->world, TRACE_ASKED, node->id, to & 0xffff, node->leadership_transfer.drained, 0);
     oracle_asked(node);
 }
 
@@ -194,8 +189,7 @@ static bool is_elected(const struct node *node)
 {
     if (node->world->options.mutant == MUTANT_DAMAGED_STAYS)
         return leads(node);
-    return node->up && node->replica != NULL &&
-           replica_status(node->replica).state == RAFT_LEADER;
+    return node->up && node->replica != NULL && replica_status(node->replica).state == RAFT_LEADER;
 }
 
 static void begin_transfer(struct node *node)
@@ -218,8 +212,8 @@ static void on_poll(struct event *event)
     free(event);
     if (node->leadership_transfer.state == TRANSFER_IDLE)
         return;
-    bool may = leadership_transfer_is_due(
-        &node->leadership_transfer, node->leadership, node_clock_ms(node));
+    bool may = leadership_transfer_is_due(&node->leadership_transfer, node->leadership,
+                                          node_clock_ms(node));
     if (early && node->leadership_transfer.state == TRANSFER_DRAINING) {
         node->leadership_transfer.state = TRANSFER_ASKING;
         node->leadership_transfer.drained = true;
@@ -235,8 +229,8 @@ static void on_poll(struct event *event)
 void node_begin_handover(struct node *node)
 {
     if (!is_elected(node) || node->transfer.active ||
-        leadership_transfer_begin(&node->leadership_transfer, node->leadership,
-                                  0, true, node_clock_ms(node) + DRAIN_MS) != 0)
+        leadership_transfer_begin(&node->leadership_transfer, node->leadership, 0, true,
+                                  node_clock_ms(node) + DRAIN_MS) != 0)
         return;
     trace(node->world, TRACE_HANDOVER, node->id, 0, 0, 0);
     node->world->result->totals.handovers++;

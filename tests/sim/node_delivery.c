@@ -1,5 +1,5 @@
-/* The port of a node's leadership: proposals, reads and requests to receivers.
- * Does the same as src/leader/dispatcher.c, without I/O. */
+/* The port of a node's leadership: proposals, reads and requests to receivers. Does the same as
+ * src/leader/dispatcher.c, without I/O. */
 #include "node.h"
 
 #include "base/memory.h"
@@ -28,8 +28,7 @@ static void on_proposal(void *context, uint64_t token, int code, uint64_t index,
     struct node *node = context;
     (void)index;
     if (code == 0)
-        leadership_proposal_applied(node->leadership, token, result,
-                                    node_wall_ms(node));
+        leadership_proposal_applied(node->leadership, token, result, node_wall_ms(node));
 }
 
 /* Reports a proposal as applied that is not in the log. */
@@ -42,14 +41,12 @@ static void on_premature(struct event *event)
 {
     struct node *node = event->owner;
     const struct command_result result = {.code = 0};
-    leadership_proposal_applied(node->leadership,
-                                ((struct premature *)event)->token, &result,
+    leadership_proposal_applied(node->leadership, ((struct premature *)event)->token, &result,
                                 node_wall_ms(node));
     free(event);
 }
 
-/* Applies a proposal too early if its rule is off. Returns true if it must not
- * be proposed. */
+/* Applies a proposal too early if its rule is off. Returns true if it must not be proposed. */
 static bool mutate(struct node *node, struct slice bytes, uint64_t token)
 {
     enum mutant mutant = node->world->options.mutant;
@@ -90,8 +87,7 @@ struct pipeline_read {
 
 static int run_read(struct read *read, struct view *view, struct error *error)
 {
-    return delivery_read_run(&((struct pipeline_read *)read)->what, view,
-                             &read->arena, error);
+    return delivery_read_run(&((struct pipeline_read *)read)->what, view, &read->arena, error);
 }
 
 static void forget_doubt(const struct delivery_read *read)
@@ -108,8 +104,7 @@ static void read_done(struct read *read)
     if (what->kind == READ_PUBLISHERS && read->code == 0 &&
         node->world->options.mutant == MUTANT_FORGET_DOUBT)
         forget_doubt(what);
-    leadership_read_done(node->leadership, what, read->code,
-                         node_wall_ms(node));
+    leadership_read_done(node->leadership, what, read->code, node_wall_ms(node));
 }
 
 static void forget_read(struct read *read)
@@ -127,8 +122,7 @@ static void port_read(void *context, const struct delivery_read *what)
     mine->read.done = read_done;
     mine->read.forget = forget_read;
     node_reads_submit(node, &mine->read,
-                      what->committed ? 0
-                                      : catalog_applied_index(node->catalog));
+                      what->committed ? 0 : catalog_applied_index(node->catalog));
 }
 
 /* ---- Requests, time and randomness ---- */
@@ -162,8 +156,8 @@ static void on_wake(struct event *event)
     free(event); /* Every event is followed by leadership_run(). */
 }
 
-/* Wakes at least a millisecond later, as src/leader/dispatcher.c does: time
- * must pass even if something due cannot be done. */
+/* Wakes at least a millisecond later, as src/leader/dispatcher.c does: time must pass even if
+ * something due cannot be done. */
 static void port_wake(void *context, uint64_t at_ms)
 {
     struct node *node = context;
@@ -209,7 +203,6 @@ struct leadership *node_leadership_new(struct node *node)
         .clock_us = port_clock_us,
         .random = port_random,
     };
-    const struct leadership_options options = {.node_id = node->id,
-                                               .sends_max = 40};
+    const struct leadership_options options = {.node_id = node->id, .sends_max = 40};
     return leadership_new(&port, &options, node->catalog);
 }

@@ -1,5 +1,4 @@
-/* Joining and snapshots: stands in for raft/cluster_join.c, raft/cluster_admit.c and
- * src/rebuild.
+/* Joining and snapshots: stands in for raft/cluster_join.c, raft/cluster_admit.c and src/rebuild.
  *
  *   join request --> any member, which names the leader --> it decides
  *     --> snapshot, in pieces --> ready --> a restart installs it
@@ -24,8 +23,7 @@
 enum {
     MAP_BYTES = 16 << 20,
     ASK_EVERY_MS = 150,
-    SILENCE_MS =
-        6 * ELECTION_MS, /* Then the node asks whether it is still a member. */
+    SILENCE_MS = 6 * ELECTION_MS, /* Then the node asks whether it is still a member. */
     PIECES = 12,
     PIECE_MS = 12,
     BREAKS = 15,       /* Per thousand pieces. */
@@ -87,8 +85,7 @@ static void drop_transit(struct event *event)
 }
 
 /* Encodes the snapshot's metadata: its place in the log. */
-static void encode_meta(struct encoder *out, const struct log_base *base,
-                        uint64_t log_id)
+static void encode_meta(struct encoder *out, const struct log_base *base, uint64_t log_id)
 {
     encoder_u64(out, log_id);
     encoder_u64(out, base->term);
@@ -96,8 +93,7 @@ static void encode_meta(struct encoder *out, const struct log_base *base,
     encoder_string(out, buffer_slice(base->configuration));
 }
 
-static bool decode_meta(const struct copy_head *head, uint64_t *ret_log_id,
-                        struct log_base *ret)
+static bool decode_meta(const struct copy_head *head, uint64_t *ret_log_id, struct log_base *ret)
 {
     struct decoder from = decoder_of(head->origin);
     *ret_log_id = decoder_u64(&from);
@@ -126,14 +122,13 @@ static bool make_copy(struct node *node, struct encoder *bytes)
     struct view *view = NULL;
     bool is_unreadable = node->damage == DAMAGE_RARE && !node->differs;
     if (is_unreadable || node->world->network.no_copies ||
-        !replica_base_at(node->replica, store_committed_index(node->store),
-                         &base))
+        !replica_base_at(node->replica, store_committed_index(node->store), &base))
         return false;
     encode_meta(&origin, &base, node->disk.log_id);
     int rc = view_begin(node->store, &view, &error);
     if (rc == 0)
-        rc = copy_send(view, node_wall_ms(node), encoder_slice(&origin),
-                       append_bytes, bytes, &error);
+        rc = copy_send(view, node_wall_ms(node), encoder_slice(&origin), append_bytes, bytes,
+                       &error);
     view_end(view);
     encoder_close(&origin);
     buffer_unref(base.configuration);
@@ -144,13 +139,11 @@ static bool make_copy(struct node *node, struct encoder *bytes)
 
 /* The node's log must not reach beyond the snapshot, or it would forget what it has
  * acknowledged. */
-static bool forgets_nothing(const struct node *node,
-                            const struct log_base *base)
+static bool forgets_nothing(const struct node *node, const struct log_base *base)
 {
     const struct entry *own = entry_array_at(&node->disk.durable, base->index);
     return mutant_now == MUTANT_COPY_FORGETS ||
-           (node->disk.durable.base < base->index &&
-            (own == NULL || own->term != base->term));
+           (node->disk.durable.base < base->index && (own == NULL || own->term != base->term));
 }
 
 static void drop_staged(struct node *node)
@@ -192,8 +185,7 @@ static void end_copy(struct node *node)
     }
     const struct copy_head *head = copy_loader_head(joining->loader);
     if (head == NULL || !decode_meta(head, &log_id, &base)) {
-        oracle_violate(node->world, "node %u: a snapshot without metadata",
-                       node->id);
+        oracle_violate(node->world, "node %u: a snapshot without metadata", node->id);
         drop_incoming(node);
         return;
     }
@@ -223,8 +215,7 @@ static void on_piece(struct event *event)
     struct node *node = event->owner;
     struct dice *dice = &node->world->dice;
     struct error error = {0};
-    if (node->joining.loader == NULL ||
-        transit->request != node->joining.request) {
+    if (node->joining.loader == NULL || transit->request != node->joining.request) {
         event_drop(event);
         return;
     }
@@ -233,8 +224,7 @@ static void on_piece(struct event *event)
     piece = piece < left ? piece : left;
     bool broken = is_broken(transit, node);
     if (!broken &&
-        copy_loader_take(node->joining.loader,
-                         slice_of(transit->bytes.data + transit->sent, piece),
+        copy_loader_take(node->joining.loader, slice_of(transit->bytes.data + transit->sent, piece),
                          &error) != 0) {
         oracle_violate(node->world, "node %u: %s", node->id, error.text);
         broken = true;
@@ -274,8 +264,7 @@ struct answer {
 
 static void on_answer(struct event *event);
 
-static void answer(struct node *node, const struct request *request,
-                   enum verdict verdict)
+static void answer(struct node *node, const struct request *request, enum verdict verdict)
 {
     struct world *world = node->world;
     struct answer *answer = memory_new_zeroed(1, sizeof *answer);
@@ -285,10 +274,8 @@ static void answer(struct node *node, const struct request *request,
     answer->request = request->number;
     answer->verdict = verdict;
     if (verdict == VERDICT_REDIRECT)
-        answer->leader =
-            (uint32_t)(replica_status(node->replica).leader_id & 0xffff);
-    trace(world, TRACE_JOIN, node->id, request->requester->number + 1, verdict,
-          0);
+        answer->leader = (uint32_t)(replica_status(node->replica).leader_id & 0xffff);
+    trace(world, TRACE_JOIN, node->id, request->requester->number + 1, verdict, 0);
     timeline_add(&world->timeline, &answer->event,
                  world->timeline.now_ms + dice_between(&world->dice, 1, 4));
 }
@@ -328,8 +315,7 @@ static bool admit(struct node *node, const struct request *request)
                                               .damaged = request->asks_to_leave,
                                               .asked_ms = request->came_ms};
     struct error error = {0};
-    int rc =
-        replica_admit(node->replica, node_clock_ms(node), &newcomer, &error);
+    int rc = replica_admit(node->replica, node_clock_ms(node), &newcomer, &error);
     switch (rc) {
     case 0:
         if (request->empty || is_too_far(node, request))
@@ -359,14 +345,12 @@ static bool admit(struct node *node, const struct request *request)
 static bool is_there(const struct request *request)
 {
     return mutant_now == MUTANT_SERVE_ABSENT ||
-           (request->requester->up &&
-            request->requester->boot == request->requester_boot);
+           (request->requester->up && request->requester->boot == request->requester_boot);
 }
 
 void node_note_address(struct node *node, uint64_t from, const char *address)
 {
-    struct address *heard =
-        &node->joining.heard[world_machine(node->world, from)->number];
+    struct address *heard = &node->joining.heard[world_machine(node->world, from)->number];
     heard->raft_id = from;
     heard->configuration = replica_configuration(node->replica);
     memcpy(heard->text, address, sizeof heard->text);
@@ -374,12 +358,10 @@ void node_note_address(struct node *node, uint64_t from, const char *address)
 
 const char *node_reaches_at(const struct node *node, uint64_t raft_id)
 {
-    const struct address *heard =
-        &node->joining.heard[world_machine(node->world, raft_id)->number];
+    const struct address *heard = &node->joining.heard[world_machine(node->world, raft_id)->number];
     const char *address = node_address_of(node, raft_id);
     return heard->raft_id == raft_id &&
-                   (address == NULL || heard->configuration ==
-                                           replica_configuration(node->replica))
+                   (address == NULL || heard->configuration == replica_configuration(node->replica))
                ? heard->text
                : address;
 }
@@ -429,13 +411,11 @@ static bool lacks_something(const struct node *node)
 
 static bool wants_in(const struct node *node)
 {
-    if (node->joining.base.configuration != NULL ||
-        node->joining.loader != NULL)
+    if (node->joining.base.configuration != NULL || node->joining.loader != NULL)
         return false;
     if (node->replica == NULL)
         return node->newcomer;
-    return lacks_something(node) ||
-           (node->asks_to_leave && node->leading_term == 0);
+    return lacks_something(node) || (node->asks_to_leave && node->leading_term == 0);
 }
 
 /* Steps down, as src/node_health.c does. */
@@ -443,8 +423,7 @@ static void step_down(struct node *node)
 {
     uint64_t now = node_clock_ms(node);
     if (!node->asks_to_leave ||
-        (node->stepped_down_ms != 0 &&
-         now < node->stepped_down_ms + STEP_DOWN_EVERY_MS))
+        (node->stepped_down_ms != 0 && now < node->stepped_down_ms + STEP_DOWN_EVERY_MS))
         return;
     node->stepped_down_ms = now;
     node_begin_handover(node);
@@ -471,11 +450,9 @@ void node_ask(struct node *node, struct node *to, uint64_t delay_ms)
     request->requester_boot = node->boot;
     request->raft_id = node->disk.raft_id;
     request->empty = node->replica == NULL;
-    request->asks_to_leave =
-        node->asks_to_leave && !request->empty && !lacks_something(node);
+    request->asks_to_leave = node->asks_to_leave && !request->empty && !lacks_something(node);
     memcpy(request->address, node->address, sizeof request->address);
-    timeline_add(&world->timeline, &request->event,
-                 world->timeline.now_ms + delay_ms);
+    timeline_add(&world->timeline, &request->event, world->timeline.now_ms + delay_ms);
 }
 
 static void ask_one(struct node *node)
@@ -489,14 +466,13 @@ static void ask_one(struct node *node)
 /* A leader that has moved asks itself. */
 static void state_address(struct node *node)
 {
-    const struct replica_newcomer self = {.id = node->disk.raft_id,
-                                          .address = node->address};
+    const struct replica_newcomer self = {.id = node->disk.raft_id, .address = node->address};
     struct error error = {0};
     (void)replica_admit(node->replica, node_clock_ms(node), &self, &error);
 }
 
-/* Returns whether all others of its --initial-cluster were removed. If it has moved,
- * too, only an operator can tell it of the cluster (postoffice cluster add). */
+/* Returns whether all others of its --initial-cluster were removed. If it has moved, too, only an
+ * operator can tell it of the cluster (postoffice cluster add). */
 static bool is_stranded(const struct node *node)
 {
     for (unsigned i = 0; i < node->world->initial_members; i++)
@@ -505,8 +481,8 @@ static bool is_stranded(const struct node *node)
     return true;
 }
 
-/* Invites a node that has lost its data and waits to bootstrap: none of the nodes that it asks
- * may be left. */
+/* Invites a node that has lost its data and waits to bootstrap: none of the nodes that it asks may
+ * be left. */
 static void invite(struct node *node)
 {
     struct world *world = node->world;
@@ -514,8 +490,7 @@ static void invite(struct node *node)
     for (unsigned i = 0; i < replica_members(node->replica); i++) {
         struct replica_member member = replica_member(node->replica, i);
         if (world_machine(world, member.id) != other ||
-            (strcmp(member.address, other->address) != 0 &&
-             !is_stranded(other)))
+            (strcmp(member.address, other->address) != 0 && !is_stranded(other)))
             continue;
         if (other->up && other->replica == NULL && !other->newcomer &&
             !world->network.cut[node->number][other->number])
@@ -530,15 +505,13 @@ static void on_look(struct event *event)
         damage_scrub(node);
     if (node->leading_term != 0)
         invite(node);
-    if (node->replica != NULL &&
-        replica_status(node->replica).state == RAFT_LEADER)
+    if (node->replica != NULL && replica_status(node->replica).state == RAFT_LEADER)
         step_down(node);
     if (node->leading_term != 0 && has_moved(node))
         state_address(node);
     else if (wants_in(node))
         ask_one(node);
-    node_schedule(node, event,
-                  dice_between(&node->world->dice, 1, 2 * ASK_EVERY_MS));
+    node_schedule(node, event, dice_between(&node->world->dice, 1, 2 * ASK_EVERY_MS));
 }
 
 static void begin_copy(struct node *node)
@@ -611,10 +584,9 @@ void node_join_empty(struct node *node)
     node->newcomer = true;
     node->program = FEATURE_LEVEL_KNOWN;
     node->disk.nonce = 0;
-    node->disk.raft_id =
-        mutant_now == MUTANT_SAME_LIFE && node->disk.lost_id != 0
-            ? node->disk.lost_id
-            : incarnation << 16 | node->id;
+    node->disk.raft_id = mutant_now == MUTANT_SAME_LIFE && node->disk.lost_id != 0
+                             ? node->disk.lost_id
+                             : incarnation << 16 | node->id;
     trace(world, TRACE_INCARNATION, node->id, node->disk.raft_id >> 16, 0, 0);
 }
 
@@ -641,8 +613,7 @@ void node_join_boot(struct node *node)
         return;
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_look;
-    node_schedule(node, event,
-                  dice_between(&node->world->dice, 1, ASK_EVERY_MS));
+    node_schedule(node, event, dice_between(&node->world->dice, 1, ASK_EVERY_MS));
     if (node->joining.ready)
         put_in_place(node);
     else

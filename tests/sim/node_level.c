@@ -14,15 +14,13 @@ static bool is_upgraded(const struct node *node)
     return (chance >> 60) < 6;
 }
 
-/* Every fourth world has no old programs, and so the newest features from the
- * start. */
+/* Every fourth world has no old programs, and so the newest features from the start. */
 void node_level_boot(struct node *node)
 {
     if (node->program == 0)
-        node->program =
-            node->world->options.seed % 4 == 0 || node->world->members_change
-                ? FEATURE_LEVEL_KNOWN
-                : FEATURE_LEVEL_FIRST;
+        node->program = node->world->options.seed % 4 == 0 || node->world->members_change
+                            ? FEATURE_LEVEL_KNOWN
+                            : FEATURE_LEVEL_FIRST;
     if (is_upgraded(node))
         node->program = FEATURE_LEVEL_KNOWN;
     memset(node->programs, 0, sizeof node->programs);
@@ -53,20 +51,16 @@ void node_level_check(struct node *node)
     for (unsigned i = 0; i < count; i++) {
         uint64_t id = replica_member(node->replica, i).id;
         known[i] = node->programs[world_machine(node->world, id)->number];
-        if (known[i] == 0 &&
-            node->world->options.mutant == MUTANT_LEVEL_UNASKED)
+        if (known[i] == 0 && node->world->options.mutant == MUTANT_LEVEL_UNASKED)
             known[i] = FEATURE_LEVEL_KNOWN;
     }
     const struct command_level next = {
-        .level = feature_level_next(catalog_identity(node->catalog)->level,
-                                    known, count),
+        .level = feature_level_next(catalog_identity(node->catalog)->level, known, count),
         .version = slice_text("sim")};
-    if (next.level == 0 || node->raising ||
-        proposer_check(node->proposer, 0) != 0)
+    if (next.level == 0 || node->raising || proposer_check(node->proposer, 0) != 0)
         return;
     node->raising = true;
-    command_level_encode(proposer_begin(node->proposer), node_wall_ms(node),
-                         &next);
+    command_level_encode(proposer_begin(node->proposer), node_wall_ms(node), &next);
     proposer_end(node->proposer, on_raised, node, 0);
 }
 

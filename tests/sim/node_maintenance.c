@@ -1,5 +1,5 @@
-/* The leader's maintenance, as src/leader/maintenance_job: scan after scan, each
- * of which finds one step, with a pause after each. */
+/* The leader's maintenance, as src/leader/maintenance_job: scan after scan, each of which finds one
+ * step, with a pause after each. */
 #include "node.h"
 
 #include "base/memory.h"
@@ -15,9 +15,8 @@ enum {
     RETENTION_SECONDS = 3600, /* For topics without their own retention. */
 };
 
-static int (*const find[NODE_JOBS])(struct maintenance_step *step,
-                                    struct view *view, struct arena *arena,
-                                    struct error *error) = {
+static int (*const find[NODE_JOBS])(struct maintenance_step *step, struct view *view,
+                                    struct arena *arena, struct error *error) = {
     maintenance_find_purge, maintenance_find_replay, maintenance_find_expired};
 
 /* ---- In small steps ---- */
@@ -25,45 +24,41 @@ static int (*const find[NODE_JOBS])(struct maintenance_step *step,
 /* So few at a time that leaders die in the midst of replays and purges. */
 enum { REPLAYED_AT_ONCE = 7, PURGED_AT_ONCE = 9 };
 
-int __real_query_replay_feed(struct view *view, const struct replay *replay,
-                             uint64_t from, uint32_t count_max,
-                             size_t bytes_max, struct arena *arena,
-                             struct feed_item **ret_items, uint32_t *ret_count,
-                             uint64_t *ret_upto, struct error *error);
-int __wrap_query_replay_feed(struct view *view, const struct replay *replay,
-                             uint64_t from, uint32_t count_max,
-                             size_t bytes_max, struct arena *arena,
-                             struct feed_item **ret_items, uint32_t *ret_count,
-                             uint64_t *ret_upto, struct error *error);
-int __wrap_query_replay_feed(struct view *view, const struct replay *replay,
-                             uint64_t from, uint32_t count_max,
-                             size_t bytes_max, struct arena *arena,
-                             struct feed_item **ret_items, uint32_t *ret_count,
-                             uint64_t *ret_upto, struct error *error)
+int __real_query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
+                             uint32_t count_max, size_t bytes_max, struct arena *arena,
+                             struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
+                             struct error *error);
+int __wrap_query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
+                             uint32_t count_max, size_t bytes_max, struct arena *arena,
+                             struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
+                             struct error *error);
+int __wrap_query_replay_feed(struct view *view, const struct replay *replay, uint64_t from,
+                             uint32_t count_max, size_t bytes_max, struct arena *arena,
+                             struct feed_item **ret_items, uint32_t *ret_count, uint64_t *ret_upto,
+                             struct error *error)
 {
     (void)count_max;
-    return __real_query_replay_feed(view, replay, from, REPLAYED_AT_ONCE,
-                                    bytes_max, arena, ret_items, ret_count,
-                                    ret_upto, error);
+    return __real_query_replay_feed(view, replay, from, REPLAYED_AT_ONCE, bytes_max, arena,
+                                    ret_items, ret_count, ret_upto, error);
 }
 
-void __real_command_purge_encode(struct encoder *out, uint64_t time_ms,
-                                 uint32_t publisher_id, uint32_t rows_max);
-void __wrap_command_purge_encode(struct encoder *out, uint64_t time_ms,
-                                 uint32_t publisher_id, uint32_t rows_max);
-void __wrap_command_purge_encode(struct encoder *out, uint64_t time_ms,
-                                 uint32_t publisher_id, uint32_t rows_max)
+void __real_command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
+                                 uint32_t rows_max);
+void __wrap_command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
+                                 uint32_t rows_max);
+void __wrap_command_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
+                                 uint32_t rows_max)
 {
     (void)rows_max;
     __real_command_purge_encode(out, time_ms, publisher_id, PURGED_AT_ONCE);
 }
 
-void __real_command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
-                                       uint32_t topic_id, uint32_t rows_max);
-void __wrap_command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
-                                       uint32_t topic_id, uint32_t rows_max);
-void __wrap_command_topic_purge_encode(struct encoder *out, uint64_t time_ms,
-                                       uint32_t topic_id, uint32_t rows_max)
+void __real_command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
+                                       uint32_t rows_max);
+void __wrap_command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
+                                       uint32_t rows_max);
+void __wrap_command_topic_purge_encode(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
+                                       uint32_t rows_max)
 {
     (void)rows_max;
     __real_command_topic_purge_encode(out, time_ms, topic_id, PURGED_AT_ONCE);
@@ -97,16 +92,14 @@ static void on_step(void *context, uint64_t token, int code, uint64_t index,
     scan_after(node, STEP_MS);
 }
 
-/* Each job has its own cursor, which is reset after a round that finds nothing.
- */
+/* Each job has its own cursor, which is reset after a round that finds nothing. */
 static int run(struct read *read, struct view *view, struct error *error)
 {
     struct scan *mine = (struct scan *)read;
     struct node *node = read->event.owner;
     int rc = 0;
     mine->seen = view_applied_index(view);
-    for (unsigned i = 0;
-         i < NODE_JOBS && rc == 0 && mine->step.commands.length == 0; i++) {
+    for (unsigned i = 0; i < NODE_JOBS && rc == 0 && mine->step.commands.length == 0; i++) {
         mine->step.more = false;
         mine->step.cursor = node->cursors[i];
         rc = find[i](&mine->step, view, &read->arena, error);

@@ -35,8 +35,7 @@ static void on_run(struct event *event)
         read->code = read->run(read, view, &read->error);
     view_end(view);
     /* Its publisher may have been deleted meanwhile. */
-    if (read->code != 0 && read->code != ERR_BUSY &&
-        read->code != ERR_NOT_FOUND)
+    if (read->code != 0 && read->code != ERR_BUSY && read->code != ERR_NOT_FOUND)
         damage_met(node, &read->error);
     read->event.run = on_back;
     node_schedule(node, event, dice_below(dice, 4));

@@ -1,5 +1,5 @@
-/* node_reads.h - pending queries. Each waits for a commit that covers what it must see, runs on
- * a view, and returns a little later, when more may have been applied. */
+/* node_reads.h - pending queries. Each waits for a commit that covers what it must see, runs on a
+ * view, and returns a little later, when more may have been applied. */
 #ifndef POSTOFFICE_TESTS_SIM_NODE_READS_H
 #define POSTOFFICE_TESTS_SIM_NODE_READS_H
 
@@ -11,10 +11,8 @@ struct read {
     struct read *next;
     uint64_t index; /* The entry that it must see. */
     int (*run)(struct read *read, struct view *view, struct error *error);
-    void (*done)(struct read *read); /* Does not free it. */
-    void (*forget)(
-        struct read
-            *read); /* Called instead of done() after a crash; may be NULL. */
+    void (*done)(struct read *read);   /* Does not free it. */
+    void (*forget)(struct read *read); /* Called instead of done() after a crash; may be NULL. */
     int code;
     struct error error;
     struct arena arena;

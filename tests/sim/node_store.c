@@ -1,6 +1,6 @@
-/* The store of a node: entries are applied in order and a little later than
- * they are committed; a commit makes them visible to readers, and is what a
- * crash leaves: the rest is applied again from the log. */
+/* The store of a node: entries are applied in order and a little later than they are committed; a
+ * commit makes them visible to readers, and is what a crash leaves: the rest is applied again from
+ * the log. */
 #include "node.h"
 
 #include "base/memory.h"
@@ -17,8 +17,7 @@ enum {
     SYNC_MS = 30,
     APPLY_SLOW_MS = 60,
     SHORT_LOG = 80,
-    COMPARED =
-        20, /* Per thousand commits, the store is compared with the model. */
+    COMPARED = 20, /* Per thousand commits, the store is compared with the model. */
 };
 
 static void plan_apply(struct node *node);
@@ -30,8 +29,8 @@ static uint64_t keep_index(struct node *node)
 {
     struct world *world = node->world;
     if (node->leading_term != 0)
-        world->keep_index = replica_keep_index(node->replica) +
-                            (world->options.mutant == MUTANT_KEEP_TOO_LITTLE);
+        world->keep_index =
+            replica_keep_index(node->replica) + (world->options.mutant == MUTANT_KEEP_TOO_LITTLE);
     return world->keep_index;
 }
 
@@ -48,8 +47,7 @@ void node_store_forget(struct node *node)
         base = journal_begins_at(node, index);
     if (base > index)
         base = index;
-    if (base <= disk->base.index ||
-        entry_array_at(&disk->durable, base) == NULL ||
+    if (base <= disk->base.index || entry_array_at(&disk->durable, base) == NULL ||
         !replica_compact(node->replica, node_clock_ms(node), index, base))
         return;
     struct log_base after = disk->base;
@@ -69,8 +67,7 @@ static void end_commit(struct node *node)
         damage_met(node, &error);
     else
         ledger_check_state(node->world->ledger, node);
-    trace(node->world, TRACE_STORE, node->id,
-          store_committed_index(node->store), 0, 0);
+    trace(node->world, TRACE_STORE, node->id, store_committed_index(node->store), 0, 0);
     node_reads_ready(node);
     if (dice_chance(&node->world->dice, COMPARED))
         oracle_compare(node, false);
@@ -110,9 +107,7 @@ void node_store_plan_commit(struct node *node, bool soon)
     struct event *event = memory_new_zeroed(1, sizeof *event);
     event->run = on_commit;
     node->commit_planned = true;
-    node_schedule(
-        node, event,
-        dice_below(&node->world->dice, soon ? COMMIT_SOON_MS : COMMIT_MS));
+    node_schedule(node, event, dice_below(&node->world->dice, soon ? COMMIT_SOON_MS : COMMIT_MS));
 }
 
 /* ---- Applying ---- */
@@ -123,8 +118,7 @@ static void notify_applied(struct node *node, const struct entry *entry,
 {
     struct slice rest = entry->payload;
     struct applied applied;
-    for (uint32_t i = 0;
-         i < count && applied_next(&rest, &results[i], arena, &applied); i++) {
+    for (uint32_t i = 0; i < count && applied_next(&rest, &results[i], arena, &applied); i++) {
         catalog_apply(node->catalog, &applied);
         leadership_apply(node->leadership, &applied);
     }
@@ -146,9 +140,8 @@ static void on_apply(struct event *event)
     node->applying = applying->next;
     if (node->applying == NULL)
         node->applying_end = &node->applying;
-    int rc =
-        store_apply(node->store, applying->entry.index, applying->entry.payload,
-                    &arena, &results, &count, &error);
+    int rc = store_apply(node->store, applying->entry.index, applying->entry.payload, &arena,
+                         &results, &count, &error);
     if (rc != 0) {
         damage_met(node, &error);
     } else {
@@ -160,8 +153,7 @@ static void on_apply(struct event *event)
     arena_close(&arena);
     entry_unref(&applying->entry);
     free(applying);
-    node_store_plan_commit(node, node->commit_wanted >
-                                     store_committed_index(node->store));
+    node_store_plan_commit(node, node->commit_wanted > store_committed_index(node->store));
     plan_apply(node);
     node_lead_when_applied(node);
 }

@@ -9,19 +9,16 @@ enum {
     PUBLISHERS_FIRST = 3,
     PUBLISHERS = 8,
     PUBLISHERS_AT_ONCE = 6,
-    UPDATES_MAX =
-        12,       /* For all publishers together; fewer than VERSIONS_MAX. */
-    REPLAYS = 20, /* Retried requests may add a few. */
+    UPDATES_MAX = 12, /* For all publishers together; fewer than VERSIONS_MAX. */
+    REPLAYS = 20,     /* Retried requests may add a few. */
 };
 static_assert((int)REPLAYS < (int)REPLAYS_MAX, "all are remembered");
 static_assert((int)SPECS_MAX > (int)PUBLISHERS, "each has its options");
-static_assert((int)UPDATES_MAX < (int)VERSIONS_MAX,
-              "all versions are remembered");
+static_assert((int)UPDATES_MAX < (int)VERSIONS_MAX, "all versions are remembered");
 
 static bool is_there(const struct world *world, uint32_t id)
 {
-    return id <= world->ledger->publisher_count &&
-           world->ledger->publishers[id].exists;
+    return id <= world->ledger->publisher_count && world->ledger->publishers[id].exists;
 }
 
 /* Returns a paused publisher; 0: none. */
@@ -60,9 +57,8 @@ static bool wants_publisher(struct world *world)
     uint32_t there = 0;
     for (uint32_t id = 1; id <= made; id++)
         there += is_there(world, id);
-    return made < PUBLISHERS_FIRST ||
-           (made < PUBLISHERS && there < PUBLISHERS_AT_ONCE && !world->quiet &&
-            dice_chance(&world->dice, 60));
+    return made < PUBLISHERS_FIRST || (made < PUBLISHERS && there < PUBLISHERS_AT_ONCE &&
+                                       !world->quiet && dice_chance(&world->dice, 60));
 }
 
 static uint32_t draw_retention(struct dice *dice)
@@ -103,8 +99,7 @@ static bool begin_last(struct client *client)
         client->action = ACTION_RESUME;
         client->publisher = paused;
     } else if (ambiguous != 0) {
-        client->action = dice_chance(&world->dice, 700) ? ACTION_RETRY_ALL
-                                                        : ACTION_DISCARD_ALL;
+        client->action = dice_chance(&world->dice, 700) ? ACTION_RETRY_ALL : ACTION_DISCARD_ALL;
         client->publisher = ambiguous;
         client->state = DELIVERY_AMBIGUOUS;
     }
@@ -127,9 +122,8 @@ static void begin_update(struct client *client)
 static bool begin_unschedule(struct client *client)
 {
     struct world *world = client->world;
-    uint64_t id = dice_chance(&world->dice, 200)
-                      ? model_scheduled(world->ledger->model, UINT64_MAX)
-                      : 0;
+    uint64_t id =
+        dice_chance(&world->dice, 200) ? model_scheduled(world->ledger->model, UINT64_MAX) : 0;
     if (id == 0)
         return false;
     client->message = id;
@@ -140,9 +134,8 @@ static bool begin_unschedule(struct client *client)
 
 static void begin_decision(struct client *client)
 {
-    static const enum delivery_state states[] = {
-        DELIVERY_RETRYING, DELIVERY_DEAD, DELIVERY_AMBIGUOUS,
-        DELIVERY_DISCARDED};
+    static const enum delivery_state states[] = {DELIVERY_RETRYING, DELIVERY_DEAD,
+                                                 DELIVERY_AMBIGUOUS, DELIVERY_DISCARDED};
     struct dice *dice = &client->world->dice;
     uint64_t last = client->world->ledger->position;
     if (last == 0 || begin_unschedule(client))
@@ -153,31 +146,28 @@ static void begin_decision(struct client *client)
         client->publisher = 0;
     client->action = dice_chance(dice, 650) ? ACTION_RETRY : ACTION_DISCARD;
     if (client->publisher != 0 && dice_chance(dice, 400))
-        client->action =
-            dice_chance(dice, 800) || client->state == DELIVERY_DISCARDED
-                ? ACTION_RETRY_ALL
-                : ACTION_DISCARD_ALL;
+        client->action = dice_chance(dice, 800) || client->state == DELIVERY_DISCARDED
+                             ? ACTION_RETRY_ALL
+                             : ACTION_DISCARD_ALL;
 }
 
 static void begin_replay(struct client *client)
 {
-    static const enum delivery_state states[] = {
-        DELIVERY_AMBIGUOUS, DELIVERY_DEAD, DELIVERY_DISCARDED,
-        DELIVERY_DELIVERED, DELIVERY_FILTERED};
+    static const enum delivery_state states[] = {DELIVERY_AMBIGUOUS, DELIVERY_DEAD,
+                                                 DELIVERY_DISCARDED, DELIVERY_DELIVERED,
+                                                 DELIVERY_FILTERED};
     struct world *world = client->world;
     if (model_replays(world->ledger->model) >= REPLAYS)
         return;
     client->replay = model_running_replay(world->ledger->model);
     client->state = states[dice_below(&world->dice, 5)];
     client->message = dice_below(&world->dice, 40);
-    client->filter = dice_chance(&world->dice, 500)
-                         ? (uint8_t)dice_below(&world->dice, FILTERS)
-                         : 0;
+    client->filter =
+        dice_chance(&world->dice, 500) ? (uint8_t)dice_below(&world->dice, FILTERS) : 0;
     client->any_state = dice_chance(&world->dice, 250);
     client->discards = dice_chance(&world->dice, 500);
-    client->action = client->replay != 0 && dice_chance(&world->dice, 500)
-                         ? ACTION_CANCEL
-                         : ACTION_REPLAY;
+    client->action =
+        client->replay != 0 && dice_chance(&world->dice, 500) ? ACTION_CANCEL : ACTION_REPLAY;
 }
 
 /* A deletion is usually refused, unless it is forced. */
@@ -233,13 +223,10 @@ bool operator_begin(struct client *client)
 void operator_check(const struct client *client)
 {
     struct world *world = client->world;
-    if (client->action == ACTION_CANCEL &&
-        model_replay_runs(world->ledger->model, client->replay))
-        oracle_violate(world, "replay %u is cancelled and runs",
-                       client->replay);
+    if (client->action == ACTION_CANCEL && model_replay_runs(world->ledger->model, client->replay))
+        oracle_violate(world, "replay %u is cancelled and runs", client->replay);
     if (client->action == ACTION_DELETE && is_there(world, client->publisher))
-        oracle_violate(world, "publisher %u is deleted and there",
-                       client->publisher);
+        oracle_violate(world, "publisher %u is deleted and there", client->publisher);
 }
 
 bool operator_is_done(const struct world *world, char *text, size_t size)
@@ -249,7 +236,6 @@ bool operator_is_done(const struct world *world, char *text, size_t size)
     if (paused != 0)
         snprintf(text, size, "publisher %u is paused", paused);
     else if (ambiguous != 0)
-        snprintf(text, size, "something is ambiguous at publisher %u",
-                 ambiguous);
+        snprintf(text, size, "something is ambiguous at publisher %u", ambiguous);
     return paused + ambiguous == 0;
 }

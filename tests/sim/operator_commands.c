@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-static void encode_topic(struct node *node, const struct client *client,
-                         uint32_t topic_id, struct encoder *out)
+static void encode_topic(struct node *node, const struct client *client, uint32_t topic_id,
+                         struct encoder *out)
 {
     char name[8];
     snprintf(name, sizeof name, "t%u", client->topic);
@@ -16,8 +16,7 @@ static void encode_topic(struct node *node, const struct client *client,
         .options = {.name = slice_text(name),
                     .origin_host = slice_text("h"),
                     .retention_seconds = client->retention_seconds}};
-    const struct command_topic_delete deletion = {.topic_id = topic_id,
-                                                  .force = client->force};
+    const struct command_topic_delete deletion = {.topic_id = topic_id, .force = client->force};
     if (client->action == ACTION_TOPIC)
         command_topic_create_encode(out, node_wall_ms(node), &update.options);
     else if (client->action == ACTION_UPDATE_TOPIC)
@@ -26,27 +25,23 @@ static void encode_topic(struct node *node, const struct client *client,
         command_topic_delete_encode(out, node_wall_ms(node), &deletion);
 }
 
-static void encode_publisher(struct node *node, const struct client *client,
-                             uint32_t topic_id, struct encoder *out)
+static void encode_publisher(struct node *node, const struct client *client, uint32_t topic_id,
+                             struct encoder *out)
 {
     char target[24];
     const struct publisher_spec *publisher_spec = &node->world->clients.specs[client->publisher];
-    struct publisher_options options =
-        spec_options(publisher_spec, client->publisher, target);
+    struct publisher_options options = spec_options(publisher_spec, client->publisher, target);
     const struct command_publisher_create create = {
-        .topic_id = topic_id,
-        .from_now = client->publisher > OPERATOR_EARLY,
-        .options = options};
-    const struct command_publisher_update update = {
-        .publisher_id = client->publisher, .options = options};
+        .topic_id = topic_id, .from_now = client->publisher > OPERATOR_EARLY, .options = options};
+    const struct command_publisher_update update = {.publisher_id = client->publisher,
+                                                    .options = options};
     if (client->action == ACTION_PUBLISHER)
         command_publisher_create_encode(out, node_wall_ms(node), &create);
     else
         command_publisher_update_encode(out, node_wall_ms(node), &update);
 }
 
-static void encode_decision(struct node *node, const struct client *client,
-                            struct encoder *out)
+static void encode_decision(struct node *node, const struct client *client, struct encoder *out)
 {
     const struct command_decision one = {.message_id = client->message,
                                          .publisher_id = client->publisher};
@@ -55,29 +50,24 @@ static void encode_decision(struct node *node, const struct client *client,
                                               .upto = UINT64_MAX,
                                               .rows_max = DECISION_ROWS_MAX};
     if (client->action == ACTION_RETRY || client->action == ACTION_DISCARD)
-        command_decision_encode(
-            out, client->action == ACTION_RETRY ? COMMAND_RETRY : COMMAND_DISCARD,
-            node_wall_ms(node), &one);
+        command_decision_encode(out,
+                                client->action == ACTION_RETRY ? COMMAND_RETRY : COMMAND_DISCARD,
+                                node_wall_ms(node), &one);
     else
-        command_decision_step_encode(out,
-                                     client->action == ACTION_RETRY_ALL
-                                         ? COMMAND_RETRY_STEP
-                                         : COMMAND_DISCARD_STEP,
-                                     node_wall_ms(node), &all);
+        command_decision_step_encode(
+            out, client->action == ACTION_RETRY_ALL ? COMMAND_RETRY_STEP : COMMAND_DISCARD_STEP,
+            node_wall_ms(node), &all);
 }
 
 /* Picks one of the four states that can be discarded, from the drawn one. */
 static uint32_t discarded_states(const struct client *client)
 {
-    return client->any_state ? 0
-                             : 1u << (DELIVERY_PENDING + client->state % 4u);
+    return client->any_state ? 0 : 1u << (DELIVERY_PENDING + client->state % 4u);
 }
 
-static void encode_replay(struct node *node, const struct client *client,
-                          struct encoder *out)
+static void encode_replay(struct node *node, const struct client *client, struct encoder *out)
 {
-    bool detailed =
-        catalog_identity(node->catalog)->level >= FEATURE_LEVEL_REPLAYS;
+    bool detailed = catalog_identity(node->catalog)->level >= FEATURE_LEVEL_REPLAYS;
     bool discards = detailed && client->discards;
     uint32_t sent = client->any_state ? 0 : 1u << client->state;
     const struct command_replay_start start = {
@@ -93,14 +83,13 @@ static void encode_replay(struct node *node, const struct client *client,
     command_replay_start_encode(out, node_wall_ms(node), &start);
 }
 
-void operator_encode(struct node *node, const struct client *client,
-                     uint32_t topic_id, struct encoder *out)
+void operator_encode(struct node *node, const struct client *client, uint32_t topic_id,
+                     struct encoder *out)
 {
     bool pauses = client->action == ACTION_PAUSE;
     const struct command_pause pause = {.publisher_id = client->publisher,
                                         .paused = pauses,
-                                        .reason =
-                                            slice_text(pauses ? "test" : "")};
+                                        .reason = slice_text(pauses ? "test" : "")};
     switch (client->action) {
     case ACTION_NONE:
     case ACTION_PUBLISH:
@@ -119,8 +108,7 @@ void operator_encode(struct node *node, const struct client *client,
         command_pause_encode(out, node_wall_ms(node), &pause);
         break;
     case ACTION_DELETE:
-        command_id_encode(out, COMMAND_PUBLISHER_DELETE, node_wall_ms(node),
-                          client->publisher);
+        command_id_encode(out, COMMAND_PUBLISHER_DELETE, node_wall_ms(node), client->publisher);
         break;
     case ACTION_RETRY:
     case ACTION_DISCARD:
@@ -132,8 +120,7 @@ void operator_encode(struct node *node, const struct client *client,
         encode_replay(node, client, out);
         break;
     case ACTION_CANCEL:
-        command_id_encode(out, COMMAND_REPLAY_CANCEL, node_wall_ms(node),
-                          client->replay);
+        command_id_encode(out, COMMAND_REPLAY_CANCEL, node_wall_ms(node), client->replay);
         break;
     }
 }

@@ -35,8 +35,7 @@ void oracle_founded(struct node *node, uint64_t log_id)
         oracle_violate(world, "node %u founds another cluster", node->id);
     for (unsigned i = 0; i < world->count; i++)
         if (world->nodes[i].disk.nonce == 0)
-            oracle_violate(world, "node %u founds before node %u is there",
-                           node->id, i + 1);
+            oracle_violate(world, "node %u founds before node %u is there", node->id, i + 1);
 }
 
 /* A former incarnation may have voted for itself after it was removed. */
@@ -60,15 +59,12 @@ static void check_vote(struct node *node, uint64_t term, uint64_t candidate)
     }
     struct ballot *vote = &world->oracle.votes[term][node->id - 1];
     if (disk->term != term || disk->vote != candidate)
-        oracle_violate(world, "node %u votes in term %lu unsaved", node->id,
+        oracle_violate(world, "node %u votes in term %lu unsaved", node->id, (unsigned long)term);
+    if (vote->voter != disk->raft_id && has_other_incarnation(node, vote->voter))
+        oracle_violate(world, "two incarnations of node %u vote in term %lu", node->id,
                        (unsigned long)term);
-    if (vote->voter != disk->raft_id &&
-        has_other_incarnation(node, vote->voter))
-        oracle_violate(world, "two incarnations of node %u vote in term %lu",
-                       node->id, (unsigned long)term);
     else if (vote->voter == disk->raft_id && vote->candidate != candidate)
-        oracle_violate(world, "node %u votes twice in term %lu", node->id,
-                       (unsigned long)term);
+        oracle_violate(world, "node %u votes twice in term %lu", node->id, (unsigned long)term);
     *vote = (struct ballot){.voter = disk->raft_id, .candidate = candidate};
 }
 
@@ -80,20 +76,17 @@ static void check_acknowledgement(struct node *node, uint64_t index)
     if (index <= node->disk.durable.base)
         return;
     if (durable == NULL || written == NULL || durable->term != written->term)
-        oracle_violate(node->world, "node %u acknowledges %lu, and has %lu",
-                       node->id, (unsigned long)index,
-                       (unsigned long)node->disk.durable.last);
+        oracle_violate(node->world, "node %u acknowledges %lu, and has %lu", node->id,
+                       (unsigned long)index, (unsigned long)node->disk.durable.last);
 }
 
 void oracle_message(struct node *node, const struct raft_message *message)
 {
     const struct raft_request_vote_result *vote = &message->request_vote_result;
-    const struct raft_append_entries_result *result =
-        &message->append_entries_result;
+    const struct raft_append_entries_result *result = &message->append_entries_result;
     if (message->type == RAFT_REQUEST_VOTE && !message->request_vote.pre_vote)
         check_vote(node, message->request_vote.term, node->disk.raft_id);
-    if (message->type == RAFT_REQUEST_VOTE_RESULT && vote->vote_granted &&
-        !vote->pre_vote)
+    if (message->type == RAFT_REQUEST_VOTE_RESULT && vote->vote_granted && !vote->pre_vote)
         check_vote(node, vote->term, message->server_id);
     if (message->type == RAFT_APPEND_ENTRIES_RESULT && result->rejected == 0) {
         node->world->oracle.acknowledged_index = result->last_log_index;
@@ -101,24 +94,22 @@ void oracle_message(struct node *node, const struct raft_message *message)
     }
 }
 
-void oracle_appends(struct node *node, const struct entry *entries,
-                    size_t count)
+void oracle_appends(struct node *node, const struct entry *entries, size_t count)
 {
     struct world *world = node->world;
     uint64_t first = entries[0].index;
     uint64_t last = node->disk.written.last;
     if (first > last + 1 || first <= node->disk.written.base)
-        oracle_violate(world, "node %u: entry %lu is written after %lu",
-                       node->id, (unsigned long)first, (unsigned long)last);
+        oracle_violate(world, "node %u: entry %lu is written after %lu", node->id,
+                       (unsigned long)first, (unsigned long)last);
     for (size_t i = 0; i < count; i++) {
-        const struct ledger_entry *known =
-            ledger_entry(world->ledger, entries[i].index);
+        const struct ledger_entry *known = ledger_entry(world->ledger, entries[i].index);
         if (entries[i].index != first + i)
             oracle_violate(world, "node %u: entries out of order", node->id);
         if (entries[i].index <= node->seen_commit && known->term != 0 &&
             known->term != entries[i].term)
-            oracle_violate(world, "node %u writes over committed entry %lu",
-                           node->id, (unsigned long)entries[i].index);
+            oracle_violate(world, "node %u writes over committed entry %lu", node->id,
+                           (unsigned long)entries[i].index);
         if (entries[i].type == ENTRY_CHANGE)
             oracle_changes(node, &entries[i]);
     }
@@ -127,13 +118,11 @@ void oracle_appends(struct node *node, const struct entry *entries,
 /* ---- Commits ---- */
 
 /* Also counts a volume that was lost since. */
-static bool had_durable(const struct disk *disk, uint64_t raft_id,
-                        uint64_t index, uint64_t term)
+static bool had_durable(const struct disk *disk, uint64_t raft_id, uint64_t index, uint64_t term)
 {
-    const struct entry_array *entry_array =
-        disk->raft_id == raft_id   ? &disk->durable
-        : disk->lost_id == raft_id ? &disk->lost
-                                   : NULL;
+    const struct entry_array *entry_array = disk->raft_id == raft_id   ? &disk->durable
+                                            : disk->lost_id == raft_id ? &disk->lost
+                                                                       : NULL;
     if (entry_array == NULL)
         return false;
     if (entry_array == &disk->lost ? disk->lost_cut : disk->cut)
@@ -145,8 +134,7 @@ static bool had_durable(const struct disk *disk, uint64_t raft_id,
 /* Returns whether a majority of the voters has exactly this entry on disk. */
 static bool is_on_majority(struct node *node, uint64_t index, uint64_t term)
 {
-    const struct raft_configuration *configuration =
-        &node->replica->raft.configuration;
+    const struct raft_configuration *configuration = &node->replica->raft.configuration;
     unsigned voters = 0;
     unsigned copies = 0;
     for (unsigned i = 0; i < configuration->n; i++) {
@@ -168,8 +156,8 @@ static void know_committed(struct node *node, uint64_t index)
     const struct entry *entry = entry_array_at(&node->disk.written, index);
     if (entry == NULL) {
         if (known->term == 0)
-            oracle_violate(world, "node %u: committed entry %lu is nowhere",
-                           node->id, (unsigned long)index);
+            oracle_violate(world, "node %u: committed entry %lu is nowhere", node->id,
+                           (unsigned long)index);
         return;
     }
     if (known->term == 0) {
@@ -183,10 +171,9 @@ static void know_committed(struct node *node, uint64_t index)
                            "entry %lu is committed by node %u, and "
                            "durable on no majority",
                            (unsigned long)index, node->id);
-    } else if (known->term != entry->term ||
-               known->checksum != entry->checksum) {
-        oracle_violate(world, "node %u has another committed entry %lu",
-                       node->id, (unsigned long)index);
+    } else if (known->term != entry->term || known->checksum != entry->checksum) {
+        oracle_violate(world, "node %u has another committed entry %lu", node->id,
+                       (unsigned long)index);
     }
     if (index > ledger->committed)
         ledger->committed = index;
@@ -195,12 +182,9 @@ static void know_committed(struct node *node, uint64_t index)
 void oracle_handed(struct node *node, const struct entry *entry)
 {
     struct world *world = node->world;
-    const struct ledger_entry *known =
-        ledger_entry(world->ledger, entry->index);
-    const struct entry *durable =
-        entry_array_at(&node->disk.durable, entry->index);
-    if (known->term != 0 &&
-        (known->term != entry->term || known->checksum != entry->checksum))
+    const struct ledger_entry *known = ledger_entry(world->ledger, entry->index);
+    const struct entry *durable = entry_array_at(&node->disk.durable, entry->index);
+    if (known->term != 0 && (known->term != entry->term || known->checksum != entry->checksum))
         oracle_violate(world, "node %u hands over another entry %lu", node->id,
                        (unsigned long)entry->index);
     if (durable == NULL || durable->term != entry->term)
@@ -218,11 +202,9 @@ static void check_leases(struct node *elected, uint64_t term)
     struct world *world = elected->world;
     for (unsigned i = 0; i < world->count; i++) {
         struct node *other = &world->nodes[i];
-        if (other == elected || !other->up || other->replica == NULL ||
-            node_overslept(other))
+        if (other == elected || !other->up || other->replica == NULL || node_overslept(other))
             continue;
-        if (leadership_may_send(other->leadership, 0, 0) &&
-            other->leading_term < term)
+        if (leadership_may_send(other->leadership, 0, 0) && other->leading_term < term)
             oracle_violate(world,
                            "node %u is elected in term %lu while node %u "
                            "holds its lease",
@@ -270,8 +252,7 @@ static void check_membership(struct node *node)
                        "node %u takes entry %lu for the newest membership, "
                        "which is %lu",
                        node->id, (unsigned long)pending, (unsigned long)newest);
-    if (count > 1 &&
-        replica->changes[count - 2].index > raft->configuration_committed_index)
+    if (count > 1 && replica->changes[count - 2].index > raft->configuration_committed_index)
         oracle_violate(node->world,
                        "node %u has two memberships that it does not know as "
                        "committed",
@@ -289,8 +270,7 @@ void oracle_check(struct node *node)
     check_membership(node);
     uint64_t commit = replica_status(node->replica).commit_index;
     if (commit < node->seen_commit)
-        oracle_violate(node->world, "node %u: its commit index goes back",
-                       node->id);
+        oracle_violate(node->world, "node %u: its commit index goes back", node->id);
     while (node->seen_commit < commit && !world_is_red(node->world))
         know_committed(node, ++node->seen_commit);
 }
@@ -300,8 +280,7 @@ void oracle_leads(struct node *node, uint64_t term)
 {
     uint64_t commit = replica_status(node->replica).commit_index;
     if (replica_term_of(node->replica, commit) != term)
-        oracle_violate(node->world,
-                       "node %u leads in term %lu without an entry of its own",
+        oracle_violate(node->world, "node %u leads in term %lu without an entry of its own",
                        node->id, (unsigned long)term);
 }
 
@@ -318,8 +297,7 @@ void oracle_crashed(struct node *node)
 
 /* ---- Clients ---- */
 
-void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count,
-                         uint64_t id)
+void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count, uint64_t id)
 {
     for (uint32_t i = 0; i < count; i++) {
         struct ledger_token *known = &world->ledger->tokens[token + i];

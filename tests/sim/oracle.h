@@ -1,5 +1,5 @@
-/* oracle.h - the invariants, at every moment and at the end. The first violation is recorded
- * and ends the run.
+/* oracle.h - the invariants, at every moment and at the end. The first violation is recorded and
+ * ends the run.
  *
  *   one leader per term, and one vote per voter and term
  *   no message claims what is not yet durable
@@ -53,8 +53,8 @@ struct oracle {
     struct requests wires[SIM_PUBLISHERS + 1];
     uint64_t leader_of[TERMS_MAX];             /* Process and node; 0: none. */
     struct ballot votes[TERMS_MAX][SIM_NODES]; /* By node id, from 1. */
-    uint64_t elected_term;       /* The highest term that had a leader. */
-    uint64_t acknowledged_index; /* From the last message that was sent. */
+    uint64_t elected_term;                     /* The highest term that had a leader. */
+    uint64_t acknowledged_index;               /* From the last message that was sent. */
     uint64_t log_id;
     unsigned founded;
     uint64_t ended_ms[SIM_NODES]; /* When its last process ended. */
@@ -67,8 +67,7 @@ void oracle_violate(struct world *world, const char *format, ...)
 
 void oracle_founded(struct node *node, uint64_t log_id);
 void oracle_message(struct node *node, const struct raft_message *message);
-void oracle_appends(struct node *node, const struct entry *entries,
-                    size_t count);
+void oracle_appends(struct node *node, const struct entry *entries, size_t count);
 /* The node writes a CHANGE. */
 void oracle_changes(struct node *node, const struct entry *entry);
 /* The node has loaded a whole snapshot. */
@@ -79,10 +78,8 @@ void oracle_told_removed(struct node *node);
 /* The node's replica leads, with its barrier committed. */
 void oracle_leads(struct node *node, uint64_t term);
 void oracle_handed(struct node *node, const struct entry *entry);
-void oracle_check(
-    struct node *node); /* Call it after each of the node's turns. */
-void oracle_asked(
-    struct node *node); /* The node has asked another one to lead. */
+void oracle_check(struct node *node); /* Call it after each of the node's turns. */
+void oracle_asked(struct node *node); /* The node has asked another one to lead. */
 void oracle_crashed(struct node *node);
 
 /* ---- Deliveries ---- */
@@ -90,26 +87,22 @@ void oracle_crashed(struct node *node);
 /* The leadership dispatches a request, which goes out a moment later. */
 void oracle_dispatches(struct node *node, uint32_t publisher_id);
 /* A request starts. It was dispatched when entry `sent_index` was applied. */
-void oracle_begins(struct node *node, const struct delivery_send *send,
-                   uint64_t sent_index);
+void oracle_begins(struct node *node, const struct delivery_send *send, uint64_t sent_index);
 /* The receiver of such a request answers with Retry-After. */
-void oracle_held(struct node *node, const struct delivery_send *send,
-                 uint64_t sent_index, uint64_t until_ms);
+void oracle_held(struct node *node, const struct delivery_send *send, uint64_t sent_index,
+                 uint64_t until_ms);
 /* A request is sent now. */
 void oracle_sends(struct node *node, const struct delivery_send *send);
 /* Its receiver accepts it, now or later. */
-void oracle_reaches(struct world *world, uint32_t publisher_id,
-                    uint64_t position, bool marked);
+void oracle_reaches(struct world *world, uint32_t publisher_id, uint64_t position, bool marked);
 /* Its receiver has accepted it. */
-void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position,
-                  bool marked);
+void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position, bool marked);
 /* A scheduled message has taken this position. */
 void oracle_released(struct world *world, uint64_t position);
 /* Checks for overdue messages. Call it periodically once the faults have ended. */
 void oracle_check_schedules(struct world *world);
 /* A client's `count` messages from this token on are acknowledged; `id` is that of the first. */
-void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count,
-                         uint64_t id);
+void oracle_acknowledged(struct world *world, uint64_t token, uint32_t count, uint64_t id);
 
 /* ---- The end ---- */
 
@@ -119,8 +112,8 @@ void oracle_end(struct world *world);
 /* Reports that the run takes too long. A trace lists all that is left. */
 void oracle_gave_up(struct world *world, const char *text);
 
-/* Compares a node's store with the naive model, if it has applied as much. `deep` compares
- * every message. */
+/* Compares a node's store with the naive model, if it has applied as much. `deep` compares every
+ * message. */
 void oracle_compare(struct node *node, bool deep);
 
 #endif

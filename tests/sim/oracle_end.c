@@ -44,8 +44,7 @@ static bool all_settled(const struct world *world, char *text, size_t size)
             snprintf(text, size,
                      "publisher %u: position %lu is not settled (state %d, "
                      "open %u, sent %u, taken %u)",
-                     id, (unsigned long)p, told.state, track->open, track->sent,
-                     track->taken);
+                     id, (unsigned long)p, told.state, track->open, track->sent, track->taken);
             return false;
         }
     return true;
@@ -54,15 +53,13 @@ static bool all_settled(const struct world *world, char *text, size_t size)
 bool oracle_is_settled(struct world *world, char *text, size_t size)
 {
     const struct ledger *ledger = world->ledger;
-    if (!clients_are_done(world, text, size) ||
-        !members_are_settled(world, text, size))
+    if (!clients_are_done(world, text, size) || !members_are_settled(world, text, size))
         return false;
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
         if (node->gone || node->away)
             continue;
-        if (node->store == NULL ||
-            store_applied_index(node->store) < ledger->index) {
+        if (node->store == NULL || store_applied_index(node->store) < ledger->index) {
             snprintf(text, size, "node %u is behind entry %lu", node->id,
                      (unsigned long)ledger->index);
             return false;
@@ -72,13 +69,11 @@ bool oracle_is_settled(struct world *world, char *text, size_t size)
     uint32_t replay = model_running_replay(ledger->model);
     uint64_t expired = model_expired(ledger->model, LATE_MS);
     if (scheduled != 0)
-        snprintf(text, size, "message %lu has no position yet",
-                 (unsigned long)scheduled);
+        snprintf(text, size, "message %lu has no position yet", (unsigned long)scheduled);
     else if (replay != 0)
         snprintf(text, size, "replay %u is not done", replay);
     else if (expired != 0)
-        snprintf(text, size, "message %lu is kept for too long",
-                 (unsigned long)expired);
+        snprintf(text, size, "message %lu is kept for too long", (unsigned long)expired);
     else if (!ledger_is_purged(ledger))
         snprintf(text, size, "something is left of what was deleted");
     else
@@ -90,16 +85,14 @@ static void print_unsettled(const struct ledger *ledger, uint32_t id)
 {
     const struct options_version *options_version =
         ledger_options(&ledger->publishers[id], UINT64_MAX);
-    printf("publisher %u, ordering %d, on_poison %d:", id,
-           options_version->ordering, options_version->on_poison);
+    printf("publisher %u, ordering %d, on_poison %d:", id, options_version->ordering,
+           options_version->on_poison);
     for (uint64_t p = 1; p <= ledger->position; p++) {
         struct model_delivery told = ledger_delivery(ledger, id, p);
-        if (!ledger_has(ledger, id, p) ||
-            is_settled(&ledger->tracks[id][p], told))
+        if (!ledger_has(ledger, id, p) || is_settled(&ledger->tracks[id][p], told))
             continue;
-        printf(" %lu state %d%s key %u replay %u;", (unsigned long)p,
-               told.state, told.ordered ? " ordered" : "",
-               ledger_message(ledger, p)->key, told.replay_id);
+        printf(" %lu state %d%s key %u replay %u;", (unsigned long)p, told.state,
+               told.ordered ? " ordered" : "", ledger_message(ledger, p)->key, told.replay_id);
     }
     printf("\n");
 }
@@ -107,8 +100,7 @@ static void print_unsettled(const struct ledger *ledger, uint32_t id)
 void oracle_gave_up(struct world *world, const char *text)
 {
     oracle_violate(world, "no progress: %s", text);
-    for (uint32_t id = 1;
-         world->options.trace && id <= world->ledger->publisher_count; id++)
+    for (uint32_t id = 1; world->options.trace && id <= world->ledger->publisher_count; id++)
         print_unsettled(world->ledger, id);
 }
 
@@ -126,15 +118,13 @@ void oracle_compare(struct node *node, bool deep)
     world->result->totals.comparisons++;
     if (view_begin(node->store, &view, &error) != 0)
         oracle_violate(world, "node %u: %s", node->id, error.text);
-    else if (!model_equals(world->ledger->model, view, deep, &world->dice.state,
-                           text, sizeof text))
+    else if (!model_equals(world->ledger->model, view, deep, &world->dice.state, text, sizeof text))
         oracle_violate(world, "node %u: %s", node->id, text);
     view_end(view);
 }
 
 /* Records each token's position in this store. */
-static void read_topic(struct node *node, struct view *view, uint32_t topic_id,
-                       uint32_t *found)
+static void read_topic(struct node *node, struct view *view, uint32_t topic_id, uint32_t *found)
 {
     struct world *world = node->world;
     struct error error = {0};
@@ -143,15 +133,14 @@ static void read_topic(struct node *node, struct view *view, uint32_t topic_id,
     while (count == PAGE && !world_is_red(world)) {
         struct arena arena = {0};
         struct feed_item *items;
-        if (query_feed(view, topic_id, from, PAGE, PAGE_BYTES, &arena, &items,
-                       &count, &error) != 0) {
+        if (query_feed(view, topic_id, from, PAGE, PAGE_BYTES, &arena, &items, &count, &error) !=
+            0) {
             oracle_violate(world, "node %u: %s", node->id, error.text);
             count = 0;
         }
         for (uint32_t i = 0; i < count; i++) {
             uint64_t token = token_of_payload(items[i].message.payload);
-            if (token >= TOKENS_MAX ||
-                world->ledger->token_at[items[i].position] != token)
+            if (token >= TOKENS_MAX || world->ledger->token_at[items[i].position] != token)
                 oracle_violate(world,
                                "node %u: position %lu holds something "
                                "else",
@@ -189,9 +178,8 @@ static void check_store(struct node *node)
                            "acknowledged",
                            node->id, (unsigned long)token);
         if (found[token] != known->stored - known->gone)
-            oracle_violate(world, "node %u has token %lu %u times, not %u",
-                           node->id, (unsigned long)token, found[token],
-                           known->stored - known->gone);
+            oracle_violate(world, "node %u has token %lu %u times, not %u", node->id,
+                           (unsigned long)token, found[token], known->stored - known->gone);
     }
     free(found);
     oracle_compare(node, true);

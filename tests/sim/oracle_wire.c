@@ -5,9 +5,8 @@
 #include "world.h"
 
 enum {
-    AT_ONCE_MS =
-        10,         /* A request may go out this long after it got its token. */
-    LATE_MS = 1000, /* A scheduled message may be this late, by the contract. */
+    AT_ONCE_MS = 10,  /* A request may go out this long after it got its token. */
+    LATE_MS = 1000,   /* A scheduled message may be this late, by the contract. */
     HEALED_MS = 8000, /* A cluster may take this long to deliver again. */
 };
 
@@ -20,88 +19,71 @@ void oracle_dispatches(struct node *node, uint32_t id)
     const struct ledger_publisher *publisher = &world->ledger->publishers[id];
     uint64_t seen = catalog_applied_index(node->catalog);
     if (!publisher->exists && publisher->stopped_index <= seen)
-        oracle_violate(world, "node %u sends to publisher %u, which is deleted",
-                       node->id, id);
-    if (publisher->exists && publisher->paused &&
-        publisher->stopped_index <= seen)
-        oracle_violate(world, "node %u sends to publisher %u in a pause",
-                       node->id, id);
+        oracle_violate(world, "node %u sends to publisher %u, which is deleted", node->id, id);
+    if (publisher->exists && publisher->paused && publisher->stopped_index <= seen)
+        oracle_violate(world, "node %u sends to publisher %u in a pause", node->id, id);
     /* A leader knows its own holds better than the log does. */
-    if (publisher->held_term < node->leading_term &&
-        publisher->held_until_ms > node_wall_ms(node))
+    if (publisher->held_term < node->leading_term && publisher->held_until_ms > node_wall_ms(node))
         oracle_violate(world,
                        "node %u sends to publisher %u, which is held by "
                        "Retry-After",
                        node->id, id);
 }
 
-static struct requests *wire_of(struct node *node,
-                                const struct delivery_send *send)
+static struct requests *wire_of(struct node *node, const struct delivery_send *send)
 {
     struct world *world = node->world;
     struct requests *wire = &world->oracle.wires[send->publisher_id];
     uint64_t process = node->boot * SIM_NODES + node->number + 1;
-    const struct options_version *options_version =
-        ledger_options(&world->ledger->publishers[send->publisher_id],
-                       catalog_applied_index(node->catalog));
+    const struct options_version *options_version = ledger_options(
+        &world->ledger->publishers[send->publisher_id], catalog_applied_index(node->catalog));
     if (wire->process != process || wire->epoch != send->epoch ||
         wire->options_version != options_version)
-        *wire = (struct requests){.process = process,
-                                  .epoch = send->epoch,
-                                  .options_version = options_version};
+        *wire = (struct requests){
+            .process = process, .epoch = send->epoch, .options_version = options_version};
     return wire;
 }
 
 /* No interval may exceed the rate, plus a burst of a twentieth of a second. */
-static void check_rate(struct world *world, struct requests *wire, uint32_t id,
-                       uint64_t now_ms)
+static void check_rate(struct world *world, struct requests *wire, uint32_t id, uint64_t now_ms)
 {
     uint64_t rate = wire->options_version->rate;
     uint64_t burst = rate / 20 == 0 ? 1 : rate / 20;
     wire->begun_ms[wire->count++ % WIRE_KEPT] = now_ms;
     if (rate == 0)
         return;
-    for (uint64_t i = wire->count > WIRE_KEPT ? wire->count - WIRE_KEPT : 0;
-         i < wire->count; i++) {
-        uint64_t passed_ms =
-            now_ms - wire->begun_ms[i % WIRE_KEPT] + AT_ONCE_MS;
+    for (uint64_t i = wire->count > WIRE_KEPT ? wire->count - WIRE_KEPT : 0; i < wire->count; i++) {
+        uint64_t passed_ms = now_ms - wire->begun_ms[i % WIRE_KEPT] + AT_ONCE_MS;
         uint64_t sent = wire->count - i;
         if (sent > burst && (sent - burst) * 1000 > passed_ms * rate)
             oracle_violate(world,
                            "publisher %u gets %lu requests in %lu ms, at a "
                            "rate of %lu",
-                           id, (unsigned long)sent, (unsigned long)passed_ms,
-                           (unsigned long)rate);
+                           id, (unsigned long)sent, (unsigned long)passed_ms, (unsigned long)rate);
     }
 }
 
-void oracle_begins(struct node *node, const struct delivery_send *send,
-                   uint64_t sent_index)
+void oracle_begins(struct node *node, const struct delivery_send *send, uint64_t sent_index)
 {
-    const struct ledger_publisher *publisher =
-        &node->world->ledger->publishers[send->publisher_id];
+    const struct ledger_publisher *publisher = &node->world->ledger->publishers[send->publisher_id];
     struct requests *wire = wire_of(node, send);
     uint64_t now_ms = node_wall_ms(node);
-    if (ledger_options(publisher, sent_index)->target !=
-        wire->options_version->target)
-        oracle_violate(node->world,
-                       "a request to publisher %u goes to its old target",
+    if (ledger_options(publisher, sent_index)->target != wire->options_version->target)
+        oracle_violate(node->world, "a request to publisher %u goes to its old target",
                        send->publisher_id);
     oracle_dispatches(node, send->publisher_id);
     check_rate(node->world, wire, send->publisher_id, now_ms);
     if (now_ms < wire->held_until_ms)
-        oracle_violate(node->world, "publisher %u sent Retry-After until %lu",
-                       send->publisher_id, (unsigned long)wire->held_until_ms);
+        oracle_violate(node->world, "publisher %u sent Retry-After until %lu", send->publisher_id,
+                       (unsigned long)wire->held_until_ms);
 }
 
-void oracle_held(struct node *node, const struct delivery_send *send,
-                 uint64_t sent_index, uint64_t until_ms)
+void oracle_held(struct node *node, const struct delivery_send *send, uint64_t sent_index,
+                 uint64_t until_ms)
 {
     struct requests *wire = wire_of(node, send);
-    const struct ledger_publisher *publisher =
-        &node->world->ledger->publishers[send->publisher_id];
-    bool moved = ledger_options(publisher, sent_index)->target !=
-                 wire->options_version->target;
+    const struct ledger_publisher *publisher = &node->world->ledger->publishers[send->publisher_id];
+    bool moved = ledger_options(publisher, sent_index)->target != wire->options_version->target;
     if (!moved && send->epoch == node->epoch && until_ms > wire->held_until_ms)
         wire->held_until_ms = until_ms;
     node->world->result->totals.held++;
@@ -117,23 +99,19 @@ static void check_leader(struct node *node, uint32_t id, uint64_t position)
         oracle_violate(world,
                        "node %u sends publisher %u position %lu in term %lu, "
                        "when another was elected in term %lu",
-                       node->id, id, (unsigned long)position,
-                       (unsigned long)node->leading_term,
+                       node->id, id, (unsigned long)position, (unsigned long)node->leading_term,
                        (unsigned long)world->oracle.elected_term);
     if (ledger->takeover_term != node->leading_term ||
         catalog_applied_index(node->catalog) < ledger->takeover_index)
-        oracle_violate(world, "node %u sends before its takeover is applied",
-                       node->id);
+        oracle_violate(world, "node %u sends before its takeover is applied", node->id);
 }
 
 /* A leader may repeat a request once per grant after a stale connection. */
 static void check_repeats(struct node *node, uint32_t id, uint64_t position)
 {
     struct track *track = &node->world->ledger->tracks[id][position];
-    if (track->repeated_index == track->opened_index &&
-        track->repeated_term == node->leading_term)
-        oracle_violate(node->world,
-                       "publisher %u: position %lu is sent over and over", id,
+    if (track->repeated_index == track->opened_index && track->repeated_term == node->leading_term)
+        oracle_violate(node->world, "publisher %u: position %lu is sent over and over", id,
                        (unsigned long)position);
     track->repeated_index = track->opened_index;
     track->repeated_term = node->leading_term;
@@ -151,8 +129,8 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
     trace(world, TRACE_SEND, node->id, id, position, send->doubt);
     check_leader(node, id, position);
     if (publisher->exists && !track->open)
-        oracle_violate(world, "publisher %u: position %lu is sent and not open",
-                       id, (unsigned long)position);
+        oracle_violate(world, "publisher %u: position %lu is sent and not open", id,
+                       (unsigned long)position);
     if (track->opened_index > catalog_applied_index(node->catalog))
         oracle_violate(world,
                        "publisher %u: position %lu is sent before its "
@@ -169,14 +147,12 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
         oracle_violate(world,
                        "publisher %u: position %lu is sent %s, the log "
                        "says otherwise",
-                       id, (unsigned long)position,
-                       send->doubt ? "marked" : "unmarked");
+                       id, (unsigned long)position, send->doubt ? "marked" : "unmarked");
     if (publisher->exists && send->replay_id != told.replay_id)
         oracle_violate(world,
                        "publisher %u: position %lu is sent for replay %u, not "
                        "for %u",
-                       id, (unsigned long)position, send->replay_id,
-                       told.replay_id);
+                       id, (unsigned long)position, send->replay_id, told.replay_id);
     /* This attempt ends what the log does not know: its outcome tells the next leader as much. */
     track->doubtful |= track->undecided && !send->fresh;
     track->undecided = true;
@@ -186,27 +162,23 @@ void oracle_sends(struct node *node, const struct delivery_send *send)
     world->result->totals.replays_sent += send->replay_id != 0;
 }
 
-void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position,
-                  bool marked)
+void oracle_taken(struct world *world, uint32_t publisher_id, uint64_t position, bool marked)
 {
     struct track *track = &world->ledger->tracks[publisher_id][position];
     trace(world, TRACE_TAKEN, publisher_id, position, ++track->taken, marked);
     world->result->totals.duplicates += track->taken > 1 && marked;
 }
 
-void oracle_reaches(struct world *world, uint32_t publisher_id,
-                    uint64_t position, bool marked)
+void oracle_reaches(struct world *world, uint32_t publisher_id, uint64_t position, bool marked)
 {
-    const struct ledger_publisher *publisher =
-        &world->ledger->publishers[publisher_id];
+    const struct ledger_publisher *publisher = &world->ledger->publishers[publisher_id];
     struct track *track = &world->ledger->tracks[publisher_id][position];
     if (++track->reached > 1 && publisher->exists && !marked)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
                        "more, unmarked",
                        publisher_id, (unsigned long)position);
-    if (track->reached > 1 && publisher->exists &&
-        publisher->versions[0].guarantee == AT_MOST_ONCE)
+    if (track->reached > 1 && publisher->exists && publisher->versions[0].guarantee == AT_MOST_ONCE)
         oracle_violate(world,
                        "publisher %u: position %lu reaches its receiver once "
                        "more, and nobody has decided so",
@@ -230,8 +202,7 @@ void oracle_released(struct world *world, uint64_t position)
     uint64_t due_ms = ledger_message(world->ledger, position)->schedule_ms;
     world->result->totals.released++;
     if (due_ms > latest_wall_ms(world))
-        oracle_violate(world, "position %lu is released %lu ms early",
-                       (unsigned long)position,
+        oracle_violate(world, "position %lu is released %lu ms early", (unsigned long)position,
                        (unsigned long)(due_ms - latest_wall_ms(world)));
 }
 

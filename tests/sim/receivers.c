@@ -32,8 +32,7 @@ static void drop(struct event *event)
     shared_message_unref(((struct request *)event)->send.shared);
 }
 
-static void report(const struct request *request, enum target_end end,
-                   uint64_t hold_until_ms)
+static void report(const struct request *request, enum target_end end, uint64_t hold_until_ms)
 {
     struct node *node = request->event.owner;
     const struct target_result result = {
@@ -52,8 +51,8 @@ static void on_answer(struct event *event)
     struct request *request = (struct request *)event;
     struct node *node = event->owner;
     if (request->attempt.class != ATTEMPT_OK)
-        trace(node->world, TRACE_FAILED, request->send.publisher_id,
-              request->position, request->attempt.class, 0);
+        trace(node->world, TRACE_FAILED, request->send.publisher_id, request->position,
+              request->attempt.class, 0);
     node->requests--;
     if (node->world->options.mutant == MUTANT_OLD_ANSWERS)
         request->send.epoch = node->epoch;
@@ -62,16 +61,15 @@ static void on_answer(struct event *event)
         hold_until_ms = node_wall_ms(node) + request->retry_after_ms;
         oracle_held(node, &request->send, request->index, hold_until_ms);
     }
-    report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED,
-           hold_until_ms);
+    report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED, hold_until_ms);
     event_drop(event);
 }
 
-static void answer(struct request *request, enum attempt_class class,
-                   uint16_t status, uint64_t delay_ms)
+static void answer(struct request *request, enum attempt_class class, uint16_t status,
+                   uint64_t delay_ms)
 {
-    request->attempt = (struct attempt){
-        .class = class, .status = status, .started_ms = request->started_ms};
+    request->attempt =
+        (struct attempt){.class = class, .status = status, .started_ms = request->started_ms};
     request->event.run = on_answer;
     node_schedule(request->event.owner, &request->event, delay_ms);
 }
@@ -88,44 +86,36 @@ struct taking {
 static void on_taking(struct event *event)
 {
     struct taking *taking = (struct taking *)event;
-    oracle_taken(taking->world, taking->publisher_id, taking->position,
-                 taking->marked);
+    oracle_taken(taking->world, taking->publisher_id, taking->position, taking->marked);
     free(taking);
 }
 
-static void take(struct world *world, const struct request *request,
-                 uint64_t delay_ms)
+static void take(struct world *world, const struct request *request, uint64_t delay_ms)
 {
     struct taking *taking = memory_new_zeroed(1, sizeof *taking);
-    oracle_reaches(world, request->send.publisher_id, request->position,
-                   request->send.doubt);
+    oracle_reaches(world, request->send.publisher_id, request->position, request->send.doubt);
     taking->event.run = on_taking;
     taking->world = world;
     taking->publisher_id = request->send.publisher_id;
     taking->position = request->position;
     taking->marked = request->send.doubt;
-    timeline_add(&world->timeline, &taking->event,
-                 world->timeline.now_ms + delay_ms);
+    timeline_add(&world->timeline, &taking->event, world->timeline.now_ms + delay_ms);
 }
 
 /* Returns how long the receiver works on a request. */
 static uint64_t pace(struct dice *dice, enum receiver_mode mode)
 {
-    return mode == RECEIVER_SLOW ? dice_between(dice, 20, 1400)
-                                 : dice_between(dice, 1, 12);
+    return mode == RECEIVER_SLOW ? dice_between(dice, 20, 1400) : dice_between(dice, 1, 12);
 }
 
-/* Returns whether the receiver refuses this message, until it is repaired at
- * the end. */
+/* Returns whether the receiver refuses this message, until it is repaired at the end. */
 static bool is_poison(const struct world *world, const struct request *request)
 {
-    return !world->quiet &&
-           (request->position * 7 + request->send.publisher_id) % POISON == 0;
+    return !world->quiet && (request->position * 7 + request->send.publisher_id) % POISON == 0;
 }
 
 /* Answers with an error, or returns false. */
-static bool refuse(struct request *request, enum receiver_mode mode,
-                   uint64_t work_ms)
+static bool refuse(struct request *request, enum receiver_mode mode, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
     struct dice *dice = &world->dice;
@@ -145,8 +135,8 @@ static bool refuse(struct request *request, enum receiver_mode mode,
     return true;
 }
 
-/* Sends the request over a kept connection that the receiver is closing; the
- * message may still arrive. Returns false if the connection is good. */
+/* Sends the request over a kept connection that the receiver is closing; the message may still
+ * arrive. Returns false if the connection is good. */
 static bool meet_stale_connection(struct request *request, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
@@ -160,8 +150,8 @@ static bool meet_stale_connection(struct request *request, uint64_t work_ms)
     return true;
 }
 
-/* Breaks the connection when the receiver has a part of the request, whatever it has answered
- * by then. */
+/* Breaks the connection when the receiver has a part of the request, whatever it has answered by
+ * then. */
 static bool take_half(struct request *request, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
@@ -179,8 +169,7 @@ static bool may_go_out(struct node *node, const struct delivery_send *send)
     bool old = send->epoch != node->epoch;
     return old && node->world->options.mutant == MUTANT_OLD_REQUESTS
                ? leadership_may_send(node->leadership, 0, 0)
-               : leadership_admit(node->leadership, send->epoch,
-                                  send->publisher_id, send->token,
+               : leadership_admit(node->leadership, send->epoch, send->publisher_id, send->token,
                                   node_wall_ms(node));
 }
 
@@ -190,8 +179,7 @@ static void on_sending(struct event *event)
     struct node *node = event->owner;
     struct world *world = node->world;
     struct dice *dice = &world->dice;
-    enum receiver_mode mode =
-        world->receivers.modes[request->send.publisher_id];
+    enum receiver_mode mode = world->receivers.modes[request->send.publisher_id];
     bool is_replaced = node->leading_term < world->oracle.elected_term;
     if (mode == RECEIVER_AWAY || (is_replaced && node_overslept(node))) {
         answer(request, ATTEMPT_CONNECT, 0, dice_between(dice, 1, 5));
@@ -213,21 +201,19 @@ static void on_sending(struct event *event)
     if (work > TIMEOUT_MS)
         answer(request, ATTEMPT_TIMEOUT, 0, TIMEOUT_MS);
     else if (!world->quiet && dice_chance(dice, 15))
-        answer(request, ATTEMPT_PROTOCOL, 0,
-               work + 2); /* The answer is lost. */
+        answer(request, ATTEMPT_PROTOCOL, 0, work + 2); /* The answer is lost. */
     else
         answer(request, ATTEMPT_OK, STATUS_OK, work + 2);
 }
 
-/* Returns the time to connect. Sometimes that is nearly the whole timeout; often so for the
- * mutant that sends requests of an earlier epoch. */
+/* Returns the time to connect. Sometimes that is nearly the whole timeout; often so for the mutant
+ * that sends requests of an earlier epoch. */
 static uint64_t connecting_ms(struct world *world)
 {
     struct dice *dice = &world->dice;
     unsigned slow = world->options.mutant == MUTANT_OLD_REQUESTS ? 300 : 10;
-    return !world->quiet && dice_chance(dice, slow)
-               ? dice_below(dice, TIMEOUT_MS)
-               : dice_below(dice, 4);
+    return !world->quiet && dice_chance(dice, slow) ? dice_below(dice, TIMEOUT_MS)
+                                                    : dice_below(dice, 4);
 }
 
 void receivers_send(struct node *node, const struct delivery_send *send)

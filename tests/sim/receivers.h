@@ -1,7 +1,6 @@
 /* receivers.h - the publishers' targets. They are quick, slow, failing, away or busy, and each
- * refuses some messages in any mode. A request goes out a moment after it was dispatched, if
- * the leader may still send. A receiver may accept a message without its sender ever learning
- * of it. */
+ * refuses some messages in any mode. A request goes out a moment after it was dispatched, if the
+ * leader may still send. A receiver may accept a message without its sender ever learning of it. */
 #ifndef POSTOFFICE_TESTS_SIM_RECEIVERS_H
 #define POSTOFFICE_TESTS_SIM_RECEIVERS_H
 

@@ -49,9 +49,7 @@ unsigned runner_nodes(const struct runner_options *options, uint64_t seed)
 
 bool runner_changes_members(const struct runner_options *options, uint64_t seed)
 {
-    return options->members == MEMBERS_BY_SEED
-               ? seed % 2 == 0
-               : options->members == MEMBERS_CHANGE;
+    return options->members == MEMBERS_BY_SEED ? seed % 2 == 0 : options->members == MEMBERS_CHANGE;
 }
 
 static void add_totals(struct sim_totals *sum, const struct sim_totals *more)
@@ -62,7 +60,7 @@ static void add_totals(struct sim_totals *sum, const struct sim_totals *more)
 }
 
 static void report_violation(const struct runner_options *options, struct board *board,
-                     uint64_t seed, const char *text)
+                             uint64_t seed, const char *text)
 {
     uint64_t number = atomic_fetch_add(&board->red, 1);
     if (options->first_red)
@@ -74,13 +72,13 @@ static void report_violation(const struct runner_options *options, struct board 
     printf("seed %" PRIu64 ": %s\n    %s --seed %" PRIu64 " --nodes %u "
            "--members %s%s%s --trace\n",
            seed, text, options->command, seed, runner_nodes(options, seed),
-           runner_changes_members(options, seed) ? "change" : "stay",
-           well ? "" : " --mutant ", well ? "" : mutant);
+           runner_changes_members(options, seed) ? "change" : "stay", well ? "" : " --mutant ",
+           well ? "" : mutant);
     fflush(stdout);
 }
 
-static void run_one(const struct runner_options *options, struct board *board,
-                    struct place *place, uint64_t seed)
+static void run_one(const struct runner_options *options, struct board *board, struct place *place,
+                    uint64_t seed)
 {
     char text[400];
     struct sim_result result;
@@ -100,20 +98,16 @@ static void run_one(const struct runner_options *options, struct board *board,
     add_totals(&place->totals, &result.totals);
     place->hash += result.hash;
     if (result.violation[0] != '\0') {
-        snprintf(text, sizeof text, "at %" PRIu64 " ms: %s",
-                 result.violation_ms, result.violation);
+        snprintf(text, sizeof text, "at %" PRIu64 " ms: %s", result.violation_ms, result.violation);
         report_violation(options, board, seed, text);
     }
     place->seed = 0;
     atomic_fetch_add(&place->done, 1);
 }
 
-static void work(const struct runner_options *options, struct board *board,
-                 struct place *place)
+static void work(const struct runner_options *options, struct board *board, struct place *place)
 {
-    uint64_t end = options->seeds == UINT64_MAX
-                       ? UINT64_MAX
-                       : options->from + options->seeds;
+    uint64_t end = options->seeds == UINT64_MAX ? UINT64_MAX : options->from + options->seeds;
     while (!atomic_load(&board->stop)) {
         uint64_t seed = atomic_fetch_add(&board->next, 1);
         if (seed >= end)
@@ -122,8 +116,7 @@ static void work(const struct runner_options *options, struct board *board,
     }
 }
 
-static void start(const struct runner_options *options, struct board *board,
-                  struct place *place)
+static void start(const struct runner_options *options, struct board *board, struct place *place)
 {
     fflush(stdout);
     pid_t pid = fork();
@@ -145,26 +138,24 @@ static void start(const struct runner_options *options, struct board *board,
 
 /* Handles a worker that has ended. Returns true if its seed has crashed it. */
 static bool reap_worker(const struct runner_options *options, struct board *board,
-                       struct place *place, int status)
+                        struct place *place, int status)
 {
     char text[100];
     bool died = !WIFEXITED(status) || WEXITSTATUS(status) != 0;
     if (!died)
         return false;
     if (WIFSIGNALED(status))
-        snprintf(text, sizeof text, "the process died of signal %d (%s)",
-                 WTERMSIG(status), strsignal(WTERMSIG(status)));
+        snprintf(text, sizeof text, "the process died of signal %d (%s)", WTERMSIG(status),
+                 strsignal(WTERMSIG(status)));
     else
-        snprintf(text, sizeof text, "the process ended with code %d",
-                 WEXITSTATUS(status));
+        snprintf(text, sizeof text, "the process ended with code %d", WEXITSTATUS(status));
     report_violation(options, board, place->seed, text);
     directory_empty(place->directory);
     atomic_fetch_add(&place->done, 1);
     return true;
 }
 
-static uint64_t done_by_all(const struct runner_options *options,
-                            const struct board *board)
+static uint64_t done_by_all(const struct runner_options *options, const struct board *board)
 {
     uint64_t sum = 0;
     for (unsigned i = 0; i < options->jobs; i++)
@@ -202,8 +193,7 @@ static void watch(const struct runner_options *options, struct board *board)
         if (now - told >= PROGRESS_SECONDS) {
             told = now;
             fprintf(stderr, "%" PRIu64 " seeds, %" PRIu64 " red, %.0f s\n",
-                    done_by_all(options, board), atomic_load(&board->red),
-                    now - began);
+                    done_by_all(options, board), atomic_load(&board->red), now - began);
         }
         if (pid <= 0)
             nanosleep(&nap, NULL);
@@ -212,8 +202,8 @@ static void watch(const struct runner_options *options, struct board *board)
 
 void runner_run(const struct runner_options *options, struct runner_report *ret)
 {
-    struct board *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
-                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct board *board =
+        mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (board == MAP_FAILED) {
         perror("shared memory");
         exit(2);
@@ -226,7 +216,7 @@ void runner_run(const struct runner_options *options, struct runner_report *ret)
     }
     watch(options, board);
     *ret = (struct runner_report){.seeds = done_by_all(options, board),
-                                .red = atomic_load(&board->red)};
+                                  .red = atomic_load(&board->red)};
     for (unsigned i = 0; i < options->jobs; i++) {
         add_totals(&ret->totals, &board->places[i].totals);
         ret->hash += board->places[i].hash;

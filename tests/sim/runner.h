@@ -1,5 +1,5 @@
-/* runner.h - runs many seeds on all cores, in worker processes. A worker that crashes is
- * reported with its seed and replaced; the other results still count. */
+/* runner.h - runs many seeds on all cores, in worker processes. A worker that crashes is reported
+ * with its seed and replaced; the other results still count. */
 #ifndef POSTOFFICE_TESTS_SIM_RUNNER_H
 #define POSTOFFICE_TESTS_SIM_RUNNER_H
 
@@ -31,9 +31,7 @@ struct runner_report {
 
 /* Return a seed's number of nodes, and whether its members change. */
 unsigned runner_nodes(const struct runner_options *options, uint64_t seed);
-bool runner_changes_members(const struct runner_options *options,
-                            uint64_t seed);
-void runner_run(const struct runner_options *options,
-                struct runner_report *ret);
+bool runner_changes_members(const struct runner_options *options, uint64_t seed);
+void runner_run(const struct runner_options *options, struct runner_report *ret);
 
 #endif

@@ -1,5 +1,5 @@
-/* Fixed schedules for rules that random faults hardly ever test. Each starts in a calm world
- * and does just what its rule is for. With the rule, each passes. */
+/* Fixed schedules for rules that random faults hardly ever test. Each starts in a calm world and
+ * does just what its rule is for. With the rule, each passes. */
 #include "sim.h"
 
 #include "base/memory.h"
@@ -44,23 +44,20 @@ static struct node *follower_of(struct world *world, unsigned number)
     abort(); /* A script has three nodes. */
 }
 
-static void cut(struct world *world, const struct node *from,
-                const struct node *to, bool is_cut)
+static void cut(struct world *world, const struct node *from, const struct node *to, bool is_cut)
 {
     world->network.cut[from->number][to->number] = is_cut;
     trace(world, TRACE_CUT, from->id, to->id, is_cut, 0);
 }
 
-static void cut_both(struct world *world, const struct node *a,
-                     const struct node *b, bool is_cut)
+static void cut_both(struct world *world, const struct node *a, const struct node *b, bool is_cut)
 {
     cut(world, a, b, is_cut);
     cut(world, b, a, is_cut);
 }
 
 /* Delivers a message that was delayed for long. */
-static void arrive(struct node *from, struct node *to,
-                   struct raft_message *message)
+static void arrive(struct node *from, struct node *to, struct raft_message *message)
 {
     const struct frame_stamp stamp = {.time_ms = 1};
     node_receive(to, from->disk.raft_id, message, &stamp, NULL);
@@ -92,9 +89,8 @@ static void close_calm(struct world *world)
 }
 
 /* Runs one script, which gets a calm world. */
-static void run_script(const struct sim_options *options,
-                       struct sim_result *ret, void (*act)(struct world *world),
-                       unsigned nodes, bool members_change)
+static void run_script(const struct sim_options *options, struct sim_result *ret,
+                       void (*act)(struct world *world), unsigned nodes, bool members_change)
 {
     struct world *world = memory_new(sizeof *world);
     struct sim_options own = *options;
@@ -121,8 +117,7 @@ static void act_promise(struct world *world)
     cut(world, rival, leader, true);
     for (unsigned i = 0; i < 10 && !world_is_red(world); i++) {
         while (!world_is_red(world) &&
-               node_due_ms(rival, replica_deadline_ms(rival->replica)) >
-                   world->timeline.now_ms + 2)
+               node_due_ms(rival, replica_deadline_ms(rival->replica)) > world->timeline.now_ms + 2)
             run_for(world, 1);
         cut(world, leader, voter, true);
         node_crash(voter);
@@ -143,14 +138,13 @@ static struct raft_message append_of(const struct node *to, uint64_t term)
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     message.append_entries.term = term;
     message.append_entries.prev_log_index = replica->commit_index;
-    message.append_entries.prev_log_term =
-        replica_term_of(replica, replica->commit_index);
+    message.append_entries.prev_log_term = replica_term_of(replica, replica->commit_index);
     message.append_entries.leader_commit = replica->commit_index;
     return message;
 }
 
-/* B1: a message of a leader's earlier term. The core answers with whatever is in its memory,
- * such as another member's progress. */
+/* B1: a message of a leader's earlier term. The core answers with whatever is in its memory, such
+ * as another member's progress. */
 static void act_old_term(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -160,16 +154,14 @@ static void act_old_term(struct world *world)
         run_for(world, dice_between(&world->dice, 1, 12));
         if (leader->leading_term == 0)
             break;
-        struct raft_message message =
-            append_of(follower, leader->leading_term - 1);
+        struct raft_message message = append_of(follower, leader->leading_term - 1);
         message.append_entries.prev_log_index = 0;
         message.append_entries.prev_log_term = 0;
         message.append_entries.leader_commit = 0;
         arrive(leader, follower, &message);
         if (world->oracle.acknowledged_index != 0)
-            oracle_violate(
-                world, "node %u answers an old term as if it were at %lu",
-                follower->id, (unsigned long)world->oracle.acknowledged_index);
+            oracle_violate(world, "node %u answers an old term as if it were at %lu", follower->id,
+                           (unsigned long)world->oracle.acknowledged_index);
     }
 }
 
@@ -192,8 +184,7 @@ static void act_old_rejection(struct world *world)
         struct node *follower = follower_of(world, i % 2);
         raft_index match = 0;
         if (leader == NULL ||
-            raft_match_index(&leader->replica->raft, follower->disk.raft_id,
-                             &match) != 0)
+            raft_match_index(&leader->replica->raft, follower->disk.raft_id, &match) != 0)
             continue;
         reject(follower, leader, match + 1);
         reject(follower, leader, match);
@@ -218,8 +209,8 @@ static void act_own_term(struct world *world)
 
 /* ---- Entries read from disk ---- */
 
-static void let_pass(struct world *world, const struct node *a,
-                     const struct node *b, enum pass pass)
+static void let_pass(struct world *world, const struct node *a, const struct node *b,
+                     enum pass pass)
 {
     world->network.pass[a->number][b->number] = pass;
     world->network.pass[b->number][a->number] = pass;
@@ -227,12 +218,11 @@ static void let_pass(struct world *world, const struct node *a,
 
 static bool leads(const struct node *node)
 {
-    return node->replica != NULL &&
-           replica_status(node->replica).state == RAFT_LEADER;
+    return node->replica != NULL && replica_status(node->replica).state == RAFT_LEADER;
 }
 
-/* A leader reads its uncommitted entries from disk for a lagging member. Another leader
- * replaces them; then the first one leads again. */
+/* A leader reads its uncommitted entries from disk for a lagging member. Another leader replaces
+ * them; then the first one leads again. */
 static void act_stale_read(struct world *world)
 {
     struct node *first = leader_of(world);
@@ -253,8 +243,7 @@ static void act_stale_read(struct world *world)
     while (!world_is_red(world) && !leads(first))
         run_for(world, 1);
     let_pass(world, first, behind, PASS_ALL);
-    while (!world_is_red(world) &&
-           (sender->fetched == NULL || sender->sends_count > 0))
+    while (!world_is_red(world) && (sender->fetched == NULL || sender->sends_count > 0))
         run_for(world, 1);
     cut_both(world, first, behind, true);
     cut_both(world, second, behind, false);
@@ -281,8 +270,7 @@ static void send_rest(struct node *leader, struct node *follower)
     append->term = leader->leading_term;
     append->prev_log_index = last;
     append->prev_log_term = replica_term_of(leader->replica, last);
-    for (uint64_t i = last + 1; i <= log->last && append->n_entries < MOST;
-         i++) {
+    for (uint64_t i = last + 1; i <= log->last && append->n_entries < MOST; i++) {
         entry_ref(&log->items[i]);
         entries[append->n_entries++] = log->items[i];
     }
@@ -311,10 +299,8 @@ static void act_late_change(struct world *world)
         run_for(world, 500);
         uint64_t before = world->result->totals.memberships;
         faults_restate_members(world);
-        if (world->result->totals.memberships == before &&
-            leader_of(world) != NULL)
-            oracle_violate(world, "node %u cannot change the members",
-                           leader_of(world)->id);
+        if (world->result->totals.memberships == before && leader_of(world) != NULL)
+            oracle_violate(world, "node %u cannot change the members", leader_of(world)->id);
         node_boot(leader);
         run_for(world, 500);
     }
@@ -341,8 +327,7 @@ static void act_lost_vote(struct world *world)
         if (!third->up)
             node_boot(third);
         while (!world_is_red(world) &&
-               (behind->disk.vote != third->disk.raft_id ||
-                behind->disk.term == term))
+               (behind->disk.vote != third->disk.raft_id || behind->disk.term == term))
             run_for(world, 1);
         node_crash(third);
     }
@@ -371,8 +356,8 @@ static void act_short_disk(struct world *world)
 
 /* ---- Membership changes ---- */
 
-/* Two of three have lost their data, and are back before the third. They must not bootstrap
- * without it. */
+/* Two of three have lost their data, and are back before the third. They must not bootstrap without
+ * it. */
 static void act_emptied(struct world *world)
 {
     struct node *full = follower_of(world, 0);
@@ -391,13 +376,12 @@ static void act_emptied(struct world *world)
 static void await_level(struct world *world)
 {
     const struct node *leader = leader_of(world);
-    while (!world_is_red(world) &&
-           catalog_identity(leader->catalog)->level < FEATURE_LEVEL_KNOWN)
+    while (!world_is_red(world) && catalog_identity(leader->catalog)->level < FEATURE_LEVEL_KNOWN)
         run_for(world, 50);
 }
 
-/* The leader promotes the third node, and dies before that one learns of it. The second needs
- * its vote. */
+/* The leader promotes the third node, and dies before that one learns of it. The second needs its
+ * vote. */
 static void act_unaware(struct world *world)
 {
     struct node *leader = leader_of(world);
@@ -496,29 +480,26 @@ static void act_lagging_voter(struct world *world)
     world->short_logs = true;
     world->network.no_copies = true;
     node_crash(behind);
-    while (!world_is_red(world) &&
-           leader->disk.durable.base <= behind->disk.durable.last)
+    while (!world_is_red(world) && leader->disk.durable.base <= behind->disk.durable.last)
         run_for(world, 50);
     node_boot(behind);
     run_for(world, 500);
     world->leaving = other->id;
     for (unsigned i = 0; i < 10 && !world_is_red(world); i++) {
-        (void)replica_remove(leader->replica, node_clock_ms(leader), other->id,
-                             &error);
+        (void)replica_remove(leader->replica, node_clock_ms(leader), other->id, &error);
         node_turn(leader);
         run_for(world, 100);
     }
     uint64_t before = replica_status(leader->replica).commit_index;
     run_for(world, 1000);
-    if (leader->replica == NULL ||
-        replica_status(leader->replica).commit_index == before)
+    if (leader->replica == NULL || replica_status(leader->replica).commit_index == before)
         oracle_violate(world, "nothing is committed before a snapshot is done");
     world->network.no_copies = false;
     world->leaving = 0;
 }
 
-/* One member lags, and another one is lost. The third cannot read the last entry that its
- * store has, or the one before. */
+/* One member lags, and another one is lost. The third cannot read the last entry that its store
+ * has, or the one before. */
 static void act_last_unreadable(struct world *world)
 {
     await_level(world);
@@ -536,8 +517,8 @@ static void act_last_unreadable(struct world *world)
     (void)damage_log_between(left, index, index);
 }
 
-/* Of five members two are lost, and one needs a snapshot. The leader is damaged, so it sends
- * none, and it may be elected again. */
+/* Of five members two are lost, and one needs a snapshot. The leader is damaged, so it sends none,
+ * and it may be elected again. */
 static void act_damaged_leader(struct world *world)
 {
     await_level(world);
@@ -591,38 +572,37 @@ static void act_old_copy(struct world *world)
 }
 
 /* Each with its number of nodes, and whether members change. */
-#define SCRIPTS(X)                                                             \
-    X(promise, 3, false)                                                       \
-    X(old_term, 3, false)                                                      \
-    X(old_rejection, 3, false)                                                 \
-    X(own_term, 3, false)                                                      \
-    X(late_change, 3, false)                                                   \
-    X(stale_read, 3, false)                                                    \
-    X(short_disk, 3, true)                                                     \
-    X(lost_vote, 3, false)                                                     \
-    X(emptied, 3, true)                                                        \
-    X(unaware, 3, true)                                                        \
-    X(stale_verdict, 3, true)                                                  \
-    X(lagging_voter, 3, true)                                                  \
-    X(absent_visitor, 3, true)                                                 \
-    X(long_log, 3, true)                                                       \
-    X(last_unreadable, 3, true)                                                \
-    X(damaged_leader, 5, true)                                                 \
+#define SCRIPTS(X)                                                                                 \
+    X(promise, 3, false)                                                                           \
+    X(old_term, 3, false)                                                                          \
+    X(old_rejection, 3, false)                                                                     \
+    X(own_term, 3, false)                                                                          \
+    X(late_change, 3, false)                                                                       \
+    X(stale_read, 3, false)                                                                        \
+    X(short_disk, 3, true)                                                                         \
+    X(lost_vote, 3, false)                                                                         \
+    X(emptied, 3, true)                                                                            \
+    X(unaware, 3, true)                                                                            \
+    X(stale_verdict, 3, true)                                                                      \
+    X(lagging_voter, 3, true)                                                                      \
+    X(absent_visitor, 3, true)                                                                     \
+    X(long_log, 3, true)                                                                           \
+    X(last_unreadable, 3, true)                                                                    \
+    X(damaged_leader, 5, true)                                                                     \
     X(old_copy, 3, true)
 
-#define X(name, nodes, members_change)                                         \
-    static void run_##name(const struct sim_options *options,                  \
-                           struct sim_result *ret)                             \
-    {                                                                          \
-        run_script(options, ret, act_##name, nodes, members_change);           \
+#define X(name, nodes, members_change)                                                             \
+    static void run_##name(const struct sim_options *options, struct sim_result *ret)              \
+    {                                                                                              \
+        run_script(options, ret, act_##name, nodes, members_change);                               \
     }
 SCRIPTS(X)
 #undef X
 
 sim_script *sim_script_named(const char *name)
 {
-#define X(script, nodes, members_change)                                       \
-    if (strcmp(name, #script) == 0)                                            \
+#define X(script, nodes, members_change)                                                           \
+    if (strcmp(name, #script) == 0)                                                                \
         return run_##script;
     SCRIPTS(X)
 #undef X

@@ -17,64 +17,64 @@ struct sim_options {
 };
 
 /* Counters for the summary. */
-#define SIM_TOTALS(X)                                                          \
-    X(events, "events")                                                        \
-    X(simulated_ms, "simulated ms")                                            \
-    X(elections, "elections")                                                  \
-    X(crashes, "crashes")                                                      \
-    X(all_crashed, "crashes of all at once")                                   \
-    X(pauses, "pauses of a process")                                           \
-    X(suspended, "of these with a clock that stops")                           \
-    X(partitions, "partitions")                                                \
-    X(one_way, "of these one-way")                                             \
-    X(stalls, "disks stalled or slow")                                         \
-    X(failures, "disks failed")                                                \
-    X(handovers, "handovers begun")                                            \
-    X(handed_over, "handovers drained and taken")                              \
-    X(memberships, "memberships restated")                                     \
-    X(raised, "feature levels raised")                                         \
-    X(emptied, "volumes lost")                                                 \
-    X(damaged, "disks damaged")                                                \
-    X(found, "of these found")                                                 \
-    X(added, "members added")                                                  \
-    X(removed, "members removed")                                              \
-    X(told, "of these that heard of it by themselves")                         \
-    X(returned, "of these that came back")                                     \
-    X(moved, "members at another address")                                     \
-    X(mistyped, "ids mistyped")                                                \
-    X(rebuilt, "members built from a snapshot")                                \
-    X(copies_broken, "snapshots interrupted")                                  \
-    X(entries, "entries committed")                                            \
-    X(forgotten, "entries forgotten")                                          \
-    X(messages, "messages stored")                                             \
-    X(acknowledged, "messages acknowledged")                                   \
-    X(replayed, "idempotent replays")                                          \
-    X(unknown, "unknown outcomes")                                             \
-    X(takeovers, "takeovers")                                                  \
-    X(doubted, "deliveries put in doubt")                                      \
-    X(deliveries, "deliveries")                                                \
-    X(filtered, "messages that a filter left out")                             \
-    X(parked, "messages parked behind a key")                                  \
-    X(dead, "dead letters")                                                    \
-    X(ambiguous, "ambiguous by a timeout")                                     \
-    X(uncounted, "attempts that did not count")                                \
-    X(stale, "requests on connections that were being closed")                 \
-    X(held, "answers with Retry-After")                                        \
-    X(circuits, "circuits opened, or failed probes")                           \
-    X(updates, "publishers changed")                                           \
-    X(decided, "messages to be sent once more")                                \
-    X(replay_steps, "steps of replays")                                        \
-    X(matched, "messages that they have matched")                              \
-    X(swept, "messages that they have discarded")                              \
-    X(replays_sent, "requests of replays")                                     \
-    X(let_go, "messages removed, by retention or with their topic")            \
-    X(deleted, "publishers deleted")                                           \
-    X(topics_deleted, "topics deleted")                                        \
-    X(released, "scheduled messages released")                                 \
-    X(unscheduled, "scheduled messages discarded")                             \
-    X(attempts, "requests to receivers")                                       \
-    X(marked, "requests marked as maybe duplicate")                            \
-    X(duplicates, "duplicates that were marked")                               \
+#define SIM_TOTALS(X)                                                                              \
+    X(events, "events")                                                                            \
+    X(simulated_ms, "simulated ms")                                                                \
+    X(elections, "elections")                                                                      \
+    X(crashes, "crashes")                                                                          \
+    X(all_crashed, "crashes of all at once")                                                       \
+    X(pauses, "pauses of a process")                                                               \
+    X(suspended, "of these with a clock that stops")                                               \
+    X(partitions, "partitions")                                                                    \
+    X(one_way, "of these one-way")                                                                 \
+    X(stalls, "disks stalled or slow")                                                             \
+    X(failures, "disks failed")                                                                    \
+    X(handovers, "handovers begun")                                                                \
+    X(handed_over, "handovers drained and taken")                                                  \
+    X(memberships, "memberships restated")                                                         \
+    X(raised, "feature levels raised")                                                             \
+    X(emptied, "volumes lost")                                                                     \
+    X(damaged, "disks damaged")                                                                    \
+    X(found, "of these found")                                                                     \
+    X(added, "members added")                                                                      \
+    X(removed, "members removed")                                                                  \
+    X(told, "of these that heard of it by themselves")                                             \
+    X(returned, "of these that came back")                                                         \
+    X(moved, "members at another address")                                                         \
+    X(mistyped, "ids mistyped")                                                                    \
+    X(rebuilt, "members built from a snapshot")                                                    \
+    X(copies_broken, "snapshots interrupted")                                                      \
+    X(entries, "entries committed")                                                                \
+    X(forgotten, "entries forgotten")                                                              \
+    X(messages, "messages stored")                                                                 \
+    X(acknowledged, "messages acknowledged")                                                       \
+    X(replayed, "idempotent replays")                                                              \
+    X(unknown, "unknown outcomes")                                                                 \
+    X(takeovers, "takeovers")                                                                      \
+    X(doubted, "deliveries put in doubt")                                                          \
+    X(deliveries, "deliveries")                                                                    \
+    X(filtered, "messages that a filter left out")                                                 \
+    X(parked, "messages parked behind a key")                                                      \
+    X(dead, "dead letters")                                                                        \
+    X(ambiguous, "ambiguous by a timeout")                                                         \
+    X(uncounted, "attempts that did not count")                                                    \
+    X(stale, "requests on connections that were being closed")                                     \
+    X(held, "answers with Retry-After")                                                            \
+    X(circuits, "circuits opened, or failed probes")                                               \
+    X(updates, "publishers changed")                                                               \
+    X(decided, "messages to be sent once more")                                                    \
+    X(replay_steps, "steps of replays")                                                            \
+    X(matched, "messages that they have matched")                                                  \
+    X(swept, "messages that they have discarded")                                                  \
+    X(replays_sent, "requests of replays")                                                         \
+    X(let_go, "messages removed, by retention or with their topic")                                \
+    X(deleted, "publishers deleted")                                                               \
+    X(topics_deleted, "topics deleted")                                                            \
+    X(released, "scheduled messages released")                                                     \
+    X(unscheduled, "scheduled messages discarded")                                                 \
+    X(attempts, "requests to receivers")                                                           \
+    X(marked, "requests marked as maybe duplicate")                                                \
+    X(duplicates, "duplicates that were marked")                                                   \
     X(comparisons, "comparisons with the naive model")
 
 struct sim_totals {
@@ -92,10 +92,9 @@ struct sim_result {
 
 void sim_run(const struct sim_options *options, struct sim_result *ret);
 
-/* A script (scripts.c) runs the same world on a fixed schedule that random faults would not
- * reach. sim_script_named() returns NULL for an unknown name. */
-typedef void sim_script(const struct sim_options *options,
-                        struct sim_result *ret);
+/* A script (scripts.c) runs the same world on a fixed schedule that random faults would not reach.
+ * sim_script_named() returns NULL for an unknown name. */
+typedef void sim_script(const struct sim_options *options, struct sim_result *ret);
 sim_script *sim_script_named(const char *name);
 
 #endif

@@ -7,8 +7,7 @@
 
 static bool before(const struct event *a, const struct event *b)
 {
-    return a->due_ms != b->due_ms ? a->due_ms < b->due_ms
-                                  : a->sequence < b->sequence;
+    return a->due_ms != b->due_ms ? a->due_ms < b->due_ms : a->sequence < b->sequence;
 }
 
 static void rise(struct event **heap, size_t at, struct event *event)
@@ -37,14 +36,11 @@ static void sink(struct event **heap, size_t length, struct event *event)
     heap[at] = event;
 }
 
-void timeline_add(struct timeline *timeline, struct event *event,
-                  uint64_t due_ms)
+void timeline_add(struct timeline *timeline, struct event *event, uint64_t due_ms)
 {
     if (timeline->length == timeline->capacity) {
-        timeline->capacity =
-            timeline->capacity == 0 ? 256 : timeline->capacity * 2;
-        timeline->heap = memory_resize(
-            timeline->heap, timeline->capacity * sizeof *timeline->heap);
+        timeline->capacity = timeline->capacity == 0 ? 256 : timeline->capacity * 2;
+        timeline->heap = memory_resize(timeline->heap, timeline->capacity * sizeof *timeline->heap);
     }
     event->due_ms = due_ms > timeline->now_ms ? due_ms : timeline->now_ms;
     event->sequence = ++timeline->sequence;

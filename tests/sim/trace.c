@@ -19,19 +19,18 @@ static uint64_t mix(uint64_t hash, uint64_t value)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
 
-static void print(const struct world *world, enum trace_kind kind, uint64_t a,
-                  uint64_t b, uint64_t c, uint64_t d)
+static void print(const struct world *world, enum trace_kind kind, uint64_t a, uint64_t b,
+                  uint64_t c, uint64_t d)
 {
     printf("[%6lu] ", (unsigned long)world->timeline.now_ms);
-    printf(text[kind], (unsigned long)a, (unsigned long)b, (unsigned long)c,
-           (unsigned long)d);
+    printf(text[kind], (unsigned long)a, (unsigned long)b, (unsigned long)c, (unsigned long)d);
     putchar('\n');
 }
 
 #pragma GCC diagnostic pop
 
-void trace(struct world *world, enum trace_kind kind, uint64_t a, uint64_t b,
-           uint64_t c, uint64_t d)
+void trace(struct world *world, enum trace_kind kind, uint64_t a, uint64_t b, uint64_t c,
+           uint64_t d)
 {
     uint64_t hash = mix(world->result->hash, (uint64_t)kind);
     hash = mix(hash, world->timeline.now_ms);

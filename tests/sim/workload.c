@@ -13,23 +13,19 @@ struct message_spec message_spec_draw(struct dice *dice, uint64_t wall_ms)
     return (struct message_spec){
         .kind = (uint8_t)dice_below(dice, KINDS),
         .key = (uint8_t)dice_below(dice, MESSAGE_KEYS + 1),
-        .schedule_ms = dice_chance(dice, 150)
-                           ? wall_ms + dice_below(dice, SCHEDULE_MS_MOST)
-                           : 0};
+        .schedule_ms = dice_chance(dice, 150) ? wall_ms + dice_below(dice, SCHEDULE_MS_MOST) : 0};
 }
 
 void message_spec_encode(struct encoder *out, const struct message_spec *message_spec,
-                     uint32_t topic_id, uint64_t token)
+                         uint32_t topic_id, uint64_t token)
 {
     char payload[48];
     char key[8];
     const char *kind = kind_names[message_spec->kind];
     struct encoder attributes = {0};
-    struct message message = {.topic_id = topic_id,
-                              .schedule_ms = message_spec->schedule_ms};
-    int length =
-        snprintf(payload, sizeof payload, "{\"v\":%lu,\"kind\":\"%s\"}",
-                 (unsigned long)token, kind);
+    struct message message = {.topic_id = topic_id, .schedule_ms = message_spec->schedule_ms};
+    int length = snprintf(payload, sizeof payload, "{\"v\":%lu,\"kind\":\"%s\"}",
+                          (unsigned long)token, kind);
     message.payload = slice_of((const uint8_t *)payload, (size_t)length);
     if (message_spec->key > 0) {
         length = snprintf(key, sizeof key, "k%u", message_spec->key);
@@ -60,8 +56,7 @@ static const struct {
     {"", 7},
     {"{\"attributes\":{\"kind\":\"a\"}}", 1},
     {"{\"payload\":{\"/kind\":[\"a\",\"b\"]}}", 3},
-    {"{\"attributes\":{\"kind\":[\"b\",\"c\"]},\"payload\":{\"/kind\":\"c\"}}",
-     4},
+    {"{\"attributes\":{\"kind\":[\"b\",\"c\"]},\"payload\":{\"/kind\":\"c\"}}", 4},
     {"{\"payload\":{\"/kind\":\"b\"}}", 2},
     {"{\"attributes\":{\"kind\":[\"a\",\"c\"]}}", 5},
 };
@@ -83,8 +78,7 @@ unsigned filter_kinds(struct slice filter)
 static void draw_changing(struct dice *dice, struct publisher_spec *publisher_spec)
 {
     static const uint8_t rates[] = {0, 0, 0, 20, 60, 100};
-    publisher_spec->filter =
-        (uint8_t)(dice_chance(dice, 600) ? 0 : dice_below(dice, FILTERS));
+    publisher_spec->filter = (uint8_t)(dice_chance(dice, 600) ? 0 : dice_below(dice, FILTERS));
     publisher_spec->max_attempts =
         (uint8_t)(dice_chance(dice, 500) ? 200 : dice_between(dice, 1, 4));
     publisher_spec->rate = rates[dice_below(dice, sizeof rates)];
@@ -97,8 +91,8 @@ static void draw_changing(struct dice *dice, struct publisher_spec *publisher_sp
 struct publisher_spec spec_draw(struct dice *dice)
 {
     struct publisher_spec publisher_spec = {.max_in_flight = (uint8_t)dice_between(dice, 1, 6),
-                        .guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE
-                                                            : AT_LEAST_ONCE};
+                                            .guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE
+                                                                                : AT_LEAST_ONCE};
     draw_changing(dice, &publisher_spec);
     return publisher_spec;
 }

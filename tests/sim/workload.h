@@ -16,8 +16,7 @@ struct message_spec {
 };
 struct message_spec message_spec_draw(struct dice *dice, uint64_t wall_ms);
 /* The payload also carries the message's token. */
-void message_spec_encode(struct encoder *out,
-                         const struct message_spec *message_spec,
+void message_spec_encode(struct encoder *out, const struct message_spec *message_spec,
                          uint32_t topic_id, uint64_t token);
 uint64_t token_of_payload(struct slice payload);
 
@@ -35,12 +34,10 @@ struct publisher_spec {
 };
 /* A change keeps the guarantee and the window. */
 struct publisher_spec spec_draw(struct dice *dice);
-struct publisher_spec spec_change(struct dice *dice,
-                                  const struct publisher_spec *old);
+struct publisher_spec spec_change(struct dice *dice, const struct publisher_spec *old);
 /* `target` must outlive what is returned. */
-struct publisher_options
-spec_options(const struct publisher_spec *publisher_spec, uint32_t publisher,
-             char target[24]);
+struct publisher_options spec_options(const struct publisher_spec *publisher_spec,
+                                      uint32_t publisher, char target[24]);
 /* Return a filter's JSON, and the kinds that it passes, one bit each. */
 struct slice filter_text(uint8_t filter);
 unsigned filter_kinds(struct slice filter);

@@ -11,13 +11,12 @@
 enum {
     START_MS = 1000,
     STEP_MS = 250,
-    /* The time to deliver everything after the faults. Backoff is two seconds at most, an
-     * election a few timeouts. */
+    /* The time to deliver everything after the faults. Backoff is two seconds at most, an election
+     * a few timeouts. */
     SETTLE_MS = 60000,
 };
 
-void world_open(struct world *world, const struct sim_options *options,
-                struct sim_result *result)
+void world_open(struct world *world, const struct sim_options *options, struct sim_result *result)
 {
     *world = (struct world){.options = *options,
                             .result = result,
@@ -27,8 +26,7 @@ void world_open(struct world *world, const struct sim_options *options,
     mutant_now = options->mutant;
     world->members_change = options->members_change;
     world->short_logs = options->members_change && options->seed % 4 == 0;
-    world->entries_max =
-        options->members_change && options->seed % 8 == 2 ? 50 : 0;
+    world->entries_max = options->members_change && options->seed % 8 == 2 ? 50 : 0;
     world->timeline.now_ms = START_MS;
     world->ledger = ledger_new();
     for (unsigned i = 0; i < world->count; i++)
@@ -80,17 +78,15 @@ static void wait_with(struct node *node, struct event *event)
     struct world *world = node->world;
     struct waiting *waiting = &node->waiting;
     if (waiting->count == 0) {
-        struct resumption *resumption =
-            memory_new_zeroed(1, sizeof *resumption);
+        struct resumption *resumption = memory_new_zeroed(1, sizeof *resumption);
         resumption->event.run = on_resume;
         resumption->node = node;
-        timeline_add(&world->timeline, &resumption->event,
-                     node->paused_until_ms);
+        timeline_add(&world->timeline, &resumption->event, node->paused_until_ms);
     }
     if (waiting->count == waiting->capacity) {
         waiting->capacity = waiting->capacity == 0 ? 32 : waiting->capacity * 2;
-        waiting->events = memory_resize(
-            waiting->events, waiting->capacity * sizeof *waiting->events);
+        waiting->events =
+            memory_resize(waiting->events, waiting->capacity * sizeof *waiting->events);
     }
     waiting->events[waiting->count++] = event;
 }
@@ -103,8 +99,7 @@ static void run_event(struct world *world, struct event *event)
         event->run(event);
     } else if (!node->up || node->boot != event->boot) {
         event_drop(event);
-    } else if (node->paused_until_ms > world->timeline.now_ms ||
-               node->waiting.count > 0) {
+    } else if (node->paused_until_ms > world->timeline.now_ms || node->waiting.count > 0) {
         wait_with(node, event);
     } else {
         event->run(event);
@@ -115,8 +110,7 @@ static void run_event(struct world *world, struct event *event)
 void world_run_until(struct world *world, uint64_t until_ms)
 {
     struct event *event;
-    while (!world_is_red(world) &&
-           (event = timeline_next(&world->timeline, until_ms)) != NULL)
+    while (!world_is_red(world) && (event = timeline_next(&world->timeline, until_ms)) != NULL)
         run_event(world, event);
 }
 
@@ -148,8 +142,7 @@ void world_settle(struct world *world)
 {
     char text[200] = "";
     uint64_t until = world->timeline.now_ms + SETTLE_MS;
-    while (!world_is_red(world) &&
-           !oracle_is_settled(world, text, sizeof text)) {
+    while (!world_is_red(world) && !oracle_is_settled(world, text, sizeof text)) {
         if (world->timeline.now_ms >= until)
             oracle_gave_up(world, text);
         world_run_until(world, world->timeline.now_ms + STEP_MS);

@@ -26,16 +26,14 @@ struct world {
     bool quiet; /* The faults have ended. */
     uint64_t quiet_ms;
     struct network network;
-    uint64_t
-        keep_index; /* All members have the log up to here, as the leaders say. */
-    bool short_logs;    /* Logs are not kept long for lagging members. */
-    size_t entries_max; /* A start shortens a longer log; 0: it does not. */
-    unsigned
-        initial_members; /* Nodes with a lower number are the initial members. */
-    unsigned count;      /* Machines, including removed ones. */
-    bool members_change; /* The membership changes. */
-    bool is_lost;        /* Too many have lost their data; the run ends so. */
-    uint32_t leaving;    /* The node that the operator is removing; 0: none. */
+    uint64_t keep_index;      /* All members have the log up to here, as the leaders say. */
+    bool short_logs;          /* Logs are not kept long for lagging members. */
+    size_t entries_max;       /* A start shortens a longer log; 0: it does not. */
+    unsigned initial_members; /* Nodes with a lower number are the initial members. */
+    unsigned count;           /* Machines, including removed ones. */
+    bool members_change;      /* The membership changes. */
+    bool is_lost;             /* Too many have lost their data; the run ends so. */
+    uint32_t leaving;         /* The node that the operator is removing; 0: none. */
     struct node nodes[NODES_MAX];
     struct clients clients;
     struct receivers receivers;
@@ -43,16 +41,15 @@ struct world {
     struct oracle oracle;
 };
 
-void world_open(struct world *world, const struct sim_options *options,
-                struct sim_result *result);
+void world_open(struct world *world, const struct sim_options *options, struct sim_result *result);
 void world_close(struct world *world);
 /* Runs until that time, or a violation. */
 void world_run_until(struct world *world, uint64_t until_ms);
 
 /* Ends all faults, and restarts the nodes that can return. */
 void world_heal(struct world *world);
-/* Runs until all messages are delivered and all nodes agree. Reports a violation if that takes
- * too long. */
+/* Runs until all messages are delivered and all nodes agree. Reports a violation if that takes too
+ * long. */
 void world_settle(struct world *world);
 
 /* Returns the machine of a member. */

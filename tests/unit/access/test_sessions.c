@@ -27,12 +27,11 @@ static struct token token_of(const char *name, const char *text)
     return token;
 }
 
-static bool belongs(const char *text, const struct session_keys *keys,
-                    const uint8_t *cluster_id, const struct token *token)
+static bool belongs(const char *text, const struct session_keys *keys, const uint8_t *cluster_id,
+                    const struct token *token)
 {
     struct session session;
-    return session_read(slice_text(text), &session) &&
-           slice_equal(session.name, token->name) &&
+    return session_read(slice_text(text), &session) && slice_equal(session.name, token->name) &&
            session_belongs(&session, keys, cluster_id, token);
 }
 
@@ -76,8 +75,7 @@ static void test_both_secrets_count_while_one_replaces_the_other(void **state)
 {
     (void)state;
     struct session_keys before = keys_of("the old secret, long", "");
-    struct session_keys between =
-        keys_of("the new secret, long", "the old secret, long");
+    struct session_keys between = keys_of("the new secret, long", "the old secret, long");
     struct session_keys after = keys_of("the new secret, long", "");
     struct token token = token_of("maria", "po_1");
     char text[SESSION_TEXT_SIZE];
@@ -113,8 +111,7 @@ static void test_other_forms(void **state)
     assert_true(session_read(slice_text(MAC ".1.m"), &session));
 }
 
-/* A node that joins shows that it knows the secret, and nobody can go on using that
- * for long. */
+/* A node that joins shows that it knows the secret, and nobody can go on using that for long. */
 static void test_a_pass_is_good_for_minutes(void **state)
 {
     (void)state;

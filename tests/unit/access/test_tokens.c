@@ -55,11 +55,10 @@ static void test_lines_become_tokens(void **state)
 {
     (void)state;
     struct token_list list;
-    assert_int_equal(
-        token_file_parse(slice_text("# who may\n\n" LINE("app publish a,b.c")
-                                        LINE("  boss\tadmin  *") "\t \r\n"),
-                         &list, NULL),
-        0);
+    assert_int_equal(token_file_parse(slice_text("# who may\n\n" LINE("app publish a,b.c")
+                                                     LINE("  boss\tadmin  *") "\t \r\n"),
+                                      &list, NULL),
+                     0);
     assert_int_equal(list.count, 2);
     assert_true(slice_is(list.tokens[0].name, "app"));
     assert_int_equal(list.tokens[0].role, ROLE_PUBLISH);
@@ -91,15 +90,12 @@ static void test_a_bad_line_is_named(void **state)
         {LINE("a admin x"), "line 1: topics cannot limit an admin"},
         {"a read * sha256:12\n", "line 1: the last field is not sha256:"},
         {"a read * md5:" HEX64 "\n", "line 1: the last field"},
-        {"\n" LINE("a read *") LINE("a admin *"),
-         "line 3: an earlier line has"},
+        {"\n" LINE("a read *") LINE("a admin *"), "line 3: an earlier line has"},
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct token_list list;
         struct error error;
-        assert_int_equal(
-            token_file_parse(slice_text(bad[i].text), &list, &error),
-            ERR_INVALID);
+        assert_int_equal(token_file_parse(slice_text(bad[i].text), &list, &error), ERR_INVALID);
         if (strstr(error.text, bad[i].words) != error.text)
             fail_msg("'%s' instead of '%s'", error.text, bad[i].words);
     }
@@ -154,8 +150,7 @@ static void test_a_file_is_made_and_changed(void **state)
     assert_true(text_list_has(list.tokens[1].topics, slice_text("b")));
     assert_memory_equal(list.tokens[0].digest, boss.digest, TOKEN_DIGEST_SIZE);
     token_list_close(&list);
-    assert_int_equal(token_file_remove(path, slice_text("bos"), &error),
-                     ERR_NOT_FOUND);
+    assert_int_equal(token_file_remove(path, slice_text("bos"), &error), ERR_NOT_FOUND);
     assert_int_equal(token_file_remove(path, slice_text("boss"), &error), 0);
     assert_int_equal(token_file_read(path, &list, &error), 0);
     assert_int_equal(list.count, 1);
@@ -163,8 +158,8 @@ static void test_a_file_is_made_and_changed(void **state)
     arena_close(&arena);
 }
 
-/* What a person wrote stays, a last line without end too, and so do the
- * file's rights; what is not sound is not touched. */
+/* What a person wrote stays, a last line without end too, and so do the file's rights; what is not
+ * sound is not touched. */
 static void test_the_rest_of_a_file_stays(void **state)
 {
     (void)state;

@@ -45,8 +45,7 @@ static void on_wake(void *context)
 static void apply(struct world *world)
 {
     struct queue_items done = STAILQ_HEAD_INITIALIZER(done);
-    struct writer_item item = {.index = ++world->index,
-                               .entry = encoder_slice(&world->entry)};
+    struct writer_item item = {.index = ++world->index, .entry = encoder_slice(&world->entry)};
     writer_push(world->writer, &item, true);
     while (STAILQ_EMPTY(&done)) {
         usleep(100);
@@ -62,8 +61,7 @@ static void publish(struct world *world)
     memset(payload, '7', sizeof payload);
     size_t begun = command_messages_begin(&world->entry, 1000, ENTRY_MESSAGES);
     for (unsigned i = 0; i < ENTRY_MESSAGES; i++) {
-        struct message message = {.topic_id = 1,
-                                  .payload = slice_of(payload, sizeof payload)};
+        struct message message = {.topic_id = 1, .payload = slice_of(payload, sizeof payload)};
         message_encode(&world->entry, &message);
     }
     command_end(&world->entry, begun);
@@ -77,15 +75,11 @@ static void world_open(struct world *world, struct watermarks limits)
     struct error error = {0};
     *world = (struct world){0};
     assert_true(temporary_directory(world->directory, sizeof world->directory));
-    expect_ok(store_open(world->directory, &options, &world->store, &error),
-              &error);
-    world->writer =
-        writer_start(world->store, world->directory, on_wake, world);
+    expect_ok(store_open(world->directory, &options, &world->store, &error), &error);
+    world->writer = writer_start(world->store, world->directory, on_wake, world);
     uv_loop_init(&world->loop);
-    struct backups_parts parts = {.loop = &world->loop,
-                                  .store = world->store,
-                                  .writer = world->writer,
-                                  .watermarks = limits};
+    struct backups_parts parts = {
+        .loop = &world->loop, .store = world->store, .writer = world->writer, .watermarks = limits};
     world->backups = backups_new(&parts);
     command_topic_create_encode(&world->entry, 1000, &topic);
     apply(world);
@@ -131,8 +125,8 @@ static struct backup *begin(struct world *world)
 }
 
 /* The next part, as the loop gets it. */
-static int take(struct world *world, struct backup *backup,
-                struct encoder *part, struct error *error)
+static int take(struct world *world, struct backup *backup, struct encoder *part,
+                struct error *error)
 {
     for (;;) {
         unsigned ready = world->ready;
@@ -160,8 +154,7 @@ static void test_a_backup_is_the_state_at_its_beginning(void **state)
     struct backup *backup = begin(&world);
     expect_ok(copy_loader_new(NULL, 0, &loader, &error), &error);
     while ((rc = take(&world, backup, &part, &error)) == 0) {
-        expect_ok(copy_loader_take(loader, encoder_slice(&part), &error),
-                  &error);
+        expect_ok(copy_loader_take(loader, encoder_slice(&part), &error), &error);
         parts++;
         if (parts < 5)
             publish(&world);
@@ -185,8 +178,7 @@ static void test_so_many_at_once_and_no_more(void **state)
     world_open(&world, wide);
     for (unsigned i = 0; i < BOUND_BACKUPS; i++)
         backups[i] = begin(&world);
-    assert_int_equal(backup_open(world.backups, on_ready, &world, &another),
-                     ERR_BUSY);
+    assert_int_equal(backup_open(world.backups, on_ready, &world, &another), ERR_BUSY);
     /* Its thread waits for a reader who has gone. */
     backup_close(backups[0]);
     while (backup_open(world.backups, on_ready, &world, &another) == ERR_BUSY)

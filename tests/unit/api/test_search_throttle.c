@@ -1,5 +1,5 @@
-/* A page of a search is not throttled while nothing is published. Else it sleeps
- * most of the time after its first milliseconds. It always ends in time. */
+/* A page of a search is not throttled while nothing is published. Else it sleeps most of the time
+ * after its first milliseconds. It always ends in time. */
 #include "src/api/search_throttle.h"
 
 #include "base/bounds.h"
@@ -20,8 +20,7 @@ struct page {
     uint64_t end_us;
 };
 
-/* Runs a search to its end. It calls the throttle after every QUESTION_US of
- * work. */
+/* Runs a search to its end. It calls the throttle after every QUESTION_US of work. */
 static struct page search(bool busy)
 {
     struct search_throttle throttle;
@@ -49,8 +48,8 @@ static void test_idle_node_does_not_throttle(void **state)
     assert_int_equal(page.end_us, PAGE_US);
 }
 
-/* Under load a quick search is not delayed, and a long one leaves at least nine
- * tenths of its time to others. */
+/* Under load a quick search is not delayed, and a long one leaves at least nine tenths of its time
+ * to others. */
 static void test_busy_node_throttles(void **state)
 {
     struct page page = search(true);
@@ -65,8 +64,7 @@ static void test_rest_ends_with_the_page(void **state)
     (void)state;
     assert_int_equal(search(true).end_us, PAGE_US);
     search_throttle_begin(&throttle, BEGIN_US, true);
-    assert_int_equal(search_throttle_rest(&throttle, throttle.deadline_us - 1),
-                     1);
+    assert_int_equal(search_throttle_rest(&throttle, throttle.deadline_us - 1), 1);
     search_throttle_begin(&throttle, BEGIN_US, true);
     assert_int_equal(search_throttle_rest(&throttle, throttle.deadline_us), 0);
 }
@@ -95,9 +93,8 @@ static void test_load_is_recent(void **state)
     struct search_load load = {0};
     uint64_t ms = 5000;
     (void)state;
-    assert_false(search_load_update(&load, ms, 900000)); /* First call. */
-    assert_false(
-        search_load_update(&load, ms += 1000, 900003)); /* A trickle. */
+    assert_false(search_load_update(&load, ms, 900000));         /* First call. */
+    assert_false(search_load_update(&load, ms += 1000, 900003)); /* A trickle. */
     assert_true(search_load_update(&load, ms += 1000, 901003));
     assert_true(search_load_update(&load, ms += 1000, 902003));
     assert_false(search_load_update(&load, ms += 1000, 902003));

@@ -128,8 +128,7 @@ static void test_public_id_refuses(void **state)
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++)
         assert_false(public_id_parse(slice_text(bad[i]), &space, &id));
     char zero[PUBLIC_ID_LENGTH] = "msg_aaaaaaaaaaaacaaaaaaaaaaaa";
-    assert_false(
-        public_id_parse(slice_of(zero, PUBLIC_ID_LENGTH), &space, &id));
+    assert_false(public_id_parse(slice_of(zero, PUBLIC_ID_LENGTH), &space, &id));
 }
 
 static void test_arena_keeps_everything(void **state)

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-/* From a copy of exactly the size into room of exactly the size, so that a
- * sanitizer sees any overrun. */
+/* From a copy of exactly the size into room of exactly the size, so that a sanitizer sees any
+ * overrun. */
 static void expect_base64(const char *text, const char *wanted)
 {
     size_t length = strlen(text);

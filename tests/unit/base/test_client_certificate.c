@@ -1,5 +1,5 @@
-/* Tests what people paste as a client's certificate and key: in every form that
- * files have, and with words for what is wrong. */
+/* Tests what people paste as a client's certificate and key: in every form that files have, and
+ * with words for what is wrong. */
 #include "base/client_certificate.h"
 
 #include <openssl/evp.h>
@@ -37,10 +37,9 @@ static struct slice issue(EVP_PKEY *own, const char *name, long seconds_left)
     BIO *out = BIO_new(BIO_s_mem());
     ASN1_TIME_set(X509_getm_notBefore(made), NOW_SECONDS - 1000000);
     ASN1_TIME_set(X509_getm_notAfter(made), NOW_SECONDS + seconds_left);
-    X509_NAME_add_entry_by_txt(subject, "O", MBSTRING_UTF8,
-                               (const uint8_t *)"Käse, GmbH", -1, -1, 0);
-    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
-                               (const uint8_t *)name, -1, -1, 0);
+    X509_NAME_add_entry_by_txt(subject, "O", MBSTRING_UTF8, (const uint8_t *)"Käse, GmbH", -1, -1,
+                               0);
+    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const uint8_t *)name, -1, -1, 0);
     X509_set_pubkey(made, own);
     assert_int_not_equal(X509_sign(made, own, EVP_sha256()), 0);
     PEM_write_bio_X509(out, made);
@@ -51,9 +50,9 @@ static struct slice issue(EVP_PKEY *own, const char *name, long seconds_left)
 static struct slice key_text(EVP_PKEY *own, const char *passphrase)
 {
     BIO *out = BIO_new(BIO_s_mem());
-    PEM_write_bio_PKCS8PrivateKey(
-        out, own, passphrase != NULL ? EVP_aes_128_cbc() : NULL, passphrase,
-        passphrase != NULL ? (int)strlen(passphrase) : 0, NULL, NULL);
+    PEM_write_bio_PKCS8PrivateKey(out, own, passphrase != NULL ? EVP_aes_128_cbc() : NULL,
+                                  passphrase, passphrase != NULL ? (int)strlen(passphrase) : 0,
+                                  NULL, NULL);
     return text_of(out);
 }
 
@@ -83,8 +82,7 @@ static int tear_down(void **state)
 static struct slice join(const char *format, struct slice a, struct slice b)
 {
     char text[8192];
-    int length = snprintf(text, sizeof text, format, (const char *)a.data,
-                          (const char *)b.data);
+    int length = snprintf(text, sizeof text, format, (const char *)a.data, (const char *)b.data);
     assert_in_range(length, 1, sizeof text - 1);
     return arena_copy(&arena, slice_text(text));
 }
@@ -109,8 +107,7 @@ static void expect_certificate(struct slice text, struct slice wanted)
     struct slice kept = {0};
     assert_null(client_certificate_read(text, now_ms, &arena, &kept));
     size_t before = client_certificate_description(kept).length;
-    assert_true(slice_equal(slice_of(kept.data + before, kept.length - before),
-                            wanted));
+    assert_true(slice_equal(slice_of(kept.data + before, kept.length - before), wanted));
     assert_true(client_key_fits(key, kept));
 }
 
@@ -129,14 +126,11 @@ static void test_files_as_they_come(void **state)
     expect_certificate(chain, chain);
     expect_certificate(with_breaks(certificate), certificate);
     /* Joined files, each with its mark. */
-    expect_certificate(
-        join("%s%s", with_breaks(certificate), with_breaks(other_certificate)),
-        chain);
-    expect_certificate(join("Bag Attributes\n    name: x\n%s\n%s", certificate,
-                            other_certificate),
+    expect_certificate(join("%s%s", with_breaks(certificate), with_breaks(other_certificate)),
                        chain);
-    expect_certificate(slice_of(certificate.data, certificate.length - 1),
-                       certificate);
+    expect_certificate(join("Bag Attributes\n    name: x\n%s\n%s", certificate, other_certificate),
+                       chain);
+    expect_certificate(slice_of(certificate.data, certificate.length - 1), certificate);
 
     expect_key(key);
     expect_key(with_breaks(key));
@@ -162,8 +156,7 @@ static void test_older_formats_of_keys(void **state)
 static const char *certificate_fault(struct slice text)
 {
     struct slice untouched = slice_text("untouched");
-    const char *fault =
-        client_certificate_read(text, now_ms, &arena, &untouched);
+    const char *fault = client_certificate_read(text, now_ms, &arena, &untouched);
     assert_true(slice_is(untouched, "untouched"));
     return fault == NULL ? "" : fault;
 }
@@ -183,18 +176,15 @@ static void test_wrong_certificates(void **state)
     (void)state;
     EXPECT_WORDS(certificate_fault(slice_text("x")), "holds no certificate");
     EXPECT_WORDS(certificate_fault(key), "a private key and no certificate");
-    EXPECT_WORDS(certificate_fault(issue(own, "old", -1)),
-                 "expired on 2027-01-15 07:59:59 UTC");
+    EXPECT_WORDS(certificate_fault(issue(own, "old", -1)), "expired on 2027-01-15 07:59:59 UTC");
     EXPECT_WORDS(certificate_fault(issue(own, "just", 0)), "expired on");
     /* Cut, and with a damaged second one. */
     struct slice half = slice_of(certificate.data, certificate.length / 2);
     EXPECT_WORDS(certificate_fault(half), "cannot be read");
-    EXPECT_WORDS(
-        certificate_fault(join("%s%s", certificate, arena_copy(&arena, half))),
-        "cannot be read");
+    EXPECT_WORDS(certificate_fault(join("%s%s", certificate, arena_copy(&arena, half))),
+                 "cannot be read");
     EVP_PKEY *weak = EVP_RSA_gen(512);
-    EXPECT_WORDS(certificate_fault(issue(weak, "weak", 60)),
-                 "cannot be used: ee key too small");
+    EXPECT_WORDS(certificate_fault(issue(weak, "weak", 60)), "cannot be used: ee key too small");
     EVP_PKEY_free(weak);
 }
 
@@ -204,15 +194,14 @@ static void test_wrong_keys(void **state)
     EXPECT_WORDS(key_fault(slice_text("x")), "holds no private key");
     EXPECT_WORDS(key_fault(certificate), "a certificate and no private key");
     EXPECT_WORDS(key_fault(key_text(own, "secret")), "by a passphrase");
-    EXPECT_WORDS(key_fault(slice_of(key.data, key.length / 2)),
-                 "cannot be read");
+    EXPECT_WORDS(key_fault(slice_of(key.data, key.length / 2)), "cannot be read");
     EXPECT_WORDS(key_fault(slice_text("-----BEGIN OPENSSH PRIVATE KEY-----\n"
                                       "b3BlbnNzaC1rZXktdjE=\n"
                                       "-----END OPENSSH PRIVATE KEY-----\n")),
                  "OpenSSH");
     BIO *out = BIO_new(BIO_s_mem());
-    PEM_write_bio_PrivateKey_traditional(
-        out, own, EVP_aes_128_cbc(), (const uint8_t *)"secret", 6, NULL, NULL);
+    PEM_write_bio_PrivateKey_traditional(out, own, EVP_aes_128_cbc(), (const uint8_t *)"secret", 6,
+                                         NULL, NULL);
     EXPECT_WORDS(key_fault(text_of(out)), "by a passphrase");
 }
 
@@ -220,10 +209,8 @@ static void test_key_and_certificate_belong_together(void **state)
 {
     (void)state;
     assert_true(client_key_fits(key, certificate));
-    assert_true(
-        client_key_fits(key, join("%s%s", certificate, other_certificate)));
-    assert_false(
-        client_key_fits(key, join("%s%s", other_certificate, certificate)));
+    assert_true(client_key_fits(key, join("%s%s", certificate, other_certificate)));
+    assert_false(client_key_fits(key, join("%s%s", other_certificate, certificate)));
     assert_false(client_key_fits(other_key, certificate));
     assert_false(client_key_fits(slice_text("***"), certificate));
 }
@@ -233,8 +220,8 @@ static void test_what_is_shown(void **state)
     struct client_certificate shown;
     struct slice kept = {0};
     (void)state;
-    assert_null(client_certificate_read(
-        join("%s%s", certificate, other_certificate), now_ms, &arena, &kept));
+    assert_null(client_certificate_read(join("%s%s", certificate, other_certificate), now_ms,
+                                        &arena, &kept));
     assert_true(client_certificate_describe(kept, &shown));
     assert_true(slice_is(shown.subject, "CN=shop,O=Käse\\, GmbH"));
     assert_int_equal(shown.expires_ms, now_ms + 60000);
@@ -253,8 +240,7 @@ static void test_names_with_breaks(void **state)
     struct client_certificate shown;
     struct slice kept = {0};
     (void)state;
-    struct slice evil =
-        issue(own, "a\n1\n2\n-----BEGIN CERTIFICATE-----\n", 60);
+    struct slice evil = issue(own, "a\n1\n2\n-----BEGIN CERTIFICATE-----\n", 60);
     assert_null(client_certificate_read(evil, now_ms, &arena, &kept));
     assert_true(client_certificate_describe(kept, &shown));
     assert_int_equal(shown.expires_ms, now_ms + 60000);

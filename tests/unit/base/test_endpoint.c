@@ -1,5 +1,5 @@
-/* Tests addresses and URLs in every form that settings, headers and targets may
- * have, and that strict and lenient readings differ only where they should. */
+/* Tests addresses and URLs in every form that settings, headers and targets may have, and that
+ * strict and lenient readings differ only where they should. */
 #include "base/endpoint.h"
 
 #include <netinet/in.h>
@@ -32,11 +32,10 @@ static void test_host_and_port(void **state)
 static void test_malformed_addresses(void **state)
 {
     (void)state;
-    static const char *const texts[] = {
-        "",         "4001",    "host",    "host:",     ":4001",
-        "h:65536",  "h:99999", "h:x",     "h:-1",      "h:+1",
-        "h:000001", "::1:80",  "[]:80",   "[::1]",     "h:1 ",
-        "[::1]80",  "h::1",    "[::1:80", "[::1]x:80", "[[]:80"};
+    static const char *const texts[] = {"",         "4001",    "host",    "host:",     ":4001",
+                                        "h:65536",  "h:99999", "h:x",     "h:-1",      "h:+1",
+                                        "h:000001", "::1:80",  "[]:80",   "[::1]",     "h:1 ",
+                                        "[::1]80",  "h::1",    "[::1:80", "[::1]x:80", "[[]:80"};
     char host[400];
     struct endpoint endpoint;
     struct error error;
@@ -56,16 +55,14 @@ static void test_malformed_addresses(void **state)
 static bool is_trusted(struct slice header)
 {
     struct endpoint endpoint;
-    return endpoint_of_header(header, 80, &endpoint) &&
-           endpoint_is_loopback(&endpoint);
+    return endpoint_of_header(header, 80, &endpoint) && endpoint_is_loopback(&endpoint);
 }
 
 static void test_only_plain_loopback_is_trusted(void **state)
 {
     static const char *const here[] = {
-        "localhost:80", "LOCALHOST", "127.0.0.1:1",       "127.255.0.9",
-        "[::1]",        "[::1]:80",  "[0:0:0:0:0:0:0:1]", "[::ffff:127.0.0.1]",
-        "localhost:",
+        "localhost:80", "LOCALHOST",         "127.0.0.1:1",        "127.255.0.9", "[::1]",
+        "[::1]:80",     "[0:0:0:0:0:0:0:1]", "[::ffff:127.0.0.1]", "localhost:",
     };
     static const char *const elsewhere[] = {
         "",
@@ -150,9 +147,7 @@ static void test_addresses_in_every_notation(void **state)
         {"0", "0.0.0.0"},
     };
     static const char *const names[] = {
-        "h",         "notlocalhost", "localhost.example",
-        "1.2.3.4.5", ".localhost",   "127.0.0.1 ",
-        "",
+        "h", "notlocalhost", "localhost.example", "1.2.3.4.5", ".localhost", "127.0.0.1 ", "",
     };
     char text[IP_ADDRESS_TEXT];
     (void)state;
@@ -177,20 +172,19 @@ static struct ip_address address_of(const char *text)
     struct error error;
     assert_int_equal(endpoint_parse(text, &endpoint, &error), 0);
     assert_true(endpoint_socket(&endpoint, &socket));
-    assert_true(
-        ip_address_of_socket((struct sockaddr *)&socket, &address, &port));
+    assert_true(ip_address_of_socket((struct sockaddr *)&socket, &address, &port));
     assert_int_equal(port, endpoint.port);
     return address;
 }
 
 static void test_loopback_and_wildcards(void **state)
 {
-    static const char *const loopback[] = {"127.0.0.1:1", "127.255.3.4:1",
-                                           "[::1]:1", "[::ffff:127.0.0.1]:1"};
-    static const char *const wildcards[] = {"0.0.0.0:1", "[::]:1", "0:1",
-                                            "[0::0]:1", "[::ffff:0.0.0.0]:1"};
-    static const char *const others[] = {"128.0.0.1:1", "[::ffff:10.0.0.1]:1",
-                                         "[fe80::1]:1", "[::127.0.0.1]:1"};
+    static const char *const loopback[] = {"127.0.0.1:1", "127.255.3.4:1", "[::1]:1",
+                                           "[::ffff:127.0.0.1]:1"};
+    static const char *const wildcards[] = {"0.0.0.0:1", "[::]:1", "0:1", "[0::0]:1",
+                                            "[::ffff:0.0.0.0]:1"};
+    static const char *const others[] = {"128.0.0.1:1", "[::ffff:10.0.0.1]:1", "[fe80::1]:1",
+                                         "[::127.0.0.1]:1"};
     struct ip_address address;
     (void)state;
     for (size_t i = 0; i < sizeof loopback / sizeof *loopback; i++) {
@@ -218,8 +212,7 @@ static void test_names_have_no_socket(void **state)
     (void)state;
     assert_int_equal(endpoint_parse("localhost:1", &endpoint, NULL), 0);
     assert_false(endpoint_socket(&endpoint, &socket));
-    assert_false(
-        ip_address_of_socket((struct sockaddr *)&socket, &address, NULL));
+    assert_false(ip_address_of_socket((struct sockaddr *)&socket, &address, NULL));
 }
 
 int main(void)

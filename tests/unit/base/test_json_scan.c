@@ -1,6 +1,5 @@
-/* The JSON reader against a corpus, against a naive model that follows the
- * grammar by recursion, and against jansson: whatever that accepts, ours
- * accepts, and text reads the same. */
+/* The JSON reader against a corpus, against a naive model that follows the grammar by recursion,
+ * and against jansson: whatever that accepts, ours accepts, and text reads the same. */
 #include "base/bounds.h"
 #include "base/error.h"
 #include "base/json_scan.h"
@@ -38,8 +37,7 @@ static int model_peek(const struct model *model)
 static void model_space(struct model *model)
 {
     int byte;
-    while ((byte = model_peek(model)) == ' ' || byte == '\t' || byte == '\n' ||
-           byte == '\r')
+    while ((byte = model_peek(model)) == ' ' || byte == '\t' || byte == '\n' || byte == '\r')
         model->at++;
 }
 
@@ -51,8 +49,8 @@ static bool model_byte(struct model *model, int wanted)
     return true;
 }
 
-/* A code point decoded by arithmetic, then checked for being the shortest
- * form of something that exists. */
+/* A code point decoded by arithmetic, then checked for being the shortest form of something that
+ * exists. */
 static bool model_utf8(struct model *model)
 {
     uint32_t point = *model->at++;
@@ -74,8 +72,7 @@ static bool model_utf8(struct model *model)
         model->at++;
     }
     static const uint32_t least[] = {0, 0x80, 0x800, 0x10000};
-    return point >= least[more] && point <= 0x10ffff &&
-           !(point >= 0xd800 && point <= 0xdfff);
+    return point >= least[more] && point <= 0x10ffff && !(point >= 0xd800 && point <= 0xdfff);
 }
 
 static bool model_hex(struct model *model)
@@ -214,9 +211,9 @@ static bool model_accepts(struct slice text)
 
 /* ---- The corpus ---- */
 
-#define TEXT(literal)                                                          \
-    {                                                                          \
-        (const uint8_t *)(literal), sizeof(literal) - 1                        \
+#define TEXT(literal)                                                                              \
+    {                                                                                              \
+        (const uint8_t *)(literal), sizeof(literal) - 1                                            \
     }
 
 static const struct slice sound[] = {
@@ -362,8 +359,7 @@ static void test_members_are_cut_out_unchanged(void **state)
     static const char text[] =
         " { \"a\" : [1e400, {\"b\":\"\\u00e9\"} ] ,\"c\":-0.10 , \"\\u0064\" :"
         "\"x\\ny\"} ";
-    static const char *const spans[] = {"[1e400, {\"b\":\"\\u00e9\"} ]",
-                                        "-0.10", "\"x\\ny\""};
+    static const char *const spans[] = {"[1e400, {\"b\":\"\\u00e9\"} ]", "-0.10", "\"x\\ny\""};
     static const char *const names[] = {"a", "c", "d"};
     struct json_scan scan = json_scan_of(slice_text(text));
     struct json_value name, value;
@@ -421,9 +417,9 @@ static void test_numbers(void **state)
 static void test_half_pairs_are_no_text(void **state)
 {
     (void)state;
-    static const char *const texts[] = {
-        "\"\\ud800\"",    "\"\\udc00\"",        "\"\\ud800x\"",
-        "\"\\ud800\\n\"", "\"\\ud800\\u0041\"", "\"\\ud800\\ud800\""};
+    static const char *const texts[] = {"\"\\ud800\"",        "\"\\udc00\"",
+                                        "\"\\ud800x\"",       "\"\\ud800\\n\"",
+                                        "\"\\ud800\\u0041\"", "\"\\ud800\\ud800\""};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct arena arena = {0};
         struct json_scan scan = json_scan_of(slice_text(texts[i]));
@@ -483,8 +479,8 @@ static void compare_text(struct slice text, const json_t *wanted)
     struct slice decoded;
     assert_true(json_scan_value(&scan, &value));
     assert_int_equal(json_value_text(&value, &arena, &decoded), 0);
-    assert_true(slice_equal(decoded, slice_of(json_string_value(wanted),
-                                              json_string_length(wanted))));
+    assert_true(
+        slice_equal(decoded, slice_of(json_string_value(wanted), json_string_length(wanted))));
     arena_close(&arena);
 }
 
@@ -498,8 +494,8 @@ static void check_mutant(struct slice text)
     if (accepted != model_accepts(exact))
         fail_msg("the model differs on: %.*s", (int)text.length, text.data);
     json_error_t error;
-    json_t *value = json_loadb((const char *)copy, text.length,
-                               JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
+    json_t *value =
+        json_loadb((const char *)copy, text.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     /* jansson takes a zero byte for the end of its input. */
     bool ends_early = memchr(copy, 0, text.length) != NULL;
     if (value != NULL && !accepted && !ends_early)

@@ -16,16 +16,14 @@ static bool same_number(const char *a, const char *b)
     struct json_number right;
     assert_true(json_number_of(slice_text(a), &left));
     assert_true(json_number_of(slice_text(b), &right));
-    assert_true(json_number_equal(&left, &right) ==
-                json_number_equal(&right, &left));
+    assert_true(json_number_equal(&left, &right) == json_number_equal(&right, &left));
     return json_number_equal(&left, &right);
 }
 
 static void test_numbers_are_equal_by_value(void **state)
 {
-    static const char *const threes[] = {
-        "3",     "3.0",     "3e0",    "30e-1",  "0.3E1",
-        "3.000", "0.03e+2", "300e-2", "3.0e00", "0.000003e6"};
+    static const char *const threes[] = {"3",     "3.0",     "3e0",    "30e-1",  "0.3E1",
+                                         "3.000", "0.03e+2", "300e-2", "3.0e00", "0.000003e6"};
     static const char *const zeros[] = {"0", "-0", "0.0", "0e9", "-0.00e-5"};
     (void)state;
     for (size_t i = 0; i < sizeof threes / sizeof *threes; i++)
@@ -60,8 +58,7 @@ static void test_absurd_exponents_are_refused(void **state)
     (void)state;
     assert_true(json_number_of(slice_text("1e1000000000"), &number));
     assert_false(json_number_of(slice_text("1e1000000001"), &number));
-    assert_false(
-        json_number_of(slice_text("1e-99999999999999999999999"), &number));
+    assert_false(json_number_of(slice_text("1e-99999999999999999999999"), &number));
 }
 
 static bool same_text(const char *string, struct slice text)
@@ -76,8 +73,7 @@ static void test_strings_are_equal_by_text(void **state)
 {
     (void)state;
     assert_true(same_text("\"\\u0061b\\/\"", slice_text("ab/")));
-    assert_true(
-        same_text("\"\\ud83d\\ude00\"", slice_text("\xf0\x9f\x98\x80")));
+    assert_true(same_text("\"\\ud83d\\ude00\"", slice_text("\xf0\x9f\x98\x80")));
     assert_true(same_text("\"\\u20ac\\n\"", slice_text("\xe2\x82\xac\n")));
     assert_true(same_text("\"\\u0000\"", slice_of("", 1)));
     assert_true(same_text("\"\"", slice_text("")));
@@ -116,12 +112,10 @@ static void test_pointers_are_split(void **state)
     struct json_token *tokens;
     uint32_t count;
     (void)state;
-    assert_int_equal(
-        json_pointer_split(slice_text(""), &arena, 8, &tokens, &count), 0);
+    assert_int_equal(json_pointer_split(slice_text(""), &arena, 8, &tokens, &count), 0);
     assert_int_equal(count, 0);
-    assert_int_equal(json_pointer_split(slice_text("/a~1b/~0~01//07/10"),
-                                        &arena, 8, &tokens, &count),
-                     0);
+    assert_int_equal(
+        json_pointer_split(slice_text("/a~1b/~0~01//07/10"), &arena, 8, &tokens, &count), 0);
     assert_int_equal(count, 5);
     assert_true(slice_is(tokens[0].name, "a/b"));
     assert_true(slice_is(tokens[1].name, "~~1"));
@@ -139,12 +133,10 @@ static void test_bad_pointers(void **state)
     uint32_t count;
     (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        assert_int_equal(
-            json_pointer_split(slice_text(bad[i]), &arena, 8, &tokens, &count),
-            ERR_INVALID);
-    assert_int_equal(
-        json_pointer_split(slice_text("/1/2/3"), &arena, 2, &tokens, &count),
-        ERR_TOO_LARGE);
+        assert_int_equal(json_pointer_split(slice_text(bad[i]), &arena, 8, &tokens, &count),
+                         ERR_INVALID);
+    assert_int_equal(json_pointer_split(slice_text("/1/2/3"), &arena, 2, &tokens, &count),
+                     ERR_TOO_LARGE);
     arena_close(&arena);
 }
 
@@ -152,8 +144,7 @@ static void test_pointers_are_written(void **state)
 {
     char text[8];
     (void)state;
-    assert_int_equal(json_pointer_append(text, sizeof text, slice_text("a/~")),
-                     6);
+    assert_int_equal(json_pointer_append(text, sizeof text, slice_text("a/~")), 6);
     assert_string_equal(text, "/a~1~0");
     for (size_t room = 0; room < sizeof text; room++) {
         size_t used = json_pointer_append(text, room, slice_text("abcdefghi"));

@@ -1,5 +1,4 @@
-/* What the writer writes is JSON, whatever it is given; jansson reads it
- * back. */
+/* What the writer writes is JSON, whatever it is given; jansson reads it back. */
 #include "base/json_write.h"
 
 #include <jansson.h>
@@ -89,8 +88,8 @@ static void test_random_bytes_are_json(void **state)
         struct encoder out = {0};
         struct json_writer json = json_writer_of(&out);
         json_write_text(&json, slice_of(bytes, (size_t)(round % 25)));
-        json_t *value = json_loadb((const char *)out.data, out.length,
-                                   JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+        json_t *value =
+            json_loadb((const char *)out.data, out.length, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
         assert_true(json_is_string(value));
         json_decref(value);
         encoder_close(&out);

@@ -1,5 +1,4 @@
-/* Lines go out whole and in order; what does not fit is counted once, at its
- * place. */
+/* Lines go out whole and in order; what does not fit is counted once, at its place. */
 #include "base/log_buffer.h"
 
 #include <setjmp.h>
@@ -21,8 +20,7 @@ static void begin(void)
 static bool put(unsigned number, bool important)
 {
     char line[LOG_PART_BYTES];
-    int length = snprintf(line, sizeof line, "%u %0*u\n", number,
-                          (int)(number % 97 + 1), 0);
+    int length = snprintf(line, sizeof line, "%u %0*u\n", number, (int)(number % 97 + 1), 0);
     return log_buffer_put(&buffer, slice_of(line, (size_t)length), important);
 }
 

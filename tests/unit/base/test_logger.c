@@ -1,5 +1,5 @@
-/* Lines of the log: whatever is put into them, a JSON line is one JSON object
- * with what belongs to it, and what repeats without end is counted. */
+/* Lines of the log: whatever is put into them, a JSON line is one JSON object with what belongs to
+ * it, and what repeats without end is counted. */
 #include "base/logger.h"
 
 #include <fcntl.h>
@@ -69,14 +69,11 @@ static void test_hostile_values(void **state)
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
         capture();
         logger_setup(LOGGER_INFO, LOGGER_JSON);
-        LOG_INFO("test", "hostile", FIELD_TEXT("value", values[i]),
-                 FIELD_U64("behind", 7));
+        LOG_INFO("test", "hostile", FIELD_TEXT("value", values[i]), FIELD_U64("behind", 7));
         json_t *line = line_of(captured());
-        assert_string_equal(json_string_value(json_object_get(line, "level")),
-                            "info");
+        assert_string_equal(json_string_value(json_object_get(line, "level")), "info");
         assert_true(json_is_string(json_object_get(line, "value")));
-        assert_int_equal(json_integer_value(json_object_get(line, "behind")),
-                         7);
+        assert_int_equal(json_integer_value(json_object_get(line, "behind")), 7);
         json_decref(line);
     }
 }
@@ -89,8 +86,7 @@ static void test_what_is_too_long_is_left_out(void **state)
     long_value[9999] = '\0';
     capture();
     logger_setup(LOGGER_INFO, LOGGER_JSON);
-    LOG_INFO("test", "long", FIELD_TEXT("value", long_value),
-             FIELD_U64("behind", 7));
+    LOG_INFO("test", "long", FIELD_TEXT("value", long_value), FIELD_U64("behind", 7));
     json_t *line = line_of(captured());
     assert_null(json_object_get(line, "value"));
     assert_int_equal(json_integer_value(json_object_get(line, "behind")), 7);
@@ -121,8 +117,7 @@ static void test_a_flood_is_cut(void **state)
     free(text);
     struct logger_figures after = logger_figures();
     assert_int_equal(after.silenced - before.silenced, 50);
-    assert_int_equal(after.lines[LOGGER_WARN] - before.lines[LOGGER_WARN],
-                     LOGGER_LINES_ALIKE + 1);
+    assert_int_equal(after.lines[LOGGER_WARN] - before.lines[LOGGER_WARN], LOGGER_LINES_ALIKE + 1);
 }
 
 static void test_who_debugs_sees_all(void **state)
@@ -181,12 +176,9 @@ static void test_nothing_to_reopen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hostile_values),
-        cmocka_unit_test(test_what_is_too_long_is_left_out),
-        cmocka_unit_test(test_a_flood_is_cut),
-        cmocka_unit_test(test_who_debugs_sees_all),
-        cmocka_unit_test(test_reopen),
-        cmocka_unit_test(test_nothing_to_reopen),
+        cmocka_unit_test(test_hostile_values), cmocka_unit_test(test_what_is_too_long_is_left_out),
+        cmocka_unit_test(test_a_flood_is_cut), cmocka_unit_test(test_who_debugs_sees_all),
+        cmocka_unit_test(test_reopen),         cmocka_unit_test(test_nothing_to_reopen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

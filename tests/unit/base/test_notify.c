@@ -23,10 +23,9 @@ static int listen_at(const char *name)
     if (name[0] == '@')
         address.sun_path[0] = '\0';
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    assert_int_equal(
-        bind(fd, (const struct sockaddr *)&address,
-             (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length)),
-        0);
+    assert_int_equal(bind(fd, (const struct sockaddr *)&address,
+                          (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length)),
+                     0);
     return fd;
 }
 
@@ -74,8 +73,7 @@ static void test_an_abstract_socket(void **state)
 static void test_nobody_to_tell(void **state)
 {
     (void)state;
-    static const char *const names[] = {"", "@", "/nowhere/notify",
-                                        "vsock:2:1"};
+    static const char *const names[] = {"", "@", "/nowhere/notify", "vsock:2:1"};
     char long_name[200];
     memset(long_name, '/', sizeof long_name - 1);
     long_name[sizeof long_name - 1] = '\0';

@@ -33,9 +33,8 @@ static void test_plain_numbers_keep_their_meaning(void **state)
     expect("0000000000000000000000090", QUANTITY_SECONDS, 90);
     expect("90", QUANTITY_MS, 90);
     expect("90", QUANTITY_BYTES, 90);
-    refuse(QUANTITY_PLAIN,
-           (const char *[]){"", "-1", "+1", " 1", "1 ", "1.0", "1s", "1GiB",
-                            "18446744073709551616", "0x10", NULL});
+    refuse(QUANTITY_PLAIN, (const char *[]){"", "-1", "+1", " 1", "1 ", "1.0", "1s", "1GiB",
+                                            "18446744073709551616", "0x10", NULL});
 }
 
 static void test_durations(void **state)
@@ -52,11 +51,9 @@ static void test_durations(void **state)
     expect("2w", QUANTITY_SECONDS, 1209600);
     expect("500ms", QUANTITY_MS, 500);
     expect("1.5s", QUANTITY_MS, 1500);
-    refuse(QUANTITY_SECONDS,
-           (const char *[]){"500ms", "1.5", "s", "1S", "1M", "1y", "1GiB",
-                            "1h30", "1h ", "1,5h", "-1s", "1.h", ".5h",
-                            "1.0000001h", "99999999999999999999s",
-                            "9999999999999999w", NULL});
+    refuse(QUANTITY_SECONDS, (const char *[]){"500ms", "1.5", "s", "1S", "1M", "1y", "1GiB", "1h30",
+                                              "1h ", "1,5h", "-1s", "1.h", ".5h", "1.0000001h",
+                                              "99999999999999999999s", "9999999999999999w", NULL});
 }
 
 static void test_sizes(void **state)
@@ -69,8 +66,8 @@ static void test_sizes(void **state)
     expect("1.5TiB", QUANTITY_BYTES, 3ull << 39);
     expect("10MB", QUANTITY_BYTES, 10000000);
     expect("10B", QUANTITY_BYTES, 10);
-    refuse(QUANTITY_BYTES, (const char *[]){"64G", "64M", "1.5B", "1GiB1MiB",
-                                            "1s", "GiB", "99999999TiB", NULL});
+    refuse(QUANTITY_BYTES,
+           (const char *[]){"64G", "64M", "1.5B", "1GiB1MiB", "1s", "GiB", "99999999TiB", NULL});
 }
 
 static void test_units_of_words(void **state)

@@ -33,13 +33,11 @@ static void sample_serialize(struct serializer *s, struct sample *sample)
     if (serialize_has_more(s, sample->extra != 0))
         serialize_u8(s, &sample->extra);
 }
-static DEFINE_ENCODER(
-    sample_encode, struct sample,
-    sample_serialize) static DEFINE_ARENA_DECODER(sample_decode, struct sample,
-                                                  sample_serialize)
+static DEFINE_ENCODER(sample_encode, struct sample, sample_serialize)
+static DEFINE_ARENA_DECODER(sample_decode, struct sample, sample_serialize)
 
-    /* Both are in read-only memory: writing and measuring must not store to them. */
-    static const uint64_t numbers[] = {9};
+/* Both are in read-only memory: writing and measuring must not store to them. */
+static const uint64_t numbers[] = {9};
 static const struct sample sample = {.number = 0x0102,
                                      .yes = true,
                                      .colour = GREEN,
@@ -60,8 +58,7 @@ static void test_writes_measures_and_reads(void **state)
     struct sample read = {0};
     (void)state;
     sample_encode(&out, &sample);
-    assert_true(
-        slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden)));
+    assert_true(slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden)));
     sample_serialize(&measure, serialize_const(&sample));
     assert_int_equal(measure.size, sizeof golden);
     assert_int_equal(sample_decode(encoder_slice(&out), &arena, &read), 0);

@@ -33,8 +33,7 @@ static void test_encodings(void **state)
     expect(BYTES("\0[\0\"\0\xe9\xd8\x3d\xde\x00"), wanted);
     expect(BYTES("\xfe\xff\0[\0\"\0\xe9\xd8\x3d\xde\x00"), wanted);
     expect(BYTES("[\0\0\0\"\0\0\0\xe9\0\0\0\x00\xf6\x01\0"), wanted);
-    expect(BYTES("\0\0\xfe\xff\0\0\0[\0\0\0\"\0\0\0\xe9\0\x01\xf6\x00"),
-           wanted);
+    expect(BYTES("\0\0\xfe\xff\0\0\0[\0\0\0\"\0\0\0\xe9\0\x01\xf6\x00"), wanted);
     expect(BYTES("[\0\xac\x20"), "[\xe2\x82\xac");
     expect(BYTES(""), "");
 }

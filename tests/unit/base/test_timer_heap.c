@@ -17,8 +17,7 @@ static void test_timers_expire_in_order(void **state)
     struct timer timers[TIMERS] = {{0}};
     srand(3);
     for (int i = 0; i < MOVES; i++) /* A time of 0 removes the timer. */
-        timer_heap_set(&heap, &timers[rand() % TIMERS],
-                       (uint64_t)(rand() % TIMES));
+        timer_heap_set(&heap, &timers[rand() % TIMERS], (uint64_t)(rand() % TIMES));
     uint32_t set = 0;
     for (int i = 0; i < TIMERS; i++)
         set += timer_is_set(&timers[i]);

@@ -14,8 +14,7 @@ static void expect(const char *text, bool whole_lists, const char *wanted)
     struct json_value value;
     struct encoder told = {0};
     while (json_values_next(&values, &value))
-        encoder_print(&told, "(%.*s)", (int)value.span.length,
-                      (const char *)value.span.data);
+        encoder_print(&told, "(%.*s)", (int)value.span.length, (const char *)value.span.data);
     if (values.scan.failure != NULL)
         encoder_print(&told, "!%td", values.scan.at - values.scan.start);
     assert_string_equal(encoder_text(&told), wanted);

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-/* Adds line by line and notes each text in brackets, what is refused as "!"
- * with its number of lines, and at the end what was left open as "?". */
+/* Adds line by line and notes each text in brackets, what is refused as "!" with its number of
+ * lines, and at the end what was left open as "?". */
 static void expect(const char *input, const char *wanted)
 {
     struct multiline multiline = {0};
@@ -23,8 +23,8 @@ static void expect(const char *input, const char *wanted)
             size_t end = strlen(told);
             held++;
             if (verdict == MULTILINE_WHOLE)
-                snprintf(told + end, sizeof told - end, "(%.*s)",
-                         (int)text.length, (const char *)text.data);
+                snprintf(told + end, sizeof told - end, "(%.*s)", (int)text.length,
+                         (const char *)text.data);
             else if (verdict == MULTILINE_BAD)
                 snprintf(told + end, sizeof told - end, "!%d", (int)held);
             else if (verdict == MULTILINE_BAD_BEFORE)
@@ -52,8 +52,7 @@ static void test_a_text_a_line(void **state)
 static void test_texts_over_several_lines(void **state)
 {
     (void)state;
-    expect("{\n  \"a\": 1,\n  \"b]\": [\n2\n]\n}\n7",
-           "({   \"a\": 1,   \"b]\": [ 2 ] })(7)");
+    expect("{\n  \"a\": 1,\n  \"b]\": [\n2\n]\n}\n7", "({   \"a\": 1,   \"b]\": [ 2 ] })(7)");
     expect("[1,\n2]\n[\n]", "([1, 2])([ ])");
 }
 

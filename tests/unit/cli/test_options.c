@@ -13,13 +13,11 @@
 
 static unsigned missing;
 
-static void expect(bool found, const struct option_info *option,
-                   const char *what)
+static void expect(bool found, const struct option_info *option, const char *what)
 {
     if (!found)
-        print_error("option %s (tag %u) lacks %s\n",
-                    option->name != NULL ? option->name : "-", option->tag,
-                    what);
+        print_error("option %s (tag %u) lacks %s\n", option->name != NULL ? option->name : "-",
+                    option->tag, what);
     missing += !found;
 }
 
@@ -30,21 +28,18 @@ static void assert_nothing_missing(void)
     assert_int_equal(count, 0);
 }
 
-static void set_sample(const struct option_info *option,
-                       struct publisher_options *options)
+static void set_sample(const struct option_info *option, struct publisher_options *options)
 {
     void *member = option_member(option, options);
     if (option->type >= OPTION_TEXT)
-        *(struct slice *)member =
-            slice_of("\1\0a\1\0b", 6); /* This is a text list, too. */
+        *(struct slice *)member = slice_of("\1\0a\1\0b", 6); /* This is a text list, too. */
     else if (option->type == OPTION_BOOLEAN)
         *(bool *)member = true;
     else if (option->type == OPTION_U64)
         *(uint64_t *)member = 7;
     else
-        *(uint32_t *)member = option->highest != option->standard
-                                  ? option->highest
-                                  : option->lowest;
+        *(uint32_t *)member =
+            option->highest != option->standard ? option->highest : option->lowest;
 }
 
 static void test_rows_are_stored_and_in_the_history(void **state)
@@ -60,21 +55,17 @@ static void test_rows_are_stored_and_in_the_history(void **state)
                                                        : sizeof(uint32_t);
         expect(option->tag == ++tag, option, "the next tag");
         expect(option->size == size, option, "a member of its type");
-        expect(tag <= 32 || option->level > 0 || option->part_of != 0, option,
-               "a feature level");
+        expect(tag <= 32 || option->level > 0 || option->part_of != 0, option, "a feature level");
         publisher_options_init(&before);
         if (option_owner(option) != NULL)
             set_sample(option_owner(option), &before);
         after = before;
         set_sample(option, &after);
         publisher_options_encode(&bytes, &after);
-        assert_int_equal(publisher_options_decode(encoder_slice(&bytes), &read),
-                         0);
-        expect(option_is_set(option, &read), option,
-               "its value after decoding");
+        assert_int_equal(publisher_options_decode(encoder_slice(&bytes), &read), 0);
+        expect(option_is_set(option, &read), option, "its value after decoding");
         options_list_changes(&changes, &publisher_option_table, &before, &read);
-        expect(strcmp(encoder_text(&changes),
-                      option->name != NULL ? option->name : "") == 0,
+        expect(strcmp(encoder_text(&changes), option->name != NULL ? option->name : "") == 0,
                option, "its name in the history");
         encoder_close(&bytes);
         encoder_close(&changes);
@@ -106,11 +97,10 @@ static void test_options_have_flags(void **state)
         expect(flag != NULL, option, "a flag in src/cli/publisher_flags.c");
         if (flag == NULL)
             continue;
-        expect((flag->kind == FLAG_NUMBER) == (option->type == OPTION_NUMBER),
-               option, "a flag of its type");
+        expect((flag->kind == FLAG_NUMBER) == (option->type == OPTION_NUMBER), option,
+               "a flag of its type");
         struct encoder words = {0};
-        for (size_t i = 0; option->words != NULL && option->words[i] != NULL;
-             i++)
+        for (size_t i = 0; option->words != NULL && option->words[i] != NULL; i++)
             encoder_print(&words, "%s%s", i > 0 ? "|" : "", option->words[i]);
         if (words.length > 0)
             expect(strcmp(flag->value, encoder_text(&words)) == 0, option,
@@ -148,24 +138,20 @@ static void test_options_have_form_fields(void **state)
         if (field == NULL)
             continue;
         snprintf(text, sizeof text, "%u", option->standard);
-        expect(option->standard == 0 || field_has(field, text), option,
-               "its default in the form");
-        for (size_t i = 0; option->words != NULL && option->words[i] != NULL;
-             i++)
-            expect(field_has(field, option->words[i]), option,
-                   "a choice in the form");
+        expect(option->standard == 0 || field_has(field, text), option, "its default in the form");
+        for (size_t i = 0; option->words != NULL && option->words[i] != NULL; i++)
+            expect(field_has(field, option->words[i]), option, "a choice in the form");
     }
     assert_nothing_missing();
 }
 
-static bool has_number(const json_t *property, const char *name,
-                       uint32_t number)
+static bool has_number(const json_t *property, const char *name, uint32_t number)
 {
     return json_integer_value(json_object_get(property, name)) == number;
 }
 
-static void check_property(const struct option_info *option,
-                           const json_t *property, bool of_request)
+static void check_property(const struct option_info *option, const json_t *property,
+                           bool of_request)
 {
     if (of_request && option->type == OPTION_NUMBER)
         expect(has_number(property, "minimum", option->lowest) &&
@@ -173,8 +159,7 @@ static void check_property(const struct option_info *option,
                    has_number(property, "default", option->standard),
                option, "its limits and default in ui/openapi.json");
     for (size_t i = 0; option->words != NULL && option->words[i] != NULL; i++) {
-        const char *word = json_string_value(
-            json_array_get(json_object_get(property, "enum"), i));
+        const char *word = json_string_value(json_array_get(json_object_get(property, "enum"), i));
         expect(word != NULL && strcmp(word, option->words[i]) == 0, option,
                "a choice in ui/openapi.json");
     }
@@ -182,20 +167,15 @@ static void check_property(const struct option_info *option,
 
 static void test_options_are_in_openapi(void **state)
 {
-    static const char *const names[] = {"Publisher", "PublisherCreate",
-                                        "PublisherChange"};
+    static const char *const names[] = {"Publisher", "PublisherCreate", "PublisherChange"};
     struct slice text = openapi_document();
-    json_t *document =
-        json_loadb((const char *)text.data, text.length, 0, NULL);
-    json_t *schemas =
-        json_object_get(json_object_get(document, "components"), "schemas");
+    json_t *document = json_loadb((const char *)text.data, text.length, 0, NULL);
+    json_t *schemas = json_object_get(json_object_get(document, "components"), "schemas");
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        json_t *properties =
-            json_object_get(json_object_get(schemas, names[i]), "properties");
+        json_t *properties = json_object_get(json_object_get(schemas, names[i]), "properties");
         char what[96];
-        snprintf(what, sizeof what, "a property of %s in ui/openapi.json",
-                 names[i]);
+        snprintf(what, sizeof what, "a property of %s in ui/openapi.json", names[i]);
         OPTIONS_FOREACH (option, publisher_option_table) {
             if (option->name == NULL)
                 continue;

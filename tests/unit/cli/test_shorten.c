@@ -10,8 +10,7 @@
 
 enum { TEXTS_MAX = 8 };
 
-/* Cuts the texts, which end with NULL, and compares them with what is wanted, one a
- * line. */
+/* Cuts the texts, which end with NULL, and compares them with what is wanted, one a line. */
 static void expect(size_t width, const char *const *texts, const char *wanted)
 {
     struct encoder cells[TEXTS_MAX] = {0};
@@ -50,8 +49,8 @@ static void test_hosts_differ(void **state)
 {
     (void)state;
     expect(18,
-           (const char *[]){"https://shop-a.example.com/hook",
-                            "https://shop-b.example.com/hook", NULL},
+           (const char *[]){"https://shop-a.example.com/hook", "https://shop-b.example.com/hook",
+                            NULL},
            "https://shop-a…ook\nhttps://shop-b…ook\n");
 }
 
@@ -60,8 +59,7 @@ static void test_middles_differ(void **state)
     (void)state;
     expect(14,
            (const char *[]){"https://shop.example.com/tenants/17/hooks/inbound",
-                            "https://shop.example.com/tenants/18/hooks/inbound",
-                            NULL},
+                            "https://shop.example.com/tenants/18/hooks/inbound", NULL},
            "…17/hooks/inb…\n…18/hooks/inb…\n");
 }
 
@@ -74,10 +72,8 @@ static void test_wide_characters(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_short_names_stay),
-        cmocka_unit_test(test_ends_differ),
-        cmocka_unit_test(test_hosts_differ),
-        cmocka_unit_test(test_middles_differ),
+        cmocka_unit_test(test_short_names_stay), cmocka_unit_test(test_ends_differ),
+        cmocka_unit_test(test_hosts_differ),     cmocka_unit_test(test_middles_differ),
         cmocka_unit_test(test_wide_characters),
     };
     setlocale(LC_CTYPE, "C.UTF-8");

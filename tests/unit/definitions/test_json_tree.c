@@ -33,8 +33,7 @@ static void test_there_and_back(void **state)
 static void test_indented_as_jansson_does(void **state)
 {
     (void)state;
-    json_t *tree = json_tree_read(
-        slice_text("{\"a\":[1,{\"b\":\"c\"},[]],\"d\":{}}"), false, NULL);
+    json_t *tree = json_tree_read(slice_text("{\"a\":[1,{\"b\":\"c\"},[]],\"d\":{}}"), false, NULL);
     char *ours = json_tree_indented(tree);
     char *theirs = json_dumps(tree, JSON_INDENT(2));
     assert_string_equal(ours, theirs);

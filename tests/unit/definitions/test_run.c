@@ -13,8 +13,7 @@ enum { TOPICS = 4 * DEFINITIONS_IN_FLIGHT_MAX };
 
 static struct definitions_run *run;
 
-static void add(struct definition **list, size_t *count, int kind,
-                const char *text)
+static void add(struct definition **list, size_t *count, int kind, const char *text)
 {
     struct error error = {0};
     json_t *entry = json_loads(text, 0, NULL);
@@ -33,11 +32,9 @@ static struct definitions definitions_of_many(void)
     struct definitions wanted = {0};
     char text[128];
     for (int i = 0; i < TOPICS; i++) {
-        snprintf(text, sizeof text,
-                 "{\"name\": \"t%d\", \"origin_host\": \"h\"}", i);
+        snprintf(text, sizeof text, "{\"name\": \"t%d\", \"origin_host\": \"h\"}", i);
         add(&wanted.topics, &wanted.topic_count, 't', text);
-        snprintf(text, sizeof text,
-                 "{\"topic\": \"t%d\", \"target\": \"http://h/%d\"}", i, i);
+        snprintf(text, sizeof text, "{\"topic\": \"t%d\", \"target\": \"http://h/%d\"}", i, i);
         add(&wanted.publishers, &wanted.publisher_count, 'p', text);
     }
     return wanted;
@@ -53,15 +50,15 @@ static void read_list(const char *path, const char *data, const char *cursor)
     assert_string_equal(next.method, "GET");
     assert_string_equal(next.path, path);
     assert_false(definitions_run_next(run, &none));
-    json_t *answer = json_pack("{s:o, s:s?}", "data", json_loads(data, 0, NULL),
-                               "next_cursor", cursor);
+    json_t *answer =
+        json_pack("{s:o, s:s?}", "data", json_loads(data, 0, NULL), "next_cursor", cursor);
     if (definitions_run_take(run, answer, &error) != 0)
         fail_msg("%s", error.text);
     json_decref(answer);
 }
 
-static void open_run(struct definitions wanted, struct plan_options choice,
-                     const char *topics, const char *publishers)
+static void open_run(struct definitions wanted, struct plan_options choice, const char *topics,
+                     const char *publishers)
 {
     struct definitions_request none;
     run = definitions_run_new(&wanted, choice);
@@ -101,8 +98,7 @@ static void test_more_and_more_at_once(void **state)
     assert_int_equal(definitions_run_plan(run)->count, 2 * TOPICS);
     for (size_t done = 0; done < TOPICS; done++) {
         under_way += send_all(kinds);
-        assert_true(done >= DEFINITIONS_SERIAL ? under_way <= done / 2
-                                               : under_way == 1);
+        assert_true(done >= DEFINITIONS_SERIAL ? under_way <= done / 2 : under_way == 1);
         if (under_way > most)
             most = under_way;
         answer(1);
@@ -141,13 +137,11 @@ static void test_what_is_lacking_goes_last(void **state)
 {
     static const char *const methods[] = {"POST", "POST", "DELETE", "DELETE"};
     static const char *const paths[] = {"/api/topics", "/api/publishers",
-                                        "/api/publishers/7?if_settled=true",
-                                        "/api/topics/old"};
+                                        "/api/publishers/7?if_settled=true", "/api/topics/old"};
     struct definitions wanted = {0};
     struct definitions_request next, none;
     (void)state;
-    add(&wanted.topics, &wanted.topic_count, 't',
-        "{\"name\": \"new\", \"origin_host\": \"h\"}");
+    add(&wanted.topics, &wanted.topic_count, 't', "{\"name\": \"new\", \"origin_host\": \"h\"}");
     add(&wanted.publishers, &wanted.publisher_count, 'p',
         "{\"topic\": \"new\", \"target\": \"http://h/\"}");
     open_run(wanted, (struct plan_options){.prune = true},
@@ -169,11 +163,10 @@ static void test_what_is_lacking_goes_last(void **state)
 /* The node adds the project: what is named without it is there already, once. */
 static void test_short_names_of_pubsub(void **state)
 {
-    static const char shown[] =
-        "[{\"id\": 1, \"topic\": \"a\", \"type\": \"pubsub\", "
-        "\"target\": \"projects/p/topics/out\", \"backlog\": 0},"
-        " {\"id\": 2, \"topic\": \"a\", \"type\": \"pubsub\", "
-        "\"target\": \"projects/q/topics/out\", \"backlog\": 0}]";
+    static const char shown[] = "[{\"id\": 1, \"topic\": \"a\", \"type\": \"pubsub\", "
+                                "\"target\": \"projects/p/topics/out\", \"backlog\": 0},"
+                                " {\"id\": 2, \"topic\": \"a\", \"type\": \"pubsub\", "
+                                "\"target\": \"projects/q/topics/out\", \"backlog\": 0}]";
     static const char whole_name[] = "{\"topic\": \"a\", \"type\": \"pubsub\", "
                                      "\"target\": \"projects/p/topics/out\"}";
     static const char *const wanted[] = {
@@ -185,8 +178,7 @@ static void test_short_names_of_pubsub(void **state)
     struct definitions definitions = {0};
     (void)state;
     for (size_t i = 0; i < sizeof wanted / sizeof *wanted; i++)
-        add(&definitions.publishers, &definitions.publisher_count, 'p',
-            wanted[i]);
+        add(&definitions.publishers, &definitions.publisher_count, 'p', wanted[i]);
     open_run(definitions, (struct plan_options){.prune = true}, "[]", shown);
     const struct plan *plan = definitions_run_plan(run);
     size_t created = 0;

@@ -19,15 +19,14 @@ static struct breaker closed(void)
     return breaker;
 }
 
-static bool fail_with(struct breaker *breaker, uint64_t position,
-                      enum attempt_class class, bool probe, uint64_t now_ms)
+static bool fail_with(struct breaker *breaker, uint64_t position, enum attempt_class class,
+                      bool probe, uint64_t now_ms)
 {
     struct attempt attempt = {.number = 1,
                               .class = class,
                               .status = class == ATTEMPT_HTTP_5XX ? 500 : 0,
                               .response = slice_text("words")};
-    return breaker_failed(breaker, &options, position, &attempt, probe, 500,
-                          now_ms);
+    return breaker_failed(breaker, &options, position, &attempt, probe, 500, now_ms);
 }
 
 static void test_five_failures_of_two_messages_open_the_circuit(void **state)
@@ -35,8 +34,7 @@ static void test_five_failures_of_two_messages_open_the_circuit(void **state)
     (void)state;
     struct breaker breaker = closed();
     for (uint64_t i = 0; i < 4; i++)
-        assert_false(
-            fail_with(&breaker, 1 + i % 2, ATTEMPT_HTTP_5XX, false, 1));
+        assert_false(fail_with(&breaker, 1 + i % 2, ATTEMPT_HTTP_5XX, false, 1));
     assert_int_equal(breaker_window(&breaker, &options, 1), 8);
     assert_true(fail_with(&breaker, 1, ATTEMPT_HTTP_5XX, false, 1));
     assert_true(breaker_is_open(&breaker));
@@ -61,9 +59,8 @@ static void test_one_refused_message_does_not_open_the_circuit(void **state)
 
 static void test_one_message_without_an_answer_opens_the_circuit(void **state)
 {
-    static const enum attempt_class outages[] = {ATTEMPT_CONNECT, ATTEMPT_DNS,
-                                                 ATTEMPT_TLS, ATTEMPT_TIMEOUT,
-                                                 ATTEMPT_POLICY};
+    static const enum attempt_class outages[] = {ATTEMPT_CONNECT, ATTEMPT_DNS, ATTEMPT_TLS,
+                                                 ATTEMPT_TIMEOUT, ATTEMPT_POLICY};
     (void)state;
     struct breaker breaker = closed();
     for (int i = 0; i < 5; i++)
@@ -108,8 +105,7 @@ static void test_probes_are_spaced(void **state)
     static const uint64_t waits_ms[] = {10000, 20000, 40000, 60000, 60000};
     for (int i = 0; i < 5; i++) {
         uint64_t next = breaker_wake_ms(&breaker, now_ms);
-        assert_in_range(next - now_ms, waits_ms[i] * 9 / 10,
-                        waits_ms[i] * 11 / 10);
+        assert_in_range(next - now_ms, waits_ms[i] * 9 / 10, waits_ms[i] * 11 / 10);
         assert_int_equal(breaker_window(&breaker, &options, next - 1), 0);
         assert_int_equal(breaker_window(&breaker, &options, next), 1);
         now_ms = next;
@@ -135,8 +131,7 @@ static void test_a_probe_that_a_user_asks_for_does_not_count(void **state)
         breaker_probe_now(&breaker, now_ms);
         assert_int_equal(breaker_window(&breaker, &options, now_ms), 1);
         fail_with(&breaker, 7, ATTEMPT_CONNECT, true, now_ms);
-        assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 9000,
-                        11000);
+        assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 9000, 11000);
     }
     breaker_release(&breaker);
 }
@@ -171,8 +166,7 @@ static void test_another_outage_continues_the_backoff(void **state)
     for (int i = 0; i < 5; i++)
         fail_with(&breaker, 7, ATTEMPT_CONNECT, false, 60000);
     assert_true(breaker_is_open(&breaker));
-    assert_in_range(breaker.circuit.next_probe_ms, 60000 + 36000,
-                    60000 + 44000);
+    assert_in_range(breaker.circuit.next_probe_ms, 60000 + 36000, 60000 + 44000);
     breaker_release(&breaker);
 }
 
@@ -207,8 +201,7 @@ static void test_retry_after_delays_the_probe(void **state)
 
 /* ---- The bucket ---- */
 
-static uint32_t taken_in(struct bucket *bucket, uint64_t from_ms,
-                         uint64_t upto_ms)
+static uint32_t taken_in(struct bucket *bucket, uint64_t from_ms, uint64_t upto_ms)
 {
     uint32_t taken = 0;
     for (uint64_t now_ms = from_ms; now_ms < upto_ms; now_ms++)
@@ -225,10 +218,8 @@ static void test_the_rate_is_kept(void **state)
         struct bucket bucket = {0};
         bucket_limit(&bucket, rates[i], 1000);
         uint32_t first = taken_in(&bucket, 1000, 2000);
-        assert_in_range(first, rates[i] - rates[i] / 1000,
-                        rates[i] + rates[i] / 20);
-        assert_in_range(taken_in(&bucket, 2000, 12000), rates[i] * 10 - 1,
-                        rates[i] * 10 + 1);
+        assert_in_range(first, rates[i] - rates[i] / 1000, rates[i] + rates[i] / 20);
+        assert_in_range(taken_in(&bucket, 2000, 12000), rates[i] * 10 - 1, rates[i] * 10 + 1);
         /* After a pause it has no more tokens than it can hold. */
         assert_in_range(taken_in(&bucket, 1000000, 1001000), rates[i],
                         rates[i] + rates[i] / 20 + 1);

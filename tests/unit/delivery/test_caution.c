@@ -1,5 +1,5 @@
-/* Targets that go down cost the node little: a publisher begins with two requests, those
- * without an answer take turns, and a turn of the loop ends by the clock. */
+/* Targets that go down cost the node little: a publisher begins with two requests, those without an
+ * answer take turns, and a turn of the loop ends by the clock. */
 #include "world.h"
 
 #include "src/delivery/breaker.h"
@@ -104,8 +104,7 @@ static void test_failures_take_turns(void **state)
     struct world *world = *state;
     world->steady = true;
     for (int i = 0; i < MANY; i++)
-        world->receivers[world_publisher(world, TOPIC, WINDOW, 100)] =
-            RECEIVER_DOWN;
+        world->receivers[world_publisher(world, TOPIC, WINDOW, 100)] = RECEIVER_DOWN;
     uint32_t good = world_publisher(world, TOPIC, WINDOW, 100);
     world_publish(world, TOPIC, 20);
     for (uint32_t round = 0; world->sends < BURST + 3 * MANY; round++) {

@@ -51,8 +51,7 @@ static void test_a_shorter_backoff_applies_to_waiting_messages(void **state)
 static void test_a_shorter_life_applies_to_waiting_messages(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.retry_seconds = 3600,
-                                        .retry_seconds_max = 3600};
+    struct publisher_options options = {.retry_seconds = 3600, .retry_seconds_max = 3600};
     struct slice targets[] = {slice_text("http://a/"), slice_text("http://b/")};
     options.target = targets[0];
     uint32_t tried = world_publisher_with(world, TOPIC, &options);
@@ -79,8 +78,7 @@ static void test_a_shorter_life_applies_to_waiting_messages(void **state)
 static void test_a_new_target_gets_waiting_messages_at_once(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.retry_seconds = 3600,
-                                        .retry_seconds_max = 3600};
+    struct publisher_options options = {.retry_seconds = 3600, .retry_seconds_max = 3600};
     uint32_t publisher = world_publisher_with(world, TOPIC, &options);
     world->receivers[publisher] = RECEIVER_PICKY;
     world_publish(world, TOPIC, 7);
@@ -101,12 +99,10 @@ static void test_new_credentials_are_tried_at_once(void **state)
                                         .retry_seconds = 3600,
                                         .retry_seconds_max = 3600,
                                         .client_certificate = slice_text("c"),
-                                        .oauth_token_url =
-                                            slice_text("http://token/")};
-    struct slice *credentials[] = {
-        &options.headers,      &options.basic_auth,
-        &options.bearer_token, &options.client_key,
-        &options.oauth_scope,  &options.oauth_client_secret};
+                                        .oauth_token_url = slice_text("http://token/")};
+    struct slice *credentials[] = {&options.headers,      &options.basic_auth,
+                                   &options.bearer_token, &options.client_key,
+                                   &options.oauth_scope,  &options.oauth_client_secret};
     uint32_t publisher = world_publisher_with(world, TOPIC, &options);
     for (uint32_t i = 0; i < sizeof credentials / sizeof *credentials; i++) {
         world->receivers[publisher] = RECEIVER_DOWN;
@@ -124,13 +120,13 @@ static void test_new_credentials_are_tried_at_once(void **state)
     }
 }
 
-/* The old target answers after the publisher got a new one: that causes neither
- * a pause nor an outage, and its Retry-After does not count. */
+/* The old target answers after the publisher got a new one: that causes neither a pause nor an
+ * outage, and its Retry-After does not count. */
 static void test_results_of_an_old_target_do_not_hold_the_new_one(void **state)
 {
     struct world *world = *state;
-    static const enum receiver receivers[] = {RECEIVER_BUSY, RECEIVER_SILENT,
-                                              RECEIVER_GONE, RECEIVER_DOWN};
+    static const enum receiver receivers[] = {RECEIVER_BUSY, RECEIVER_SILENT, RECEIVER_GONE,
+                                              RECEIVER_DOWN};
     struct publisher_options options = {
         .max_in_flight = 8, .retry_seconds = 3600, .retry_seconds_max = 3600};
     uint32_t publisher = world_publisher_with(world, TOPIC, &options);
@@ -148,8 +144,7 @@ static void test_results_of_an_old_target_do_not_hold_the_new_one(void **state)
         world->receivers[publisher] = RECEIVER_GOOD;
         world->held_until_ms[publisher] = 0;
         world_run_for(world, SOON_MS);
-        assert_int_equal(world_counts(world, publisher).delivered,
-                         10 * (i + 1));
+        assert_int_equal(world_counts(world, publisher).delivered, 10 * (i + 1));
     }
 }
 
@@ -179,15 +174,14 @@ static void test_at_most_once_applies_to_messages_in_doubt(void **state)
     assert_int_equal(world_counts(world, publisher).ambiguous, 2);
 }
 
-/* The target is silent: the message may have arrived, be it before or after a user has
- * retried it. The retry itself is sent, since the user has decided so. */
+/* The target is silent: the message may have arrived, be it before or after a user has retried it.
+ * The retry itself is sent, since the user has decided so. */
 static void test_at_most_once_applies_after_a_timeout(void **state)
 {
     struct world *world = *state;
     for (int retried = 0; retried < 2; retried++) {
-        struct publisher_options options = {.guarantee = AT_LEAST_ONCE,
-                                            .retry_seconds = 1000,
-                                            .retry_seconds_max = 1000};
+        struct publisher_options options = {
+            .guarantee = AT_LEAST_ONCE, .retry_seconds = 1000, .retry_seconds_max = 1000};
         uint32_t topic = world_topic(world);
         uint32_t publisher = world_publisher_with(world, topic, &options);
         uint32_t sends = retried == 0 ? 1 : 2;

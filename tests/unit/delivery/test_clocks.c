@@ -7,13 +7,12 @@
 
 #include <cmocka.h>
 
-/* Sets the clock back after it was ahead: retries, probes, the end of
- * Retry-After and messages withdrawn by a pause do not wait until it has caught
- * up. */
+/* Sets the clock back after it was ahead: retries, probes, the end of Retry-After and messages
+ * withdrawn by a pause do not wait until it has caught up. */
 static void set_back(uint64_t ahead_ms)
 {
-    static const enum receiver receivers[] = {RECEIVER_PICKY, RECEIVER_DOWN,
-                                              RECEIVER_BUSY, RECEIVER_HANGS};
+    static const enum receiver receivers[] = {RECEIVER_PICKY, RECEIVER_DOWN, RECEIVER_BUSY,
+                                              RECEIVER_HANGS};
     struct world world;
     world_open(&world, 33);
     uint32_t topic = world_topic(&world);
@@ -53,8 +52,7 @@ static void test_a_clock_that_was_set_back_delays_nothing(void **state)
 static void test_a_manual_retry_waits_for_no_clock(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.retry_seconds = 3600,
-                                        .retry_seconds_max = 3600};
+    struct publisher_options options = {.retry_seconds = 3600, .retry_seconds_max = 3600};
     uint32_t id = world_publisher_with(world, TOPIC, &options);
     world->receivers[id] = RECEIVER_PICKY;
     world->now_ms += 600 * 1000;
@@ -68,9 +66,8 @@ static void test_a_manual_retry_waits_for_no_clock(void **state)
     assert_int_equal(world_counts(world, id).delivered, 7);
 }
 
-/* The log's clock stands still until this node's has caught up, and so does not
- * show whether a message was tried before or after an update. Each message is
- * still retried only once. */
+/* The log's clock stands still until this node's has caught up, and so does not show whether a
+ * message was tried before or after an update. Each message is still retried only once. */
 static void test_an_update_retries_once_if_the_clock_stands_still(void **state)
 {
     struct world *world = *state;
@@ -90,8 +87,8 @@ static void test_an_update_retries_once_if_the_clock_stands_still(void **state)
         assert_int_equal(world->seen[id][position].sends, 2);
 }
 
-/* The node's clock differs from those of the other voters. Messages that were
- * due meanwhile are released once the clocks agree again. */
+/* The node's clock differs from those of the other voters. Messages that were due meanwhile are
+ * released once the clocks agree again. */
 static void test_a_wrong_clock_releases_and_expires_nothing(void **state)
 {
     struct world *world = *state;
@@ -117,14 +114,12 @@ static void test_a_wrong_clock_releases_and_expires_nothing(void **state)
     assert_int_equal(world->released, 1);
 }
 
-/* Messages that have expired by the wrong clock wait for their retries like all
- * others. */
+/* Messages that have expired by the wrong clock wait for their retries like all others. */
 static void test_a_wrong_clock_does_not_shorten_the_backoff(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.expire_after_seconds = 60,
-                                        .retry_seconds = 10,
-                                        .retry_seconds_max = 10};
+    struct publisher_options options = {
+        .expire_after_seconds = 60, .retry_seconds = 10, .retry_seconds_max = 10};
     uint32_t publisher = world_publisher_with(world, TOPIC, &options);
     world->receivers[publisher] = RECEIVER_PICKY;
     world_pause(world, publisher, true);

@@ -12,8 +12,8 @@
 enum { LAST = 7 };
 
 /* A publisher, and two messages that were just proposed. */
-static void open_with_two(struct pipeline_fixture *fixture, uint64_t next,
-                          uint32_t max_in_flight, struct prefetched two[2])
+static void open_with_two(struct pipeline_fixture *fixture, uint64_t next, uint32_t max_in_flight,
+                          struct prefetched two[2])
 {
     struct pipeline_view view = view_of_publisher(next, LAST);
     view.publisher.options.max_in_flight = max_in_flight;
@@ -22,8 +22,8 @@ static void open_with_two(struct pipeline_fixture *fixture, uint64_t next,
     two[1] = fixture_message(fixture, LAST + 2, 0);
 }
 
-static void grant_early(struct pipeline_fixture *fixture,
-                        const struct prefetched *messages, uint32_t count)
+static void grant_early(struct pipeline_fixture *fixture, const struct prefetched *messages,
+                        uint32_t count)
 {
     pipeline_grant_early(fixture->pipeline, messages, count);
     fixture_step(fixture);
@@ -164,8 +164,8 @@ static void port_wake(void *context, uint64_t at_ms)
     (void)at_ms;
 }
 
-/* If another request's messages were proposed in between and these refused, the
- * others would get their ids, and with them their grants. */
+/* If another request's messages were proposed in between and these refused, the others would get
+ * their ids, and with them their grants. */
 static void test_grants_follow_their_messages_immediately(void **state)
 {
     uint32_t grants = 0;
@@ -177,8 +177,7 @@ static void test_grants_follow_their_messages_immediately(void **state)
                                        .read = port_read,
                                        .clock_us = port_clock_us,
                                        .wake = port_wake};
-    const struct scheduler_options options = {.sends_max = 4,
-                                              .restrictions = &none};
+    const struct scheduler_options options = {.sends_max = 4, .restrictions = &none};
     const struct pipeline_view view = view_of_publisher(LAST + 1, LAST);
     const struct message message = {.id = LAST + 1, .topic_id = 1};
     (void)state;

@@ -1,5 +1,5 @@
-/* The requests in flight are limited, and targets that hang use up many of
- * them: the other publishers still get theirs. */
+/* The requests in flight are limited, and targets that hang use up many of them: the other
+ * publishers still get theirs. */
 #include "world.h"
 
 #include "base/bounds.h"
@@ -13,8 +13,8 @@
 
 enum { SENDS_MAX = 40, HANGING = 50, FAST = 8, WINDOW = 4 };
 
-/* Publishers with fast targets on one topic, and on another one more hanging
- * targets than requests that are allowed. */
+/* Publishers with fast targets on one topic, and on another one more hanging targets than requests
+ * that are allowed. */
 struct crowd {
     struct world world;
     uint32_t fast_topic;
@@ -49,12 +49,11 @@ static int crowd_teardown(void **state)
     return 0;
 }
 
-#define CROWD_TEST(test, seed)                                                 \
-    cmocka_unit_test_prestate_setup_teardown(                                  \
-        test, crowd_setup, crowd_teardown, (void *)(uintptr_t)(seed))
+#define CROWD_TEST(test, seed)                                                                     \
+    cmocka_unit_test_prestate_setup_teardown(test, crowd_setup, crowd_teardown,                    \
+                                             (void *)(uintptr_t)(seed))
 
-static uint32_t sends_in_flight(struct crowd *crowd, const uint32_t *publishers,
-                                uint32_t count)
+static uint32_t sends_in_flight(struct crowd *crowd, const uint32_t *publishers, uint32_t count)
 {
     uint32_t sends = 0;
     for (uint32_t i = 0; i < count; i++)
@@ -66,8 +65,7 @@ static void assert_fast_delivered(struct crowd *crowd, uint64_t messages)
 {
     for (int i = 0; i < FAST; i++) {
         struct arena arena = {0};
-        struct publisher_view found =
-            world_look(&crowd->world, crowd->fast[i], &arena);
+        struct publisher_view found = world_look(&crowd->world, crowd->fast[i], &arena);
         assert_int_equal(found.counts.delivered, messages);
         arena_close(&arena);
     }
@@ -81,15 +79,14 @@ static void test_hanging_targets_do_not_use_all_requests(void **state)
     world_settle(world);
     world_publish(world, crowd->slow_topic, 20);
     world_settle(world);
-    assert_int_equal(sends_in_flight(crowd, crowd->slow, HANGING),
-                     SENDS_MAX * 3 / 4);
+    assert_int_equal(sends_in_flight(crowd, crowd->slow, HANGING), SENDS_MAX * 3 / 4);
     world_publish(world, crowd->fast_topic, 200);
     world_settle(world);
     assert_fast_delivered(crowd, 201);
 }
 
-/* A target without any request so far waits like the hanging ones. When those
- * time out it gets its first request, and is preferred from then on. */
+/* A target without any request so far waits like the hanging ones. When those time out it gets its
+ * first request, and is preferred from then on. */
 static void test_a_new_target_gets_its_first_request(void **state)
 {
     struct crowd *crowd = *state;
@@ -111,8 +108,8 @@ static void test_a_new_target_gets_its_first_request(void **state)
     assert_fast_delivered(crowd, 100);
 }
 
-/* Targets that have not answered yet may use their whole window below an eighth
- * of all requests, and one request each above it. */
+/* Targets that have not answered yet may use their whole window below an eighth of all requests,
+ * and one request each above it. */
 static void test_unresponsive_targets_get_a_share(void **state)
 {
     struct crowd *crowd = *state;
@@ -127,12 +124,10 @@ static void test_unresponsive_targets_get_a_share(void **state)
         more += world->open[crowd->slow[i]] > 1;
     }
     assert_in_range(more, 1, (SENDS_MAX / 8 + WINDOW - 1) / WINDOW);
-    assert_in_range(served, SENDS_MAX * 3 / 4 - more * (WINDOW - 1),
-                    SENDS_MAX * 3 / 4);
+    assert_in_range(served, SENDS_MAX * 3 / 4 - more * (WINDOW - 1), SENDS_MAX * 3 / 4);
 }
 
-/* The first publishers in the queue were paused meanwhile: the next ones get
- * their requests. */
+/* The first publishers in the queue were paused meanwhile: the next ones get their requests. */
 static void test_paused_publishers_do_not_block_the_queue(void **state)
 {
     struct crowd *crowd = *state;
@@ -152,8 +147,7 @@ static void test_paused_publishers_do_not_block_the_queue(void **state)
     assert_fast_delivered(crowd, 1);
 }
 
-/* The requests of deleted publishers are free at once, although their targets
- * hang. */
+/* The requests of deleted publishers are free at once, although their targets hang. */
 static void test_deleted_publishers_free_their_requests(void **state)
 {
     struct crowd *crowd = *state;
@@ -169,8 +163,8 @@ static void test_deleted_publishers_free_their_requests(void **state)
     assert_fast_delivered(crowd, 1);
 }
 
-/* Runs the world until the publishers have delivered so many messages together. Each
- * turn ends one request. */
+/* Runs the world until the publishers have delivered so many messages together. Each turn ends one
+ * request. */
 static void deliver(struct world *world, uint32_t messages)
 {
     uint32_t before = world->sends;
@@ -222,8 +216,8 @@ static void test_a_new_publisher_is_served_beside_busy_ones(void **state)
     world_close(&world);
 }
 
-/* What hangs keeps its requests. When those of the others end, publishers that were
- * above their share, or had one request at a time, get more. */
+/* What hangs keeps its requests. When those of the others end, publishers that were above their
+ * share, or had one request at a time, get more. */
 static void test_free_requests_are_used(void **state)
 {
     static const enum receiver first[] = {RECEIVER_GOOD, RECEIVER_SILENT};
@@ -317,9 +311,9 @@ static void test_payloads_are_filtered_over_several_turns(void **state)
     payload[0] = payload[BYTES - 1] = '"';
     world_open(&world, 11); /* The port is ready all the time. */
     uint32_t topic = world_topic(&world);
-    const struct publisher_options options = {
-        .max_in_flight = 500, /* It reads as many messages ahead. */
-        .filter = slice_text("{\"payload\":{\"/a\":1}}")};
+    const struct publisher_options options = {.max_in_flight =
+                                                  500, /* It reads as many messages ahead. */
+                                              .filter = slice_text("{\"payload\":{\"/a\":1}}")};
     for (int i = 0; i < PUBLISHERS; i++)
         world_publisher_with(&world, topic, &options);
     world_settle(&world);
@@ -327,8 +321,7 @@ static void test_payloads_are_filtered_over_several_turns(void **state)
     world_publish(&world, topic, MESSAGES);
     uint32_t before = world.proposed;
     world_run(&world);
-    assert_in_range(world.proposed - before, 1,
-                    BOUND_TURN_BYTES / (MESSAGES * BYTES) + 1);
+    assert_in_range(world.proposed - before, 1, BOUND_TURN_BYTES / (MESSAGES * BYTES) + 1);
     world_settle(&world);
     struct arena arena = {0};
     assert_int_equal(world_look(&world, 1, &arena).counts.filtered, MESSAGES);

@@ -1,6 +1,6 @@
-/* Everything that holds messages back, alone and combined with crashes:
- * outages, Retry-After, rate limits, expiry, filters and orders. The world
- * checks each request (world.c: check_order, check_holds). */
+/* Everything that holds messages back, alone and combined with crashes: outages, Retry-After, rate
+ * limits, expiry, filters and orders. The world checks each request (world.c: check_order,
+ * check_holds). */
 #include "world.h"
 
 #include "base/memory.h"
@@ -34,8 +34,7 @@ static void test_an_outage_uses_no_attempts(void **state)
     world->receivers[publisher] = RECEIVER_GOOD;
     world_settle(world);
     assert_int_equal(world_counts(world, publisher).delivered, 3000);
-    assert_int_equal(world_statistics(world, publisher).circuit.state,
-                     CIRCUIT_CLOSED);
+    assert_int_equal(world_statistics(world, publisher).circuit.state, CIRCUIT_CLOSED);
 }
 
 static void test_resuming_in_an_outage_probes_at_once(void **state)
@@ -68,14 +67,13 @@ static void test_an_outage_over_several_leaders(void **state)
         world_run_for(world, 20);
         world_apply(world);
         world_crash(world);
-        assert_int_equal(world_statistics(world, publisher).circuit.state,
-                         CIRCUIT_OPEN);
+        assert_int_equal(world_statistics(world, publisher).circuit.state, CIRCUIT_OPEN);
     }
     assert_true(world_sends(world, publisher) < 40);
 }
 
-/* With one request at a time, some messages are always refused: they use their
- * attempts, and the others are delivered. */
+/* With one request at a time, some messages are always refused: they use their attempts, and the
+ * others are delivered. */
 static void test_a_refused_message_does_not_block_others(void **state)
 {
     struct world *world = *state;
@@ -103,8 +101,7 @@ static void test_timeouts_are_an_outage(void **state)
     for (uint64_t position = 1; position <= 20; position++)
         assert_true(world->seen[careful][position].sends <= 1);
     assert_int_equal(world_counts(world, other).ambiguous, 0);
-    assert_int_equal(world_statistics(world, other).circuit.state,
-                     CIRCUIT_OPEN);
+    assert_int_equal(world_statistics(world, other).circuit.state, CIRCUIT_OPEN);
 }
 
 /* ---- Retry-After, 410 ---- */
@@ -118,8 +115,7 @@ static void test_retry_after_holds_the_publisher(void **state)
     world_run_for(world, 9000);
     assert_int_equal(world_counts(world, publisher).dead, 0);
     assert_in_range(world_sends(world, publisher), 4, 5);
-    assert_true(world_statistics(world, publisher).throttled_until_ms >
-                world->now_ms);
+    assert_true(world_statistics(world, publisher).throttled_until_ms > world->now_ms);
     /* Ten times in a row use no attempt; the next time uses the only one. */
     world_run_for(world, 90000);
     assert_true(world_counts(world, publisher).dead >= 1);
@@ -150,8 +146,7 @@ static void test_status_410_pauses_the_publisher(void **state)
     world_run_for(world, 20000);
     struct publisher_view found = world_look(world, publisher, &arena);
     assert_true(found.publisher.paused);
-    assert_non_null(
-        strstr((const char *)found.publisher.pause_reason.data, "410"));
+    assert_non_null(strstr((const char *)found.publisher.pause_reason.data, "410"));
     assert_int_equal(world_sends(world, publisher), 1);
     world->receivers[publisher] = RECEIVER_GOOD;
     world_pause(world, publisher, false);
@@ -168,15 +163,13 @@ static void test_the_rate_is_kept(void **state)
     static const uint32_t rates[] = {1, 7, 30};
     uint32_t ids[3];
     for (int i = 0; i < 3; i++) {
-        struct publisher_options options = {.rate_limit_per_second = rates[i],
-                                            .max_in_flight = 16};
+        struct publisher_options options = {.rate_limit_per_second = rates[i], .max_in_flight = 16};
         ids[i] = world_publisher_with(world, TOPIC, &options);
     }
     world_publish(world, TOPIC, 400);
     world_run_for(world, 10000);
     for (int i = 0; i < 3; i++) {
-        assert_in_range(world_sends(world, ids[i]), rates[i] * 9,
-                        rates[i] * 10 + 2);
+        assert_in_range(world_sends(world, ids[i]), rates[i] * 9, rates[i] * 10 + 2);
         /* Few messages are granted ahead. */
         assert_true(world_counts(world, ids[i]).open <= 1 + rates[i] / 4 + 1);
     }
@@ -210,8 +203,7 @@ static void test_old_messages_expire(void **state)
     assert_int_equal(world_counts(world, publisher).delivered, 13);
 }
 
-/* An expired message can be retried, even if it was discarded before any
- * attempt that counted. */
+/* An expired message can be retried, even if it was discarded before any attempt that counted. */
 static void test_a_discarded_probe_can_be_retried(void **state)
 {
     struct world *world = *state;
@@ -284,8 +276,7 @@ static void test_a_new_filter_applies_to_waiting_messages(void **state)
     uint64_t wanted = 0;
     for (uint64_t position = before + 2; position <= 300; position++)
         wanted += world->messages[position].wanted;
-    assert_in_range(world_sends(world, publisher), before + wanted,
-                    before + wanted + 2);
+    assert_in_range(world_sends(world, publisher), before + wanted, before + wanted + 2);
 }
 
 /* ---- Orders ---- */
@@ -293,9 +284,8 @@ static void test_a_new_filter_applies_to_waiting_messages(void **state)
 static void test_strict_ordering_waits_for_its_first_message(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.ordering = ORDERING_STRICT,
-                                        .on_poison = POISON_BLOCK,
-                                        .max_attempts = 2};
+    struct publisher_options options = {
+        .ordering = ORDERING_STRICT, .on_poison = POISON_BLOCK, .max_attempts = 2};
     uint32_t blocks = world_publisher_with(world, TOPIC, &options);
     options.on_poison = POISON_DEAD_LETTER;
     uint32_t goes_on = world_publisher_with(world, TOPIC, &options);
@@ -319,16 +309,14 @@ static void test_strict_ordering_waits_for_its_first_message(void **state)
 static void test_a_blocked_key_does_not_block_others(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.ordering = ORDERING_KEY,
-                                        .on_poison = POISON_BLOCK,
-                                        .max_in_flight = 8,
-                                        .max_attempts = 2};
+    struct publisher_options options = {
+        .ordering = ORDERING_KEY, .on_poison = POISON_BLOCK, .max_in_flight = 8, .max_attempts = 2};
     uint32_t publisher = world_publisher_with(world, TOPIC, &options);
     world->receivers[publisher] = RECEIVER_PICKY;
     world_publish_keyed(world, TOPIC, 300);
     world_run_for(world, 120 * 1000);
-    /* Each key is stuck at its first refused message. Of the messages without a
-     * key, only the refused ones are missing. */
+    /* Each key is stuck at its first refused message. Of the messages without a key, only the
+     * refused ones are missing. */
     struct publisher_counts counts = world_counts(world, publisher);
     uint64_t expected = 0;
     uint64_t stuck[8] = {0};
@@ -363,9 +351,8 @@ static void test_the_ordering_changes(void **state)
         struct world world;
         world_open(&world, 13);
         uint32_t topic = world_topic(&world);
-        struct publisher_options options = {.ordering = ORDERING_KEY,
-                                            .filter = slice_text(only_a),
-                                            .max_in_flight = 8};
+        struct publisher_options options = {
+            .ordering = ORDERING_KEY, .filter = slice_text(only_a), .max_in_flight = 8};
         uint32_t publisher = world_publisher_with(&world, topic, &options);
         world.receivers[publisher] = RECEIVER_PICKY;
         world_publish_keyed(&world, topic, 300);
@@ -400,9 +387,8 @@ static struct publisher_options any_options(struct world *world)
 
 static void any_event(struct world *world, const uint32_t topics[2])
 {
-    static const enum receiver receivers[] = {RECEIVER_GOOD, RECEIVER_FLAKY,
-                                              RECEIVER_DOWN, RECEIVER_BUSY,
-                                              RECEIVER_PICKY};
+    static const enum receiver receivers[] = {RECEIVER_GOOD, RECEIVER_FLAKY, RECEIVER_DOWN,
+                                              RECEIVER_BUSY, RECEIVER_PICKY};
     uint64_t dice = world_random(world, 1000);
     uint32_t any = 1 + (uint32_t)world_random(world, world->publishers);
     if (dice < 60 && world->position_last < 1500)
@@ -421,10 +407,8 @@ static void any_event(struct world *world, const uint32_t topics[2])
     else if (dice < 766)
         world->receivers[any] = receivers[world_random(world, 5)];
     else if (dice < 772 && world->position_last > 0)
-        world_decide(world,
-                     world_random(world, 2) == 0 ? COMMAND_RETRY
-                                                 : COMMAND_DISCARD,
-                     any, 1 + world_random(world, world->position_last));
+        world_decide(world, world_random(world, 2) == 0 ? COMMAND_RETRY : COMMAND_DISCARD, any,
+                     1 + world_random(world, world->position_last));
     else
         world_run(world);
 }
@@ -456,8 +440,7 @@ static void run_chaos(uint64_t seed)
         for (uint64_t p = 1; p <= world.position_last; p++) {
             const struct seen *seen = &world.seen[id][p];
             if (world.messages[p].topic != topics[(id - 1) % 2] ||
-                (world.options[id].filter.length > 0 &&
-                 !world.messages[p].wanted))
+                (world.options[id].filter.length > 0 && !world.messages[p].wanted))
                 assert_int_equal(seen->sends, 0);
             else if (!seen->redriven)
                 assert_true(seen->delivered > 0);

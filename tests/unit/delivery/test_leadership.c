@@ -1,5 +1,4 @@
-/* Takeover and transfer of leadership, event by event, with a port that records
- * its calls. */
+/* Takeover and transfer of leadership, event by event, with a port that records its calls. */
 #include "base/memory.h"
 #include "src/delivery/leadership_transfer.h"
 
@@ -99,8 +98,7 @@ static void port_random(void *context, uint8_t *bytes, size_t length)
     memset(bytes, 7, length);
 }
 
-static void apply(struct fixture *fixture, struct encoder *entry,
-                  struct command_result result)
+static void apply(struct fixture *fixture, struct encoder *entry, struct command_result result)
 {
     struct slice rest = encoder_slice(entry);
     struct arena arena = {0};
@@ -113,19 +111,17 @@ static void apply(struct fixture *fixture, struct encoder *entry,
 }
 
 /* Creates a publisher that begins at the oldest message. */
-static void add_publisher(struct fixture *fixture, uint32_t id,
-                          const char *target)
+static void add_publisher(struct fixture *fixture, uint32_t id, const char *target)
 {
-    const struct command_publisher_create create = {
-        .topic_id = 1,
-        .options = {.target = slice_text(target),
-                    .type = PUBLISHER_HTTP,
-                    .timeout_seconds = 1,
-                    .retry_seconds = 1,
-                    .retry_seconds_max = 1,
-                    .chunk_size = 1,
-                    .max_in_flight = 4,
-                    .max_attempts = 5}};
+    const struct command_publisher_create create = {.topic_id = 1,
+                                                    .options = {.target = slice_text(target),
+                                                                .type = PUBLISHER_HTTP,
+                                                                .timeout_seconds = 1,
+                                                                .retry_seconds = 1,
+                                                                .retry_seconds_max = 1,
+                                                                .chunk_size = 1,
+                                                                .max_in_flight = 4,
+                                                                .max_attempts = 5}};
     struct encoder entry = {0};
     command_publisher_create_encode(&entry, 1, &create);
     apply(fixture, &entry, (struct command_result){.id = id, .position = 1});
@@ -149,8 +145,7 @@ static int setup(void **state)
         .random = port_random,
     };
     const struct leadership_options options = {.node_id = 1, .sends_max = 100};
-    const struct topic_options topic = {.name = slice_text("t"),
-                                        .origin_host = slice_text("h")};
+    const struct topic_options topic = {.name = slice_text("t"), .origin_host = slice_text("h")};
     struct encoder entry = {0};
     fixture->accepts = true;
     fixture->lease = true;
@@ -175,13 +170,11 @@ static int teardown(void **state)
 static void apply_proposal(struct fixture *fixture, int code)
 {
     const struct command_result result = {.code = code};
-    leadership_proposal_applied(fixture->leadership, fixture->token, &result,
-                                10);
+    leadership_proposal_applied(fixture->leadership, fixture->token, &result, 10);
 }
 
 /* Reports the result of a request. */
-static void report(struct fixture *fixture, const struct delivery_send *send,
-                   enum target_end end)
+static void report(struct fixture *fixture, const struct delivery_send *send, enum target_end end)
 {
     static const struct attempt success = {.class = ATTEMPT_OK, .status = 200};
     const struct target_result result = {.epoch = send->epoch,
@@ -196,10 +189,8 @@ static void report(struct fixture *fixture, const struct delivery_send *send,
 static void read_page(struct fixture *fixture, uint32_t epoch, int code,
                       struct pipeline_view *views, uint32_t count)
 {
-    const struct delivery_read page = {.kind = READ_PUBLISHERS,
-                                       .epoch = epoch,
-                                       .views = views,
-                                       .view_count = count};
+    const struct delivery_read page = {
+        .kind = READ_PUBLISHERS, .epoch = epoch, .views = views, .view_count = count};
     leadership_read_done(fixture->leadership, &page, code, 10);
 }
 
@@ -221,8 +212,7 @@ static void publish(struct fixture *fixture, uint64_t position)
     message_encode(&entry, &message);
     command_end(&entry, begun);
     apply(fixture, &entry,
-          (struct command_result){
-              .count = 1, .id = position, .position = position});
+          (struct command_result){.count = 1, .id = position, .position = position});
 }
 
 /* Grants the published messages and sends their requests. */
@@ -277,8 +267,8 @@ static void test_requests_of_an_earlier_epoch_are_not_sent(void **state)
     assert_true(leadership_may_send(fixture->leadership, fixture->epoch, 1));
 }
 
-/* The lease had expired for a moment, for example because the process stood
- * still: that is no failure of the target, and uses no attempt. */
+/* The lease had expired for a moment, for example because the process stood still: that is no
+ * failure of the target, and uses no attempt. */
 static void test_a_request_without_a_lease_is_sent_later(void **state)
 {
     struct fixture *fixture = *state;
@@ -341,8 +331,8 @@ static void test_a_page_is_read_again_after_an_error(void **state)
     assert_true(leadership_is_running(fixture->leadership));
 }
 
-/* A retry, discard or replay after a page was read, and before its pipelines
- * run: they read which messages are due since then. */
+/* A retry, discard or replay after a page was read, and before its pipelines run: they read which
+ * messages are due since then. */
 static void test_a_decision_while_loading_is_not_missed(void **state)
 {
     struct fixture *fixture = *state;
@@ -358,22 +348,18 @@ static void test_a_decision_while_loading_is_not_missed(void **state)
     assert_int_equal(fixture->read.kind, READ_DUE);
 }
 
-/* An outage in the view of a page does not count for a target that was set
- * since. */
+/* An outage in the view of a page does not count for a target that was set since. */
 static void test_a_new_target_while_loading_is_not_missed(void **state)
 {
     struct fixture *fixture = *state;
     struct encoder entry = {0};
     struct pipeline_statistics now;
-    struct pipeline_view view = {
-        .publisher = {.id = 1, .topic_id = 1},
-        .next = 1,
-        .circuit = {.state = CIRCUIT_OPEN, .next_probe_ms = 1000000}};
-    view.publisher.options =
-        catalog_publisher(fixture->catalog, 1)->publisher.options;
+    struct pipeline_view view = {.publisher = {.id = 1, .topic_id = 1},
+                                 .next = 1,
+                                 .circuit = {.state = CIRCUIT_OPEN, .next_probe_ms = 1000000}};
+    view.publisher.options = catalog_publisher(fixture->catalog, 1)->publisher.options;
     view.publisher.options.target = slice_text("http://r");
-    struct command_publisher_update update = {
-        .publisher_id = 1, .options = view.publisher.options};
+    struct command_publisher_update update = {.publisher_id = 1, .options = view.publisher.options};
     update.options.target = slice_text("http://new");
     leadership_lead(fixture->leadership, 10);
     apply_proposal(fixture, 0);
@@ -384,8 +370,8 @@ static void test_a_new_target_while_loading_is_not_missed(void **state)
     assert_int_equal(now.circuit.state, CIRCUIT_CLOSED);
 }
 
-/* A pipeline reads everything again after a decision, and a long replay makes
- * dozens of steps a second. */
+/* A pipeline reads everything again after a decision, and a long replay makes dozens of steps a
+ * second. */
 static void test_a_replay_does_not_concern_others(void **state)
 {
     struct fixture *fixture = *state;
@@ -397,22 +383,19 @@ static void test_a_replay_does_not_concern_others(void **state)
     leadership_run(fixture->leadership, 10);
     fixture->reads = 0;
     command_replay_step_encode(&entry, 10, &step);
-    apply(fixture, &entry,
-          (struct command_result){.count = 1, .id = 2, .time_ms = 10});
+    apply(fixture, &entry, (struct command_result){.count = 1, .id = 2, .time_ms = 10});
     leadership_run(fixture->leadership, 10);
     assert_int_equal(fixture->reads, 1);
     assert_int_equal(fixture->read.kind, READ_DUE);
     assert_int_equal(fixture->read.publisher_id, 2);
     /* Neither does a decision about another topic's message. */
     command_decision_encode(&entry, COMMAND_RETRY, 10, &decision);
-    apply(fixture, &entry,
-          (struct command_result){.count = 1, .topic_id = 2, .time_ms = 10});
+    apply(fixture, &entry, (struct command_result){.count = 1, .topic_id = 2, .time_ms = 10});
     leadership_run(fixture->leadership, 10);
     assert_int_equal(fixture->reads, 1);
 }
 
-/* Discarding a scheduled message uses an id, which the next message would have
- * got otherwise. */
+/* Discarding a scheduled message uses an id, which the next message would have got otherwise. */
 static void test_ids_after_a_discarded_schedule(void **state)
 {
     struct fixture *fixture = *state;
@@ -422,8 +405,7 @@ static void test_ids_after_a_discarded_schedule(void **state)
     publish(fixture, 1);
     command_decision_encode(&entry, COMMAND_DISCARD, 10, &decision);
     apply(fixture, &entry,
-          (struct command_result){
-              .count = 1, .id = 1, .position = 2, .topic_id = 1});
+          (struct command_result){.count = 1, .id = 1, .position = 2, .topic_id = 1});
     assert_int_equal(catalog_next_id(fixture->catalog), 3);
     assert_int_equal(catalog_topic(fixture->catalog, 1)->last_position, 2);
     command_decision_encode(&entry, COMMAND_DISCARD, 10, &decision);
@@ -446,8 +428,8 @@ static void test_nothing_is_sent_without_a_lease(void **state)
     assert_int_equal(fixture->type, COMMAND_GRANT);
 }
 
-/* A request may outlive its epoch. Its result must not count for a request that
- * the same node sends later, under the same token. */
+/* A request may outlive its epoch. Its result must not count for a request that the same node sends
+ * later, under the same token. */
 static void test_results_of_an_earlier_epoch_are_dropped(void **state)
 {
     struct fixture *fixture = *state;
@@ -461,8 +443,7 @@ static void test_results_of_an_earlier_epoch_are_dropped(void **state)
     report(fixture, &old, TARGET_ATTEMPTED);
     leadership_run(fixture->leadership, 10);
     assert_int_equal(fixture->read.kind, READ_FEED);
-    struct feed_item item = {
-        .position = 1, .message = {.topic_id = 1, .payload = slice_text("1")}};
+    struct feed_item item = {.position = 1, .message = {.topic_id = 1, .payload = slice_text("1")}};
     fixture->read.items = &item;
     fixture->read.item_count = 1;
     leadership_read_done(fixture->leadership, &fixture->read, 0, 10);
@@ -477,8 +458,8 @@ static void test_results_of_an_earlier_epoch_are_dropped(void **state)
     assert_int_equal(fixture->type, COMMAND_OUTCOMES);
 }
 
-/* Some cached messages may have expired before the publisher was created: only
- * the store knows which ones it gets. */
+/* Some cached messages may have expired before the publisher was created: only the store knows
+ * which ones it gets. */
 static void test_a_new_publisher_reads_from_the_store(void **state)
 {
     struct fixture *fixture = *state;
@@ -493,8 +474,8 @@ static void test_a_new_publisher_reads_from_the_store(void **state)
     assert_int_equal(fixture->read.publisher_id, 2);
 }
 
-/* Filtering a large payload for each of a thousand publishers would delay the
- * leader's heartbeats. */
+/* Filtering a large payload for each of a thousand publishers would delay the leader's
+ * heartbeats. */
 static void test_large_payloads_are_filtered_by_readers(void **state)
 {
     struct fixture *fixture = *state;
@@ -503,8 +484,7 @@ static void test_large_payloads_are_filtered_by_readers(void **state)
     char *text = memory_new(LARGE);
     memset(text, '1', LARGE);
     struct command_publisher_update update = {
-        .publisher_id = 1,
-        .options = catalog_publisher(fixture->catalog, 1)->publisher.options};
+        .publisher_id = 1, .options = catalog_publisher(fixture->catalog, 1)->publisher.options};
     update.options.filter = slice_text("{\"payload\":{\"\":2}}");
     command_publisher_update_encode(&entry, 1, &update);
     apply(fixture, &entry, (struct command_result){.id = 1});
@@ -517,8 +497,7 @@ static void test_large_payloads_are_filtered_by_readers(void **state)
     leadership_run(fixture->leadership, 10);
     fixture->type = 0;
     /* Neither before it is stored, nor after. */
-    const struct message message = {.topic_id = 1,
-                                    .payload = slice_of(text, LARGE)};
+    const struct message message = {.topic_id = 1, .payload = slice_of(text, LARGE)};
     struct command command;
     size_t begun = command_messages_begin(&entry, 20, 1);
     message_encode(&entry, &message);
@@ -527,8 +506,7 @@ static void test_large_payloads_are_filtered_by_readers(void **state)
     assert_int_equal(command_next(&rest, &command), 0);
     leadership_grant_early(fixture->leadership, &command);
     assert_int_equal(fixture->type, 0);
-    apply(fixture, &entry,
-          (struct command_result){.count = 1, .id = 2, .position = 2});
+    apply(fixture, &entry, (struct command_result){.count = 1, .id = 2, .position = 2});
     leadership_run(fixture->leadership, 20);
     assert_int_equal(fixture->type, 0);
     assert_int_equal(fixture->read.kind, READ_FEED);
@@ -545,31 +523,24 @@ static void test_open_deliveries_end_first(void **state)
     take_over(fixture);
     publish(fixture, 1);
     grant(fixture);
-    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership,
-                                               2, true, 1000),
-                     0);
+    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership, 2, true, 1000), 0);
     assert_int_equal(fixture->recalls, 1); /* What has not gone out. */
     assert_int_equal(fixture->recalled, 0);
-    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership,
-                                               3, true, 1000),
+    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership, 3, true, 1000),
                      ERR_BUSY);
-    assert_false(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 500));
+    assert_false(leadership_transfer_is_due(&transfer, fixture->leadership, 500));
     publish(fixture, 2);
     leadership_run(fixture->leadership, 20);
     assert_int_equal(fixture->sends, 1);
     report(fixture, &fixture->sent, TARGET_ATTEMPTED);
     leadership_run(fixture->leadership, 20);
     assert_int_equal(fixture->type, COMMAND_OUTCOMES);
-    assert_false(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 501));
+    assert_false(leadership_transfer_is_due(&transfer, fixture->leadership, 501));
     apply_proposal(fixture, 0);
-    assert_true(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 502));
+    assert_true(leadership_transfer_is_due(&transfer, fixture->leadership, 502));
     assert_true(transfer.drained);
     assert_int_equal(transfer.successor, 2);
-    assert_false(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 503));
+    assert_false(leadership_transfer_is_due(&transfer, fixture->leadership, 503));
 }
 
 static void test_draining_is_limited(void **state)
@@ -579,18 +550,13 @@ static void test_draining_is_limited(void **state)
     take_over(fixture);
     publish(fixture, 1);
     grant(fixture);
-    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership,
-                                               0, false, 1000),
-                     0);
-    assert_false(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 999));
-    assert_true(
-        leadership_transfer_is_due(&transfer, fixture->leadership, 1000));
+    assert_int_equal(leadership_transfer_begin(&transfer, fixture->leadership, 0, false, 1000), 0);
+    assert_false(leadership_transfer_is_due(&transfer, fixture->leadership, 999));
+    assert_true(leadership_transfer_is_due(&transfer, fixture->leadership, 1000));
     assert_false(transfer.drained);
 }
 
-/* No node took over: deliveries continue, even if no command is accepted at
- * that moment. */
+/* No node took over: deliveries continue, even if no command is accepted at that moment. */
 static void test_deliveries_continue_without_a_successor(void **state)
 {
     struct fixture *fixture = *state;

@@ -10,8 +10,8 @@
 
 enum { BYTES_MAX = 100000, PAYLOAD_MAX = 4000 };
 
-static void add(struct message_cache *cache, struct cached_topic *topic,
-                uint64_t position, size_t size)
+static void add(struct message_cache *cache, struct cached_topic *topic, uint64_t position,
+                size_t size)
 {
     static uint8_t bytes[PAYLOAD_MAX];
     struct message message = {.id = position, .payload = slice_of(bytes, size)};
@@ -39,8 +39,7 @@ static void test_messages_are_found_by_position(void **state)
     assert_int_equal(cache.bytes, 0);
 }
 
-/* The limit counts all topics together; the oldest message of all is
- * evicted. */
+/* The limit counts all topics together; the oldest message of all is evicted. */
 static void test_the_oldest_message_is_evicted(void **state)
 {
     (void)state;

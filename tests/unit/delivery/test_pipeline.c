@@ -21,8 +21,8 @@ static void open_with_a_retry(struct pipeline_fixture *fixture)
     assert_true(fixture->effects.read_due && fixture->effects.read_feed);
 }
 
-/* One of a step's commands may be refused and another accepted: the retry is
- * sent, and not the message whose grant was refused. */
+/* One of a step's commands may be refused and another accepted: the retry is sent, and not the
+ * message whose grant was refused. */
 static void test_a_refused_grant_and_an_accepted_retry(void **state)
 {
     struct pipeline_fixture fixture;
@@ -41,8 +41,8 @@ static void test_a_refused_grant_and_an_accepted_retry(void **state)
     fixture_close(&fixture);
 }
 
-/* A user's retry gives a message new attempts while it is being read: the
- * result of that read is stale. */
+/* A user's retry gives a message new attempts while it is being read: the result of that read is
+ * stale. */
 static void test_a_manual_retry_during_a_read(void **state)
 {
     struct pipeline_fixture fixture;
@@ -60,8 +60,8 @@ static void test_a_manual_retry_during_a_read(void **state)
     fixture_close(&fixture);
 }
 
-/* A grant is proposed under ORDERING_STRICT and applied under ORDERING_KEY. Its
- * message holds no key when it fails, as in the store. */
+/* A grant is proposed under ORDERING_STRICT and applied under ORDERING_KEY. Its message holds no
+ * key when it fails, as in the store. */
 static void test_the_ordering_changes_during_a_grant(void **state)
 {
     struct pipeline_fixture fixture;
@@ -85,8 +85,7 @@ static void test_the_ordering_changes_during_a_grant(void **state)
     view.open = &open;
     view.open_count = 1;
     pipeline_take_counts(fixture.pipeline, 0, &view, NOW_MS);
-    fixture_report(&fixture, fixture_send(&fixture, NEW), TARGET_ATTEMPTED,
-                   ATTEMPT_HTTP_5XX, 503);
+    fixture_report(&fixture, fixture_send(&fixture, NEW), TARGET_ATTEMPTED, ATTEMPT_HTTP_5XX, 503);
     fixture_step(&fixture);
     fixture_apply(&fixture, PIPELINE_OUTCOMES, 0);
     fixture_feed(&fixture, &messages[1], 1);
@@ -122,14 +121,13 @@ static void test_a_decision_while_counts_are_read(void **state)
     fixture_close(&fixture);
 }
 
-/* A user's decision while the blocked keys are being read, and the counts are
- * read before the keys arrive: a key that was stuck is free by now. */
+/* A user's decision while the blocked keys are being read, and the counts are read before the keys
+ * arrive: a key that was stuck is free by now. */
 static void test_a_decision_while_keys_are_read(void **state)
 {
     struct pipeline_fixture fixture;
     struct pipeline_view view = view_of_publisher(NEW + 1, NEW);
-    struct blocked_key key = {
-        .key = 5, .stuck = 1, .parked = 1, .first_parked = NEW};
+    struct blocked_key key = {.key = 5, .stuck = 1, .parked = 1, .first_parked = NEW};
     (void)state;
     view.publisher.options.ordering = ORDERING_KEY;
     view.publisher.options.on_poison = POISON_BLOCK;
@@ -153,8 +151,8 @@ static void test_a_decision_while_keys_are_read(void **state)
     fixture_close(&fixture);
 }
 
-/* An update makes waiting messages due at once. A pause must not lose that
- * while messages of an earlier change are still being retried. */
+/* An update makes waiting messages due at once. A pause must not lose that while messages of an
+ * earlier change are still being retried. */
 static void test_a_pause_after_an_update(void **state)
 {
     enum { HOUR_MS = 3600 * 1000 };
@@ -183,8 +181,8 @@ static void test_a_pause_after_an_update(void **state)
     fixture_close(&fixture);
 }
 
-/* There may be thousands of publishers: the bytes that one of them reads ahead
- * are limited as well. */
+/* There may be thousands of publishers: the bytes that one of them reads ahead are limited as
+ * well. */
 static void test_few_large_messages_are_read_ahead(void **state)
 {
     struct pipeline_fixture fixture;
@@ -201,8 +199,7 @@ static void test_few_large_messages_are_read_ahead(void **state)
     assert_int_equal(fixture.effects.grant.open_count, 1);
     assert_false(fixture.effects.read_feed);
     fixture_apply(&fixture, PIPELINE_GRANT, 0);
-    fixture_report(&fixture, fixture_send(&fixture, NEW), TARGET_ATTEMPTED,
-                   ATTEMPT_OK, 200);
+    fixture_report(&fixture, fixture_send(&fixture, NEW), TARGET_ATTEMPTED, ATTEMPT_OK, 200);
     fixture_step(&fixture);
     assert_int_equal(fixture.effects.grant.open_count, 1);
     assert_true(fixture.effects.read_feed);
@@ -211,10 +208,9 @@ static void test_few_large_messages_are_read_ahead(void **state)
 
 /* ---- Grants in flight ---- */
 
-/* Four requests and two grants in flight: of the first two answers, and of the other
- * two, after which the target had nothing to do. Returns their batches. */
-static void open_two_grants(struct pipeline_fixture *fixture,
-                            uint32_t batches[2])
+/* Four requests and two grants in flight: of the first two answers, and of the other two, after
+ * which the target had nothing to do. Returns their batches. */
+static void open_two_grants(struct pipeline_fixture *fixture, uint32_t batches[2])
 {
     enum { WINDOW = 4, MESSAGES = 8 };
     struct pipeline_view view = view_of_publisher(NEW, NEW + MESSAGES - 1);
@@ -248,32 +244,28 @@ static void test_a_target_without_work_gets_another_grant(void **state)
     uint32_t batches[2];
     (void)state;
     open_two_grants(&fixture, batches);
-    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[0], 0, 2,
-                     NOW_MS);
+    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[0], 0, 2, NOW_MS);
     fixture_send(&fixture, NEW + 4);
     fixture_send(&fixture, NEW + 5);
     fixture_sends_nothing(&fixture);
-    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[1], 0, 2,
-                     NOW_MS);
+    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[1], 0, 2, NOW_MS);
     fixture_send(&fixture, NEW + 6);
     fixture_send(&fixture, NEW + 7);
     fixture_close(&fixture);
 }
 
-/* The second grant begins where the first one ends, so the store refuses both. Their
- * messages are read again once none is in flight. */
+/* The second grant begins where the first one ends, so the store refuses both. Their messages are
+ * read again once none is in flight. */
 static void test_two_refused_grants(void **state)
 {
     struct pipeline_fixture fixture;
     uint32_t batches[2];
     (void)state;
     open_two_grants(&fixture, batches);
-    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[0], ERR_STALE, 0,
-                     NOW_MS);
+    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[0], ERR_STALE, 0, NOW_MS);
     fixture_step(&fixture);
     assert_false(fixture.effects.read_feed);
-    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[1], ERR_STALE, 0,
-                     NOW_MS);
+    pipeline_applied(fixture.pipeline, PIPELINE_GRANT, batches[1], ERR_STALE, 0, NOW_MS);
     fixture_sends_nothing(&fixture);
     fixture_step(&fixture);
     assert_true(fixture.effects.read_feed);
@@ -283,8 +275,7 @@ static void test_two_refused_grants(void **state)
 
 /* ---- Keys ---- */
 
-/* Under ORDERING_KEY: a request with key 5 in flight, then messages with key 5
- * and with key 6. */
+/* Under ORDERING_KEY: a request with key 5 in flight, then messages with key 5 and with key 6. */
 struct keys {
     struct pipeline_fixture fixture;
     struct prefetched messages[3];
@@ -311,13 +302,12 @@ static void keys_open(struct keys *keys)
 
 static void deliver_first(struct keys *keys)
 {
-    fixture_report(&keys->fixture, keys->first, TARGET_ATTEMPTED, ATTEMPT_OK,
-                   200);
+    fixture_report(&keys->fixture, keys->first, TARGET_ATTEMPTED, ATTEMPT_OK, 200);
     fixture_step(&keys->fixture);
 }
 
-/* A message that waits for its key is parked, so that others can go, and leaves
- * from memory as soon as the key is free. */
+/* A message that waits for its key is parked, so that others can go, and leaves from memory as soon
+ * as the key is free. */
 static void test_a_busy_key_does_not_block_others(void **state)
 {
     struct keys keys;
@@ -352,8 +342,8 @@ static void test_a_busy_key_is_waited_for(void **state)
     fixture_close(&keys.fixture);
 }
 
-/* The store does not have a message that a grant in flight parks: a read would
- * find nothing, and delay the publisher by a second. */
+/* The store does not have a message that a grant in flight parks: a read would find nothing, and
+ * delay the publisher by a second. */
 static void test_parked_messages_are_read_after_their_grant(void **state)
 {
     struct keys keys;
@@ -362,15 +352,13 @@ static void test_parked_messages_are_read_after_their_grant(void **state)
     keys_open(&keys);
     /* Too large for the cache of parked messages. */
     keys.messages[1].shared =
-        fixture_payload(&keys.fixture, NEW + 1, BOUND_PARKED_CACHE_BYTES)
-            .shared;
+        fixture_payload(&keys.fixture, NEW + 1, BOUND_PARKED_CACHE_BYTES).shared;
     fixture_feed(&keys.fixture, &keys.messages[1], 2);
     assert_int_equal(effects->grant.parked_count, 1);
     uint32_t batch = effects->grant_batch;
     deliver_first(&keys);
     assert_int_equal(effects->parked_read_count, 0);
-    pipeline_applied(keys.fixture.pipeline, PIPELINE_GRANT, batch, 0, 1,
-                     NOW_MS);
+    pipeline_applied(keys.fixture.pipeline, PIPELINE_GRANT, batch, 0, 1, NOW_MS);
     fixture_step(&keys.fixture);
     assert_int_equal(effects->parked_read_count, 1);
     fixture_close(&keys.fixture);
@@ -379,8 +367,7 @@ static void test_parked_messages_are_read_after_their_grant(void **state)
 /* ---- Stale connections ---- */
 
 /* Opens a publisher with one request in flight, and returns its token. */
-static uint64_t open_and_send(struct pipeline_fixture *fixture,
-                              enum guarantee guarantee)
+static uint64_t open_and_send(struct pipeline_fixture *fixture, enum guarantee guarantee)
 {
     struct open_position open = {.position = NEW, .attempt = 1};
     struct pipeline_view view = view_of_publisher(NEW + 1, NEW);
@@ -401,8 +388,8 @@ static bool break_connection(struct pipeline_fixture *fixture, uint64_t token)
     return !fixture_report(fixture, token, TARGET_STALE, ATTEMPT_PROTOCOL, 0);
 }
 
-/* The message is sent again at once, marked, over a new connection. The second
- * time in a row is a failure. */
+/* The message is sent again at once, marked, over a new connection. The second time in a row is a
+ * failure. */
 static void test_a_stale_connection_is_replaced_once(void **state)
 {
     struct pipeline_fixture fixture;
@@ -437,9 +424,9 @@ static void test_a_stale_connection_under_at_most_once(void **state)
     fixture_close(&fixture);
 }
 
-/* A message that was sent must not be withdrawn: the log would forget that it
- * may have arrived. It waits as if it had been withdrawn, for the target is not to
- * blame: it is due at once, and this was not its only attempt. */
+/* A message that was sent must not be withdrawn: the log would forget that it may have arrived. It
+ * waits as if it had been withdrawn, for the target is not to blame: it is due at once, and this
+ * was not its only attempt. */
 static void test_a_pause_after_a_stale_connection(void **state)
 {
     struct pipeline_fixture fixture;
@@ -469,8 +456,7 @@ static void test_a_stale_connection_without_doubt(void **state)
         struct pipeline_fixture fixture;
         struct delivery_send again;
         uint64_t token = open_and_send(&fixture, g);
-        assert_false(fixture_report(&fixture, token, TARGET_STALE,
-                                    ATTEMPT_HTTP_4XX, 408));
+        assert_false(fixture_report(&fixture, token, TARGET_STALE, ATTEMPT_HTTP_4XX, 408));
         assert_true(pipeline_dispatch(fixture.pipeline, NOW_MS, &again));
         assert_true(again.fresh && !again.doubt);
         fixture_close(&fixture);
@@ -485,8 +471,7 @@ static void test_stale_connections_do_not_open_the_circuit(void **state)
         break_connection(&fixture, open_and_send(&fixture, g));
         fixture_step(&fixture);
         assert_null(fixture.effects.circuit);
-        assert_int_equal(
-            pipeline_statistics(fixture.pipeline, NOW_MS).circuit.failures, 0);
+        assert_int_equal(pipeline_statistics(fixture.pipeline, NOW_MS).circuit.failures, 0);
         fixture_close(&fixture);
     }
 }
@@ -520,8 +505,7 @@ static void hold_it(struct pipeline_fixture *fixture)
     fixture_step(fixture);
     fixture_feed(fixture, &next, 1);
     fixture_apply(fixture, PIPELINE_GRANT, 0);
-    const struct target_result result = {.token =
-                                             fixture_send(fixture, NEW + 1),
+    const struct target_result result = {.token = fixture_send(fixture, NEW + 1),
                                          .end = TARGET_ATTEMPTED,
                                          .attempt = &attempt,
                                          .hold_until_ms = NOW_MS + 60000};
@@ -531,8 +515,8 @@ static void hold_it(struct pipeline_fixture *fixture)
 /* What holds the publisher back holds when the first byte would go out. */
 static void test_a_request_is_held_back_while_it_waits(void **state)
 {
-    static void (*const events[])(struct pipeline_fixture *) = {
-        pause_it, drain_it, change_it, hold_it};
+    static void (*const events[])(struct pipeline_fixture *) = {pause_it, drain_it, change_it,
+                                                                hold_it};
     (void)state;
     for (size_t i = 0; i < sizeof events / sizeof *events; i++) {
         struct pipeline_fixture fixture;
@@ -558,8 +542,7 @@ static void test_a_request_that_waits_too_long(void **state)
     (void)state;
     uint64_t token = open_and_send(&fixture, AT_LEAST_ONCE);
     assert_true(pipeline_admit(fixture.pipeline, token, NOW_MS + MINUTE_MS));
-    assert_false(
-        pipeline_admit(fixture.pipeline, token, NOW_MS + MINUTE_MS + 1));
+    assert_false(pipeline_admit(fixture.pipeline, token, NOW_MS + MINUTE_MS + 1));
     fixture_close(&fixture);
     struct pipeline_view view = view_of_publisher(NEW, NEW);
     view.publisher.options.expire_after_seconds = NOW_MS / 1000 + 1;
@@ -594,10 +577,8 @@ static void test_waiting_requests_keep_to_the_rate(void **state)
         assert_true(pipeline_dispatch(fixture.pipeline, now_ms, &sends[i]));
     assert_true(pipeline_admit(fixture.pipeline, sends[0].token, now_ms));
     assert_false(pipeline_admit(fixture.pipeline, sends[1].token, now_ms));
-    fixture_report(&fixture, sends[1].token, TARGET_NOT_SENT, ATTEMPT_CONNECT,
-                   0);
-    assert_int_equal(pipeline_limited_until_ms(fixture.pipeline, now_ms),
-                     now_ms + 500);
+    fixture_report(&fixture, sends[1].token, TARGET_NOT_SENT, ATTEMPT_CONNECT, 0);
+    assert_int_equal(pipeline_limited_until_ms(fixture.pipeline, now_ms), now_ms + 500);
     assert_false(pipeline_dispatch(fixture.pipeline, now_ms + 499, &sends[1]));
     assert_true(pipeline_dispatch(fixture.pipeline, now_ms + 500, &sends[1]));
     assert_true(pipeline_admit(fixture.pipeline, sends[1].token, now_ms + 500));
@@ -606,15 +587,13 @@ static void test_waiting_requests_keep_to_the_rate(void **state)
 
 /* ---- Who is to blame ---- */
 
-static const struct outcome *fail_with(struct pipeline_fixture *fixture,
-                                       enum target_fault fault)
+static const struct outcome *fail_with(struct pipeline_fixture *fixture, enum target_fault fault)
 {
     const struct attempt attempt = {.class = ATTEMPT_HTTP_4XX, .status = 400};
-    const struct target_result result = {
-        .token = open_and_send(fixture, AT_LEAST_ONCE),
-        .end = TARGET_ATTEMPTED,
-        .attempt = &attempt,
-        .fault = fault};
+    const struct target_result result = {.token = open_and_send(fixture, AT_LEAST_ONCE),
+                                         .end = TARGET_ATTEMPTED,
+                                         .attempt = &attempt,
+                                         .fault = fault};
     assert_true(pipeline_report(fixture->pipeline, &result, NOW_MS));
     fixture_step(fixture);
     assert_int_equal(fixture->effects.outcome_count, 1);
@@ -627,8 +606,7 @@ static void test_a_message_that_can_never_be_delivered(void **state)
     (void)state;
     const struct outcome *outcome = fail_with(&fixture, FAULT_OF_MESSAGE);
     assert_int_equal(outcome->state, DELIVERY_DEAD);
-    assert_int_equal(
-        pipeline_statistics(fixture.pipeline, NOW_MS).circuit.failures, 0);
+    assert_int_equal(pipeline_statistics(fixture.pipeline, NOW_MS).circuit.failures, 0);
     fixture_close(&fixture);
 }
 

@@ -1,6 +1,5 @@
-/* Changes by a user while something else is in flight: a read with the old
- * filter, a grant, an attempt, a command about the old target. And outages
- * without a message for a probe. */
+/* Changes by a user while something else is in flight: a read with the old filter, a grant, an
+ * attempt, a command about the old target. And outages without a message for a probe. */
 #include "world.h"
 
 #include <setjmp.h>
@@ -19,16 +18,15 @@ static void turn(struct world *world)
 
 static void run_for(struct world *world, uint64_t ms)
 {
-    for (uint64_t until_ms = world->now_ms + ms; world->now_ms < until_ms;
-         world->now_ms += 20) {
+    for (uint64_t until_ms = world->now_ms + ms; world->now_ms < until_ms; world->now_ms += 20) {
         world_run(world);
         world_apply(world);
         world_finish_all(world);
     }
 }
 
-/* The filter changes after each number of turns: except for granted messages,
- * nothing is sent that the new filter excludes. */
+/* The filter changes after each number of turns: except for granted messages, nothing is sent that
+ * the new filter excludes. */
 static void test_a_new_filter_at_any_time(void **state)
 {
     (void)state;
@@ -51,14 +49,13 @@ static void test_a_new_filter_at_any_time(void **state)
         uint64_t granted = counts.delivered + counts.open + counts.retrying;
         world_settle(&world);
         for (uint64_t position = granted + 1; position <= 40; position++)
-            assert_int_equal(world.seen[id][position].delivered,
-                             world.messages[position].wanted);
+            assert_int_equal(world.seen[id][position].delivered, world.messages[position].wanted);
         world_close(&world);
     }
 }
 
-/* A command about the old target follows its change in the log: the next leader
- * must not hold the new target back. */
+/* A command about the old target follows its change in the log: the next leader must not hold the
+ * new target back. */
 static void test_a_new_target_is_not_held_for_the_old_one(void **state)
 {
     struct world *world = *state;
@@ -128,9 +125,8 @@ static void test_a_manual_retry_during_a_transfer(void **state)
     assert_int_equal(world_counts(world, id).open, 0);
 }
 
-/* While a publisher is paused, messages that were in flight when the leader
- * crashed wait like all others: a user may discard them, and further leader
- * changes use no attempts. */
+/* While a publisher is paused, messages that were in flight when the leader crashed wait like all
+ * others: a user may discard them, and further leader changes use no attempts. */
 static void test_a_pause_over_several_leaders(void **state)
 {
     struct world *world = *state;
@@ -156,13 +152,11 @@ static void test_a_pause_over_several_leaders(void **state)
     assert_int_equal(world->seen[id][7].sends, 3);
 }
 
-/* A user discards all retries during an outage: only parked messages are left
- * for probes. */
+/* A user discards all retries during an outage: only parked messages are left for probes. */
 static void test_parked_messages_end_an_outage(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.ordering = ORDERING_KEY,
-                                        .max_in_flight = 8};
+    struct publisher_options options = {.ordering = ORDERING_KEY, .max_in_flight = 8};
     uint32_t id = world_publisher_with(world, TOPIC, &options);
     world->receivers[id] = RECEIVER_DOWN;
     world_publish_keyed(world, TOPIC, 60);
@@ -182,8 +176,7 @@ static void test_parked_messages_end_an_outage(void **state)
 static void test_new_messages_end_an_outage(void **state)
 {
     struct world *world = *state;
-    struct publisher_options options = {.expire_after_seconds = 5,
-                                        .max_in_flight = 8};
+    struct publisher_options options = {.expire_after_seconds = 5, .max_in_flight = 8};
     uint32_t id = world_publisher_with(world, TOPIC, &options);
     world->receivers[id] = RECEIVER_DOWN;
     world_publish(world, TOPIC, 200);

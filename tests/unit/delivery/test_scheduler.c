@@ -10,8 +10,7 @@
 
 #include <cmocka.h>
 
-static void assert_all_delivered(struct world *world, uint32_t publisher_id,
-                                 uint64_t messages)
+static void assert_all_delivered(struct world *world, uint32_t publisher_id, uint64_t messages)
 {
     struct arena arena = {0};
     struct publisher_view found = world_look(world, publisher_id, &arena);
@@ -120,8 +119,8 @@ static void test_drain_leaves_nothing_open(void **state)
     arena_close(&arena);
 }
 
-/* Crashes at any time: only messages that were sent and have no outcome are
- * sent again, marked. The world checks that at each request. */
+/* Crashes at any time: only messages that were sent and have no outcome are sent again, marked. The
+ * world checks that at each request. */
 static void run_chaos(uint64_t seed)
 {
     struct world world;
@@ -133,8 +132,7 @@ static void run_chaos(uint64_t seed)
     for (int i = 0; i < 3; i++)
         topics[i] = world_topic(&world);
     for (int i = 0; i < 6; i++)
-        world_publisher(&world, topics[i % 3],
-                        1 + (uint32_t)world_random(&world, 8), 1000000);
+        world_publisher(&world, topics[i % 3], 1 + (uint32_t)world_random(&world, 8), 1000000);
     world.fail = true;
     for (int i = 0; i < 2500; i++) {
         uint64_t dice = world_random(&world, 1000);

@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 /* The fields of a message that point to bytes. */
-#define TEXTS(message)                                                         \
-    {                                                                          \
-        &(message).key, &(message).traceparent, &(message).origin,             \
-            &(message).attributes, &(message).payload                          \
+#define TEXTS(message)                                                                             \
+    {                                                                                              \
+        &(message).key, &(message).traceparent, &(message).origin, &(message).attributes,          \
+            &(message).payload                                                                     \
     }
 enum { TEXT_COUNT = 5, TEXT_SIZE = 64 };
 

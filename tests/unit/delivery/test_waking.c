@@ -1,5 +1,5 @@
-/* Few messages, one request that hangs, and nothing else that happens: each message is
- * sent when what it waits for is there, whatever the publisher's options are. */
+/* Few messages, one request that hangs, and nothing else that happens: each message is sent when
+ * what it waits for is there, whatever the publisher's options are. */
 #include "world.h"
 
 #include <setjmp.h>
@@ -15,8 +15,7 @@ struct wait {
     bool is_new; /* Its target has never answered. */
     struct publisher_options options;
     uint64_t sent_ms
-        [MESSAGES]; /* After they were published; FOREVER_MS: not while the
-                                 * first request hangs. */
+        [MESSAGES]; /* After they were published; FOREVER_MS: not while the first request hangs. */
 };
 
 /* Does all that can be done without the time going on. */
@@ -33,8 +32,8 @@ static void do_all(struct world *world)
 }
 
 /* Returns when so many requests have gone out. */
-static uint64_t sent_after_ms(struct world *world, uint32_t publisher,
-                              uint32_t sends, uint64_t since_ms)
+static uint64_t sent_after_ms(struct world *world, uint32_t publisher, uint32_t sends,
+                              uint64_t since_ms)
 {
     for (;;) {
         do_all(world);
@@ -57,15 +56,12 @@ static void check(struct world *world, const struct wait *wait)
     uint32_t before = world_sends(world, publisher);
     world->receivers[publisher] = RECEIVER_HANGS;
     uint64_t since_ms = world->now_ms;
-    world_publish(world, topic,
-                  wait->options.filter.length > 0 ? FILTERED : MESSAGES);
+    world_publish(world, topic, wait->options.filter.length > 0 ? FILTERED : MESSAGES);
     for (uint32_t i = 0; i < MESSAGES; i++) {
-        uint64_t after_ms =
-            sent_after_ms(world, publisher, before + i + 1, since_ms);
+        uint64_t after_ms = sent_after_ms(world, publisher, before + i + 1, since_ms);
         if (after_ms != wait->sent_ms[i])
-            fail_msg("%s: message %u goes out after %llu ms, not %llu",
-                     wait->name, i + 1, (unsigned long long)after_ms,
-                     (unsigned long long)wait->sent_ms[i]);
+            fail_msg("%s: message %u goes out after %llu ms, not %llu", wait->name, i + 1,
+                     (unsigned long long)after_ms, (unsigned long long)wait->sent_ms[i]);
     }
     world_delete(world, publisher);
     world_settle(world);
@@ -82,8 +78,7 @@ static void test_nothing_waits_for_the_request_that_hangs(void **state)
         {.name = "rate_limit_per_second 10",
          .options = {.rate_limit_per_second = 10},
          .sent_ms = {0, 100, 200, 300}},
-        {.name = "rate_limit_per_second 10000",
-         .options = {.rate_limit_per_second = 10000}},
+        {.name = "rate_limit_per_second 10000", .options = {.rate_limit_per_second = 10000}},
         {.name = "max_in_flight 2",
          .options = {.max_in_flight = 2},
          .sent_ms = {0, 0, FOREVER_MS, FOREVER_MS}},
@@ -101,8 +96,7 @@ static void test_nothing_waits_for_the_request_that_hangs(void **state)
          .sent_ms = {0, 250, 500, FOREVER_MS}},
         {.name = "at_most_once", .options = {.guarantee = AT_MOST_ONCE}},
         {.name = "max_attempts 1", .options = {.max_attempts = 1}},
-        {.name = "expire_after_seconds",
-         .options = {.expire_after_seconds = 3600}},
+        {.name = "expire_after_seconds", .options = {.expire_after_seconds = 3600}},
         {.name = "filter", .options = {.filter = slice_text(FILTER)}},
         {.name = "filter and rate",
          .options = {.filter = slice_text(FILTER), .rate_limit_per_second = 2},
@@ -119,8 +113,7 @@ static void test_times_are_kept_while_a_request_hangs(void **state)
 {
     enum { REFUSED = 7, HOUR_MS = 3600 * 1000 };
     struct world *world = *state;
-    const struct publisher_options options = {.retry_seconds = 60,
-                                              .retry_seconds_max = 60};
+    const struct publisher_options options = {.retry_seconds = 60, .retry_seconds_max = 60};
     world->steady = true;
     world->stuck = 1;
     uint32_t id = world_publisher_with(world, TOPIC, &options);
@@ -142,14 +135,12 @@ static void test_times_are_kept_while_a_request_hangs(void **state)
 /* Every message has failed, and would be tried again much later. */
 static void test_resume_sends_a_probe_at_once(void **state)
 {
-    static const enum ordering orderings[] = {ORDERING_NONE, ORDERING_KEY,
-                                              ORDERING_STRICT};
+    static const enum ordering orderings[] = {ORDERING_NONE, ORDERING_KEY, ORDERING_STRICT};
     struct world *world = *state;
     world->steady = true;
     for (size_t i = 0; i < sizeof orderings / sizeof *orderings; i++) {
-        const struct publisher_options options = {.ordering = orderings[i],
-                                                  .retry_seconds = 1000,
-                                                  .retry_seconds_max = 1000};
+        const struct publisher_options options = {
+            .ordering = orderings[i], .retry_seconds = 1000, .retry_seconds_max = 1000};
         uint32_t topic = world_topic(world);
         uint32_t id = world_publisher_with(world, topic, &options);
         world->receivers[id] = RECEIVER_DOWN;

@@ -142,8 +142,7 @@ static struct view *look(struct world *world)
 }
 
 /* Returns whether this position is open in the log. */
-static bool is_open(struct world *world, uint32_t publisher_id,
-                    uint64_t position)
+static bool is_open(struct world *world, uint32_t publisher_id, uint64_t position)
 {
     struct arena arena = {0};
     struct error error = {0};
@@ -151,9 +150,7 @@ static bool is_open(struct world *world, uint32_t publisher_id,
     uint32_t count;
     bool open = false;
     struct view *view = look(world);
-    assert_int_equal(query_pipelines(view, publisher_id - 1, 1, &arena, &views,
-                                     &count, &error),
-                     0);
+    assert_int_equal(query_pipelines(view, publisher_id - 1, 1, &arena, &views, &count, &error), 0);
     if (count == 1 && views[0].publisher.id == publisher_id) {
         assert_true(views[0].open_count <= world->max_in_flight[publisher_id]);
         for (uint32_t i = 0; i < views[0].open_count; i++)
@@ -164,8 +161,8 @@ static bool is_open(struct world *world, uint32_t publisher_id,
     return open;
 }
 
-/* Expects that all messages that must go before this one (with the same key)
- * are delivered or dead. */
+/* Expects that all messages that must go before this one (with the same key) are delivered or
+ * dead. */
 static void check_order(struct world *world, uint32_t id, uint64_t position)
 {
     enum ordering ordering = world->options[id].ordering;
@@ -182,8 +179,8 @@ static void check_order(struct world *world, uint32_t id, uint64_t position)
             before < world->start[id])
             continue;
         if (!seen->settled)
-            fail_msg("publisher %u: %llu goes before %llu", id,
-                     (unsigned long long)position, (unsigned long long)before);
+            fail_msg("publisher %u: %llu goes before %llu", id, (unsigned long long)position,
+                     (unsigned long long)before);
     }
 }
 
@@ -201,8 +198,7 @@ static void check_holds(struct world *world, uint32_t id, uint64_t position)
     uint32_t within = 1;
     for (uint32_t i = 0; i < WORLD_SENT && i < world->sent_count[id]; i++)
         within += world->sent_ms[id][i] + 1000 > world->now_ms;
-    assert_true(within <= options->rate_limit_per_second +
-                              options->rate_limit_per_second / 20 + 1);
+    assert_true(within <= options->rate_limit_per_second + options->rate_limit_per_second / 20 + 1);
     world->sent_ms[id][world->sent_count[id]++ % WORLD_SENT] = world->now_ms;
 }
 
@@ -246,10 +242,8 @@ static void new_scheduler(struct world *world)
                                        .cancel = port_cancel,
                                        .wake = port_wake,
                                        .clock_us = port_clock_us};
-    const struct scheduler_options options = {.sends_max = world->sends_max,
-                                              .seed = world->random,
-                                              .restrictions =
-                                                  &world->restrictions};
+    const struct scheduler_options options = {
+        .sends_max = world->sends_max, .seed = world->random, .restrictions = &world->restrictions};
     world->scheduler = scheduler_new(&port, &options);
     world->wake_ms = 0;
     memset(world->open, 0, sizeof world->open);
@@ -259,13 +253,11 @@ static void new_scheduler(struct world *world)
     struct topic *topics;
     struct pipeline_view *views;
     uint32_t count;
-    assert_int_equal(
-        query_topics(view, 0, 1000, &arena, &topics, &count, &error), 0);
+    assert_int_equal(query_topics(view, 0, 1000, &arena, &topics, &count, &error), 0);
     for (uint32_t i = 0; i < count; i++)
-        scheduler_add_topic(world->scheduler, topics[i].id,
-                            topics[i].options.name, topics[i].last_position);
-    assert_int_equal(
-        query_pipelines(view, 0, 1000, &arena, &views, &count, &error), 0);
+        scheduler_add_topic(world->scheduler, topics[i].id, topics[i].options.name,
+                            topics[i].last_position);
+    assert_int_equal(query_pipelines(view, 0, 1000, &arena, &views, &count, &error), 0);
     for (uint32_t i = 0; i < count; i++)
         scheduler_add_publisher(world->scheduler, &views[i]);
     view_end(view);
@@ -281,11 +273,9 @@ static void note_outcomes(struct world *world, const struct command *command)
     struct command_outcomes outcomes;
     if (command->type != COMMAND_OUTCOMES)
         return;
-    assert_int_equal(command_outcomes_decode(command->body, &arena, &outcomes),
-                     0);
+    assert_int_equal(command_outcomes_decode(command->body, &arena, &outcomes), 0);
     for (uint32_t i = 0; i < outcomes.count; i++) {
-        struct seen *seen =
-            &world->seen[outcomes.publisher_id][outcomes.outcomes[i].position];
+        struct seen *seen = &world->seen[outcomes.publisher_id][outcomes.outcomes[i].position];
         seen->undecided = false;
         seen->settled = outcomes.outcomes[i].state != DELIVERY_RETRYING;
     }
@@ -293,8 +283,7 @@ static void note_outcomes(struct world *world, const struct command *command)
 }
 
 /* Expects that each scheduled message gets its position in time. */
-static void note_release(struct world *world,
-                         const struct command_result *result)
+static void note_release(struct world *world, const struct command_result *result)
 {
     if (result->count == 0)
         return;
@@ -305,8 +294,7 @@ static void note_release(struct world *world,
         world->messages[position].topic = (uint32_t)result->id;
         world->position_last = position;
     }
-    scheduler_released(world->scheduler, (uint32_t)result->id,
-                       world->position_last);
+    scheduler_released(world->scheduler, (uint32_t)result->id, world->position_last);
 }
 
 static void tell_scheduler(struct world *world, const struct command *command,
@@ -320,38 +308,30 @@ static void tell_scheduler(struct world *world, const struct command *command,
         uint32_t count;
         struct slice records;
         struct message message;
-        assert_int_equal(
-            command_messages_decode(command->body, &count, &records), 0);
+        assert_int_equal(command_messages_decode(command->body, &count, &records), 0);
         for (uint32_t i = 0; i < count; i++) {
             assert_int_equal(message_next(&records, &message), 0);
             message.id = result->id + i;
             message.received_ms = result->time_ms;
             world->position_last = result->id + i;
             if (message_is_later(&message))
-                scheduler_scheduled(world->scheduler, message.topic_id,
-                                    message.schedule_ms);
+                scheduler_scheduled(world->scheduler, message.topic_id, message.schedule_ms);
             else
-                scheduler_published(world->scheduler, message.topic_id,
-                                    result->id + i, &message);
+                scheduler_published(world->scheduler, message.topic_id, result->id + i, &message);
         }
     } else if (command->type == COMMAND_RELEASE) {
         note_release(world, result);
     } else if (command->type == COMMAND_PUBLISHER_PAUSE) {
         assert_int_equal(command_pause_decode(command->body, &pause), 0);
-        scheduler_pause(world->scheduler, pause.publisher_id, pause.paused,
-                        world->now_ms);
+        scheduler_pause(world->scheduler, pause.publisher_id, pause.paused, world->now_ms);
     } else if (command->type == COMMAND_PUBLISHER_UPDATE) {
         struct command_publisher_update update;
-        assert_int_equal(
-            command_publisher_update_decode(command->body, &update), 0);
-        scheduler_update(world->scheduler, update.publisher_id, &update.options,
-                         world->now_ms);
-    } else if (command->type == COMMAND_RETRY ||
-               command->type == COMMAND_DISCARD) {
+        assert_int_equal(command_publisher_update_decode(command->body, &update), 0);
+        scheduler_update(world->scheduler, update.publisher_id, &update.options, world->now_ms);
+    } else if (command->type == COMMAND_RETRY || command->type == COMMAND_DISCARD) {
         struct command_decision decision;
         assert_int_equal(command_decision_decode(command->body, &decision), 0);
-        scheduler_decided(world->scheduler, decision.publisher_id,
-                          world->now_ms);
+        scheduler_decided(world->scheduler, decision.publisher_id, world->now_ms);
     } else if (command->type == COMMAND_PUBLISHER_DELETE) {
         assert_int_equal(command_id_decode(command->body, &id), 0);
         scheduler_remove_publisher(world->scheduler, id);
@@ -384,8 +364,8 @@ static struct command_result apply_all(struct world *world, bool tell)
     struct error error = {0};
     struct command_result *results;
     uint32_t count;
-    int rc = store_apply(world->store, ++world->index, encoder_slice(&entry),
-                         &arena, &results, &count, &error);
+    int rc = store_apply(world->store, ++world->index, encoder_slice(&entry), &arena, &results,
+                         &count, &error);
     if (rc != 0)
         fail_msg("apply: %s", error.text);
     struct slice rest = encoder_slice(&entry);
@@ -398,8 +378,7 @@ static struct command_result apply_all(struct world *world, bool tell)
             tell_scheduler(world, &command, &results[i]);
         uint64_t token = STAILQ_FIRST(&proposals)->token;
         if (tell && token != 0)
-            scheduler_proposal_applied(world->scheduler, token, &results[i],
-                                       world->now_ms);
+            scheduler_proposal_applied(world->scheduler, token, &results[i], world->now_ms);
         drop_first(&proposals);
         last = results[i];
     }
@@ -440,18 +419,15 @@ static struct attempt answer(struct world *world, const struct call *call)
     case RECEIVER_GOOD:
         return good;
     case RECEIVER_FLAKY:
-        return world_random(world, 3) != 0
-                   ? good
-                   : (struct attempt){.class = ATTEMPT_HTTP_5XX,
-                                      .status = 503,
-                                      .response = slice_text("not now")};
+        return world_random(world, 3) != 0 ? good
+                                           : (struct attempt){.class = ATTEMPT_HTTP_5XX,
+                                                              .status = 503,
+                                                              .response = slice_text("not now")};
     case RECEIVER_DOWN:
-        return (struct attempt){.class = ATTEMPT_CONNECT,
-                                .response = slice_text("refused")};
+        return (struct attempt){.class = ATTEMPT_CONNECT, .response = slice_text("refused")};
     case RECEIVER_PICKY:
-        return call->position % 7 != 0
-                   ? good
-                   : (struct attempt){.class = ATTEMPT_HTTP_5XX, .status = 500};
+        return call->position % 7 != 0 ? good
+                                       : (struct attempt){.class = ATTEMPT_HTTP_5XX, .status = 500};
     case RECEIVER_BUSY:
         return (struct attempt){.class = ATTEMPT_HTTP_4XX, .status = 429};
     case RECEIVER_GONE:
@@ -472,8 +448,7 @@ static void finish_send(struct world *world, struct call *call)
     seen->delivered += attempt.class == ATTEMPT_OK;
     if (world->open[id] > 0)
         world->open[id]--;
-    struct target_result result = {
-        .publisher_id = id, .token = call->token, .attempt = &attempt};
+    struct target_result result = {.publisher_id = id, .token = call->token, .attempt = &attempt};
     if (attempt.status == 429) {
         result.hold_until_ms = world->now_ms + 2000;
         world->held_until_ms[id] = result.hold_until_ms;
@@ -483,9 +458,8 @@ static void finish_send(struct world *world, struct call *call)
 
 static bool hangs(const struct world *world, const struct call *call)
 {
-    return !call->is_read &&
-           (world->receivers[call->publisher_id] == RECEIVER_HANGS ||
-            call->position == world->stuck);
+    return !call->is_read && (world->receivers[call->publisher_id] == RECEIVER_HANGS ||
+                              call->position == world->stuck);
 }
 
 bool world_finish_one(struct world *world)
@@ -536,14 +510,12 @@ void world_run(struct world *world)
     scheduler_run(world->scheduler, world->now_ms);
 }
 
-/* Whether undecided messages arrived stays unknown: from now on their requests
- * must be marked. */
+/* Whether undecided messages arrived stays unknown: from now on their requests must be marked. */
 static void note_doubt(struct world *world)
 {
     for (uint32_t id = 1; id <= world->publishers; id++) {
         for (uint64_t position = 1; position < WORLD_MESSAGES; position++)
-            world->seen[id][position].doubtful |=
-                world->seen[id][position].undecided;
+            world->seen[id][position].doubtful |= world->seen[id][position].undecided;
     }
 }
 
@@ -607,8 +579,7 @@ void world_run_for(struct world *world, uint64_t ms)
 
 /* ---- Commands of the test ---- */
 
-static struct command_result command_now(struct world *world,
-                                         struct encoder *command)
+static struct command_result command_now(struct world *world, struct encoder *command)
 {
     if (world->overtakes)
         put_first(world, encoder_slice(command));
@@ -622,8 +593,7 @@ uint32_t world_topic(struct world *world)
 {
     char name[16];
     snprintf(name, sizeof name, "t%u", ++world->topics);
-    struct topic_options options = {.name = slice_text(name),
-                                    .origin_host = slice_text("h")};
+    struct topic_options options = {.name = slice_text(name), .origin_host = slice_text("h")};
     struct encoder command = {0};
     command_topic_create_encode(&command, world->now_ms, &options);
     struct command_result result = command_now(world, &command);
@@ -642,31 +612,26 @@ static struct publisher_options options_of(struct world *world,
         options.target = arena_copy(&world->texts, slice_text(target));
     options.type = PUBLISHER_HTTP;
     options.timeout_seconds = 1;
-    options.retry_seconds =
-        options.retry_seconds == 0 ? 1 : options.retry_seconds;
-    options.retry_seconds_max =
-        options.retry_seconds_max == 0 ? 4 : options.retry_seconds_max;
+    options.retry_seconds = options.retry_seconds == 0 ? 1 : options.retry_seconds;
+    options.retry_seconds_max = options.retry_seconds_max == 0 ? 4 : options.retry_seconds_max;
     options.chunk_size = 100;
-    options.max_in_flight =
-        options.max_in_flight == 0 ? 4 : options.max_in_flight;
-    options.max_attempts =
-        options.max_attempts == 0 ? 1000000 : options.max_attempts;
+    options.max_in_flight = options.max_in_flight == 0 ? 4 : options.max_in_flight;
+    options.max_attempts = options.max_attempts == 0 ? 1000000 : options.max_attempts;
     return options;
 }
 
 uint32_t world_publisher_with(struct world *world, uint32_t topic_id,
                               const struct publisher_options *options)
 {
-    struct command_publisher_create create = {
-        .topic_id = topic_id, .options = options_of(world, options)};
+    struct command_publisher_create create = {.topic_id = topic_id,
+                                              .options = options_of(world, options)};
     struct encoder command = {0};
     command_publisher_create_encode(&command, world->now_ms, &create);
     struct command_result result = command_now(world, &command);
     assert_int_equal(result.code, 0);
-    struct pipeline_view view = {.publisher = {.id = (uint32_t)result.id,
-                                               .topic_id = topic_id,
-                                               .options = create.options},
-                                 .next = result.position};
+    struct pipeline_view view = {
+        .publisher = {.id = (uint32_t)result.id, .topic_id = topic_id, .options = create.options},
+        .next = result.position};
     world->publishers = (uint32_t)result.id;
     assert_true(world->publishers < WORLD_PUBLISHERS);
     world->max_in_flight[result.id] = create.options.max_in_flight;
@@ -676,8 +641,8 @@ uint32_t world_publisher_with(struct world *world, uint32_t topic_id,
     return (uint32_t)result.id;
 }
 
-uint32_t world_publisher(struct world *world, uint32_t topic_id,
-                         uint32_t max_in_flight, uint32_t max_attempts)
+uint32_t world_publisher(struct world *world, uint32_t topic_id, uint32_t max_in_flight,
+                         uint32_t max_attempts)
 {
     struct publisher_options options = {.max_in_flight = max_in_flight,
                                         .max_attempts = max_attempts};
@@ -687,8 +652,8 @@ uint32_t world_publisher(struct world *world, uint32_t topic_id,
 void world_update(struct world *world, uint32_t publisher_id,
                   const struct publisher_options *options)
 {
-    struct command_publisher_update update = {
-        .publisher_id = publisher_id, .options = options_of(world, options)};
+    struct command_publisher_update update = {.publisher_id = publisher_id,
+                                              .options = options_of(world, options)};
     struct encoder command = {0};
     command_publisher_update_encode(&command, world->now_ms, &update);
     assert_int_equal(command_now(world, &command).code, 0);
@@ -696,44 +661,37 @@ void world_update(struct world *world, uint32_t publisher_id,
     world->max_in_flight[publisher_id] = update.options.max_in_flight;
 }
 
-void world_decide(struct world *world, enum command_type type,
-                  uint32_t publisher_id, uint64_t position)
+void world_decide(struct world *world, enum command_type type, uint32_t publisher_id,
+                  uint64_t position)
 {
-    struct command_decision decision = {.message_id = position,
-                                        .publisher_id = publisher_id};
+    struct command_decision decision = {.message_id = position, .publisher_id = publisher_id};
     struct encoder command = {0};
     command_decision_encode(&command, type, world->now_ms, &decision);
     if (command_now(world, &command).code == 0)
         world->seen[publisher_id][position].redriven = true;
 }
 
-struct pipeline_statistics world_statistics(struct world *world,
-                                            uint32_t publisher_id)
+struct pipeline_statistics world_statistics(struct world *world, uint32_t publisher_id)
 {
     struct pipeline_statistics statistics = {0};
-    scheduler_statistics_of(world->scheduler, publisher_id, world->now_ms,
-                            &statistics);
+    scheduler_statistics_of(world->scheduler, publisher_id, world->now_ms, &statistics);
     return statistics;
 }
 
-static void publish(struct world *world, uint32_t topic_id, uint32_t count,
-                    bool keyed)
+static void publish(struct world *world, uint32_t topic_id, uint32_t count, bool keyed)
 {
     struct encoder command = {0};
     uint64_t first = world->position_last + 1;
     assert_true(first + count < WORLD_MESSAGES);
-    struct slice payload =
-        world->payload.length != 0 ? world->payload : slice_text("{\"a\":1}");
+    struct slice payload = world->payload.length != 0 ? world->payload : slice_text("{\"a\":1}");
     size_t begun = command_messages_begin(&command, world->now_ms, count);
     for (uint32_t i = 0; i < count; i++) {
         struct encoder attributes = {0};
         char key[8] = "";
         bool wanted = world_random(world, 3) == 0;
         if (keyed && world_random(world, 8) != 0)
-            snprintf(key, sizeof key, "k%llu",
-                     (unsigned long long)world_random(world, 5));
-        attribute_encode(&attributes, slice_text("kind"),
-                         slice_text(wanted ? "a" : "b"));
+            snprintf(key, sizeof key, "k%llu", (unsigned long long)world_random(world, 5));
+        attribute_encode(&attributes, slice_text("kind"), slice_text(wanted ? "a" : "b"));
         struct message message = {.topic_id = topic_id,
                                   .key = slice_text(key),
                                   .attributes = encoder_slice(&attributes),
@@ -753,16 +711,14 @@ void world_schedule(struct world *world, uint32_t topic_id, uint64_t due_ms)
 {
     struct encoder command = {0};
     size_t begun = command_messages_begin(&command, world->now_ms, 1);
-    struct message message = {.topic_id = topic_id,
-                              .schedule_ms = due_ms,
-                              .payload = slice_text("1")};
+    struct message message = {
+        .topic_id = topic_id, .schedule_ms = due_ms, .payload = slice_text("1")};
     message_encode(&command, &message);
     command_end(&command, begun);
     command_now(world, &command);
     uint32_t place = world->scheduled++;
     assert_true(world->scheduled <= WORLD_SCHEDULED);
-    for (; place > world->released && world->due_ms[place - 1] > due_ms;
-         place--)
+    for (; place > world->released && world->due_ms[place - 1] > due_ms; place--)
         world->due_ms[place] = world->due_ms[place - 1];
     world->due_ms[place] = due_ms;
 }
@@ -779,9 +735,8 @@ void world_publish_keyed(struct world *world, uint32_t topic_id, uint32_t count)
 
 void world_pause(struct world *world, uint32_t publisher_id, bool paused)
 {
-    struct command_pause pause = {.publisher_id = publisher_id,
-                                  .paused = paused,
-                                  .reason = slice_text(paused ? "test" : "")};
+    struct command_pause pause = {
+        .publisher_id = publisher_id, .paused = paused, .reason = slice_text(paused ? "test" : "")};
     struct encoder command = {0};
     command_pause_encode(&command, world->now_ms, &pause);
     append(world, encoder_slice(&command), 0);
@@ -791,20 +746,17 @@ void world_pause(struct world *world, uint32_t publisher_id, bool paused)
 void world_delete(struct world *world, uint32_t publisher_id)
 {
     struct encoder command = {0};
-    command_id_encode(&command, COMMAND_PUBLISHER_DELETE, world->now_ms,
-                      publisher_id);
+    command_id_encode(&command, COMMAND_PUBLISHER_DELETE, world->now_ms, publisher_id);
     append(world, encoder_slice(&command), 0);
     encoder_close(&command);
 }
 
-struct publisher_view world_look(struct world *world, uint32_t publisher_id,
-                                 struct arena *arena)
+struct publisher_view world_look(struct world *world, uint32_t publisher_id, struct arena *arena)
 {
     struct publisher_view found;
     struct error error = {0};
     struct view *view = look(world);
-    assert_int_equal(query_publisher(view, publisher_id, arena, &found, &error),
-                     0);
+    assert_int_equal(query_publisher(view, publisher_id, arena, &found, &error), 0);
     view_end(view);
     return found;
 }
@@ -812,8 +764,7 @@ struct publisher_view world_look(struct world *world, uint32_t publisher_id,
 struct publisher_counts world_counts(struct world *world, uint32_t publisher_id)
 {
     struct arena arena = {0};
-    struct publisher_counts counts =
-        world_look(world, publisher_id, &arena).counts;
+    struct publisher_counts counts = world_look(world, publisher_id, &arena).counts;
     arena_close(&arena);
     return counts;
 }
@@ -837,8 +788,7 @@ void world_open_with(struct world *world, uint64_t seed, uint32_t sends_max)
 {
     struct error error = {0};
     struct store_options options = {.map_bytes = 1u << 28};
-    *world = (struct world){
-        .sends_max = sends_max, .random = seed * 2 + 1, .now_ms = 1000000};
+    *world = (struct world){.sends_max = sends_max, .random = seed * 2 + 1, .now_ms = 1000000};
     STAILQ_INIT(&world->proposals);
     world->seen = memory_new_zeroed(WORLD_PUBLISHERS, sizeof *world->seen);
     assert_true(temporary_directory(world->directory, sizeof world->directory));

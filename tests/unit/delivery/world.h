@@ -1,11 +1,11 @@
-/* world.h - the deliveries of one leader, simulated from a seed: the real
- * scheduler and store, with a simulated log, clock and receivers.
+/* world.h - the deliveries of one leader, simulated from a seed: the real scheduler and store, with
+ * a simulated log, clock and receivers.
  *
- * The test decides when proposals are applied; the port takes no more of them when
- * there are many. Reads and requests end in any
- * order. A crash loses the scheduler and, at random, the proposals in flight.
- * Each request is checked: its message must be open in the log, no more than
- * max_in_flight may be sent, and none twice without a mark. */
+ * The test decides when proposals are applied; the port takes no more of them when there are many.
+ * Reads and requests end in any
+ * order. A crash loses the scheduler and, at random, the proposals in flight. Each request is
+ * checked: its message must be open in the log, no more than max_in_flight may be sent, and none
+ * twice without a mark. */
 #ifndef POSTOFFICE_TESTS_WORLD_H
 #define POSTOFFICE_TESTS_WORLD_H
 
@@ -13,12 +13,7 @@
 #include "base/memory.h"
 #include "src/delivery/scheduler.h"
 
-enum {
-    WORLD_PUBLISHERS = 64,
-    WORLD_MESSAGES = 8192,
-    WORLD_SENT = 64,
-    WORLD_SCHEDULED = 512
-};
+enum { WORLD_PUBLISHERS = 64, WORLD_MESSAGES = 8192, WORLD_SENT = 64, WORLD_SCHEDULED = 512 };
 
 /* One position at one publisher's receiver. */
 struct seen {
@@ -56,8 +51,7 @@ struct world {
     uint64_t look_us;  /* Passes between two looks at it. */
     uint64_t index;    /* Of the last entry. */
     bool fail;         /* Good receivers fail at random. */
-    bool
-        steady; /* The port is always ready, and no read fails: nothing wakes the
+    bool steady;       /* The port is always ready, and no read fails: nothing wakes the
                      * scheduler but what it waits for. */
     enum receiver receivers[WORLD_PUBLISHERS];
     uint64_t stuck; /* Position for which no receiver answers; 0: none. */
@@ -84,7 +78,7 @@ struct world {
     uint32_t max_in_flight[WORLD_PUBLISHERS];
     bool gone[WORLD_PUBLISHERS];
     struct seen (*seen)[WORLD_MESSAGES]; /* [publisher][position] */
-    bool overtakes; /* The test's commands come before those in flight. */
+    bool overtakes;                      /* The test's commands come before those in flight. */
     struct proposals proposals;
     uint32_t proposed;       /* Commands of the scheduler so far. */
     LIST_HEAD(, call) calls; /* Reads and requests in flight. */
@@ -99,9 +93,9 @@ void world_open_with(struct world *world, uint64_t seed, uint32_t sends_max);
 void world_close(struct world *world);
 
 /* Lists a test whose state is a new world with one topic, TOPIC. */
-#define WORLD_TEST(test, seed)                                                 \
-    cmocka_unit_test_prestate_setup_teardown(                                  \
-        test, world_setup, world_teardown, (void *)(uintptr_t)(seed))
+#define WORLD_TEST(test, seed)                                                                     \
+    cmocka_unit_test_prestate_setup_teardown(test, world_setup, world_teardown,                    \
+                                             (void *)(uintptr_t)(seed))
 enum { TOPIC = 1 };
 int world_setup(void **state);
 int world_teardown(void **state);
@@ -110,26 +104,22 @@ uint64_t world_random(struct world *world, uint64_t below);
 
 /* These append a command and apply everything that was proposed. */
 uint32_t world_topic(struct world *world);
-uint32_t world_publisher(struct world *world, uint32_t topic_id,
-                         uint32_t max_in_flight, uint32_t max_attempts);
-/* The same with given options; 0 and NULL stand for the defaults of
- * world_publisher(). */
+uint32_t world_publisher(struct world *world, uint32_t topic_id, uint32_t max_in_flight,
+                         uint32_t max_attempts);
+/* The same with given options; 0 and NULL stand for the defaults of world_publisher(). */
 uint32_t world_publisher_with(struct world *world, uint32_t topic_id,
                               const struct publisher_options *options);
 void world_publish(struct world *world, uint32_t topic_id, uint32_t count);
-/* Publishes messages with one of five keys or none, and an attribute `kind`,
- * "a" or "b". */
-void world_publish_keyed(struct world *world, uint32_t topic_id,
-                         uint32_t count);
+/* Publishes messages with one of five keys or none, and an attribute `kind`, "a" or "b". */
+void world_publish_keyed(struct world *world, uint32_t topic_id, uint32_t count);
 /* Schedules a message; all for the same topic. */
 void world_schedule(struct world *world, uint32_t topic_id, uint64_t due_ms);
 void world_update(struct world *world, uint32_t publisher_id,
                   const struct publisher_options *options);
 /* Retries or discards a message, as a user. */
-void world_decide(struct world *world, enum command_type type,
-                  uint32_t publisher_id, uint64_t position);
-struct pipeline_statistics world_statistics(struct world *world,
-                                            uint32_t publisher_id);
+void world_decide(struct world *world, enum command_type type, uint32_t publisher_id,
+                  uint64_t position);
+struct pipeline_statistics world_statistics(struct world *world, uint32_t publisher_id);
 /* These only propose: grants that are proposed after them are refused. */
 void world_pause(struct world *world, uint32_t publisher_id, bool paused);
 void world_delete(struct world *world, uint32_t publisher_id);
@@ -149,10 +139,8 @@ void world_crash(struct world *world);
 void world_settle(struct world *world);
 /* Runs everything for this time. */
 void world_run_for(struct world *world, uint64_t ms);
-struct publisher_view world_look(struct world *world, uint32_t publisher_id,
-                                 struct arena *arena);
-struct publisher_counts world_counts(struct world *world,
-                                     uint32_t publisher_id);
+struct publisher_view world_look(struct world *world, uint32_t publisher_id, struct arena *arena);
+struct publisher_counts world_counts(struct world *world, uint32_t publisher_id);
 /* Returns the number of requests to the publisher's receiver. */
 uint32_t world_sends(const struct world *world, uint32_t publisher_id);
 

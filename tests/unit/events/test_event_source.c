@@ -23,20 +23,15 @@ static void on_event(void *context, const struct backend_event *event)
     if (event->type == EVENT_STATS)
         return;
     if (event->type == EVENT_MESSAGES) {
-        snprintf(seen + length, sizeof seen - length,
-                 "%llu messages %.*s %llu-%llu\n",
-                 (unsigned long long)event->count, (int)event->topic.length,
-                 event->topic.data, (unsigned long long)event->first_id,
-                 (unsigned long long)event->last_id);
+        snprintf(seen + length, sizeof seen - length, "%llu messages %.*s %llu-%llu\n",
+                 (unsigned long long)event->count, (int)event->topic.length, event->topic.data,
+                 (unsigned long long)event->first_id, (unsigned long long)event->last_id);
         return;
     }
-    snprintf(seen + length, sizeof seen - length,
-             "%s %u %.*s %s %llu/%llu term %llu\n", types[event->type],
-             event->id, (int)event->topic.length, event->topic.data,
-             event->action == NULL ? "" : event->action,
-             (unsigned long long)event->dead,
-             (unsigned long long)event->ambiguous,
-             (unsigned long long)event->term);
+    snprintf(seen + length, sizeof seen - length, "%s %u %.*s %s %llu/%llu term %llu\n",
+             types[event->type], event->id, (int)event->topic.length, event->topic.data,
+             event->action == NULL ? "" : event->action, (unsigned long long)event->dead,
+             (unsigned long long)event->ambiguous, (unsigned long long)event->term);
 }
 
 /* Reports the command in `entry` as applied, in a node's order. */
@@ -63,8 +58,7 @@ static void make_topic(int code)
 {
     command_topic_create_encode(
         &entry, 1000,
-        &(struct topic_options){.name = slice_text("orders"),
-                                .origin_host = slice_text("h")});
+        &(struct topic_options){.name = slice_text("orders"), .origin_host = slice_text("h")});
     apply(code, 1, 0);
 }
 
@@ -73,9 +67,7 @@ static void make_publisher(void)
     command_publisher_create_encode(
         &entry, 1000,
         &(struct command_publisher_create){
-            .topic_id = 1,
-            .options = {.target = slice_text("http://h/"),
-                        .type = PUBLISHER_HTTP}});
+            .topic_id = 1, .options = {.target = slice_text("http://h/"), .type = PUBLISHER_HTTP}});
     apply(0, 7, 0);
 }
 
@@ -107,21 +99,18 @@ static void test_topics_and_publishers(void **state)
     expect("topic 1 orders created 0/0 term 0\n");
     make_publisher();
     expect("publisher 7 orders created 0/0 term 0\n");
-    command_pause_encode(&entry, 1000,
-                         &(struct command_pause){.publisher_id = 7,
-                                                 .paused = true,
-                                                 .reason = slice_text("x")});
+    command_pause_encode(
+        &entry, 1000,
+        &(struct command_pause){.publisher_id = 7, .paused = true, .reason = slice_text("x")});
     apply(0, 0, 0);
-    command_pause_encode(&entry, 1000,
-                         &(struct command_pause){.publisher_id = 7});
+    command_pause_encode(&entry, 1000, &(struct command_pause){.publisher_id = 7});
     apply(0, 0, 0);
     expect("publisher 7 orders paused 0/0 term 0\n"
            "publisher 7 orders resumed 0/0 term 0\n");
     /* Events of deletions still have the names. */
     command_id_encode(&entry, COMMAND_PUBLISHER_DELETE, 1000, 7);
     apply(0, 0, 0);
-    command_topic_delete_encode(&entry, 1000,
-                                &(struct command_topic_delete){.topic_id = 1});
+    command_topic_delete_encode(&entry, 1000, &(struct command_topic_delete){.topic_id = 1});
     apply(0, 0, 0);
     expect("publisher 7 orders deleted 0/0 term 0\n"
            "topic 1 orders deleted 0/0 term 0\n");
@@ -129,11 +118,10 @@ static void test_topics_and_publishers(void **state)
 
 static void move_circuit(enum circuit_state circuit, uint64_t throttled_ms)
 {
-    command_circuit_encode(
-        &entry, 1000,
-        &(struct command_circuit){.publisher_id = 7,
-                                  .circuit = {.state = circuit},
-                                  .throttled_until_ms = throttled_ms});
+    command_circuit_encode(&entry, 1000,
+                           &(struct command_circuit){.publisher_id = 7,
+                                                     .circuit = {.state = circuit},
+                                                     .throttled_until_ms = throttled_ms});
     apply(0, 0, 0);
 }
 
@@ -155,13 +143,11 @@ static void test_circuits(void **state)
 
 static void settle(enum delivery_state first, enum delivery_state second)
 {
-    const struct outcome outcomes[] = {
-        {.position = 1, .state = first, .attempt = {.number = 1}},
-        {.position = 2, .state = second, .attempt = {.number = 1}}};
-    command_outcomes_encode(&entry, 1000,
-                            &(struct command_outcomes){.publisher_id = 7,
-                                                       .count = 2,
-                                                       .outcomes = outcomes});
+    const struct outcome outcomes[] = {{.position = 1, .state = first, .attempt = {.number = 1}},
+                                       {.position = 2, .state = second, .attempt = {.number = 1}}};
+    command_outcomes_encode(
+        &entry, 1000,
+        &(struct command_outcomes){.publisher_id = 7, .count = 2, .outcomes = outcomes});
     apply(0, 0, 0);
 }
 
@@ -218,8 +204,7 @@ static void test_message_events(void **state)
     expect("5 messages orders 43-47\n");
     /* A deleted topic has no more events. */
     publish(0, 48, 1);
-    command_topic_delete_encode(&entry, 1000,
-                                &(struct command_topic_delete){.topic_id = 1});
+    command_topic_delete_encode(&entry, 1000, &(struct command_topic_delete){.topic_id = 1});
     apply(0, 0, 0);
     seen[0] = '\0';
     event_source_turn(source, 1000 + 2 * MESSAGE_EVENTS_REST_MS);
@@ -241,8 +226,7 @@ static void test_leaders_and_counts(void **state)
     assert_int_equal(last_second().published, 5);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_source, close_source)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_source, close_source)
 
 int main(void)
 {

@@ -34,8 +34,7 @@ static int close_series(void **state)
     return 0;
 }
 
-static void happen(struct flow_id id, uint64_t published, uint64_t delivered,
-                   uint64_t backlog)
+static void happen(struct flow_id id, uint64_t published, uint64_t delivered, uint64_t backlog)
 {
     flow_series_add(&series, all.seconds.total,
                     &(struct flow){.publisher_id = id.publisher_id,
@@ -64,9 +63,8 @@ static struct backend_stats look_at(struct flow_id id, uint32_t step)
     return stats;
 }
 
-static void expect_point(const struct backend_stats *stats, uint32_t index,
-                         uint64_t published, uint64_t delivered,
-                         uint64_t backlog)
+static void expect_point(const struct backend_stats *stats, uint32_t index, uint64_t published,
+                         uint64_t delivered, uint64_t backlog)
 {
     assert_in_range(index, 0, stats->parts[0].count - 1);
     const struct backend_point *point = &stats->parts[0].points[index];
@@ -119,8 +117,7 @@ static void test_minutes(void **state)
     assert_int_equal(stats.parts[0].points[0].at_ms, start_ms + 60000);
 }
 
-/* More than ten minutes: the point before the first one still tells what was
- * waiting. */
+/* More than ten minutes: the point before the first one still tells what was waiting. */
 static void test_older_than_the_points(void **state)
 {
     (void)state;
@@ -162,8 +159,7 @@ static void test_overwritten(void **state)
 static void expect_rates(uint64_t published_in_ten_seconds, double latency_ms)
 {
     struct flow_rates rates = flow_series_rates(&series, publisher, &all);
-    assert_true(rates.published_per_second * 10 ==
-                (double)published_in_ten_seconds);
+    assert_true(rates.published_per_second * 10 == (double)published_in_ten_seconds);
     assert_true(rates.latency_ms == latency_ms);
 }
 
@@ -200,18 +196,13 @@ static void test_dropped(void **state)
     expect_point(&stats, 0, 5, 0, 5);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_series, close_series)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_series, close_series)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_seconds_have_gaps),
-        TEST(test_minutes),
-        TEST(test_older_than_the_points),
-        TEST(test_overwritten),
-        TEST(test_rates),
-        TEST(test_dropped),
+        TEST(test_seconds_have_gaps), TEST(test_minutes), TEST(test_older_than_the_points),
+        TEST(test_overwritten),       TEST(test_rates),   TEST(test_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,9 +17,8 @@ static void expect(uint64_t now_ms, const char *wanted)
     struct message_event event;
     while (message_events_next(&events, now_ms, &event)) {
         size_t length = strlen(seen);
-        snprintf(seen + length, sizeof seen - length, "%u: %llu %llu-%llu\n",
-                 event.topic_id, (unsigned long long)event.count,
-                 (unsigned long long)event.first_id,
+        snprintf(seen + length, sizeof seen - length, "%u: %llu %llu-%llu\n", event.topic_id,
+                 (unsigned long long)event.count, (unsigned long long)event.first_id,
                  (unsigned long long)event.last_id);
     }
     assert_string_equal(seen, wanted);
@@ -54,8 +53,7 @@ static void test_first_message_at_once(void **state)
     assert_int_equal(message_events_wait_ms(&events, 1000), 0);
     message_events_add(&events, 7, 42, 1);
     expect(1000, "7: 1 42-42\n");
-    assert_int_equal(message_events_wait_ms(&events, 1000),
-                     MESSAGE_EVENTS_REST_MS);
+    assert_int_equal(message_events_wait_ms(&events, 1000), MESSAGE_EVENTS_REST_MS);
     /* After a rest without messages the topic starts fresh. */
     expect(1000 + MESSAGE_EVENTS_REST_MS, "");
     assert_int_equal(message_events_wait_ms(&events, 1300), 0);
@@ -122,8 +120,7 @@ static void test_busy_topics_do_not_hide_a_new_one(void **state)
         assert_true(told_ms[id] >= 9000);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_events, close_events)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_events, close_events)
 
 int main(void)
 {

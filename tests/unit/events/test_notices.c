@@ -8,14 +8,7 @@
 
 #include <cmocka.h>
 
-enum {
-    ORDERS = 1,
-    EVENTS = 2,
-    SHOP = 7,
-    PAGER = 8,
-    MISSING_MS = 30000,
-    MINUTE_MS = 60000
-};
+enum { ORDERS = 1, EVENTS = 2, SHOP = 7, PAGER = 8, MISSING_MS = 30000, MINUTE_MS = 60000 };
 static const uint64_t DAY_MS = 86400000;
 
 static struct catalog *catalog;
@@ -41,39 +34,34 @@ static void create(const char *topic, uint32_t topic_id, uint32_t publisher_id)
 {
     command_topic_create_encode(
         &entry, now_ms,
-        &(struct topic_options){.name = slice_text(topic),
-                                .origin_host = slice_text("h")});
+        &(struct topic_options){.name = slice_text(topic), .origin_host = slice_text("h")});
     apply(topic_id, 0);
     command_publisher_create_encode(
         &entry, now_ms,
         &(struct command_publisher_create){
             .topic_id = topic_id,
-            .options = {.target = slice_text("http://h/"),
-                        .type = PUBLISHER_HTTP}});
+            .options = {.target = slice_text("http://h/"), .type = PUBLISHER_HTTP}});
     apply(publisher_id, 0);
 }
 
 static void set_paused(uint32_t publisher_id, bool paused)
 {
-    command_pause_encode(
-        &entry, ++now_ms,
-        &(struct command_pause){.publisher_id = publisher_id,
-                                .paused = paused,
-                                .reason = slice_text(paused ? "x" : "")});
+    command_pause_encode(&entry, ++now_ms,
+                         &(struct command_pause){.publisher_id = publisher_id,
+                                                 .paused = paused,
+                                                 .reason = slice_text(paused ? "x" : "")});
     apply(0, 0);
 }
 
 static void fail_for_good(uint32_t publisher_id)
 {
-    const struct outcome dead = {.position = 1,
-                                 .state = DELIVERY_DEAD,
-                                 .attempt = {.number = 1,
-                                             .class = ATTEMPT_TIMEOUT,
-                                             .started_ms = now_ms}};
+    const struct outcome dead = {
+        .position = 1,
+        .state = DELIVERY_DEAD,
+        .attempt = {.number = 1, .class = ATTEMPT_TIMEOUT, .started_ms = now_ms}};
     command_outcomes_encode(
         &entry, now_ms,
-        &(struct command_outcomes){
-            .publisher_id = publisher_id, .count = 1, .outcomes = &dead});
+        &(struct command_outcomes){.publisher_id = publisher_id, .count = 1, .outcomes = &dead});
     apply(0, 0);
 }
 
@@ -108,15 +96,12 @@ static int set_up(void **state)
     now_ms = 1000 * DAY_MS;
     catalog = catalog_new();
     notices = notices_new(catalog, MISSING_MS);
-    status =
-        (struct backend_status){.members = {{.id = 1, .state = "leader"},
-                                            {.id = 2, .state = "follower"}},
-                                .member_count = 2};
+    status = (struct backend_status){
+        .members = {{.id = 1, .state = "leader"}, {.id = 2, .state = "follower"}},
+        .member_count = 2};
     set_leader(1);
     create("orders", ORDERS, SHOP);
-    set_paused(
-        SHOP,
-        true); /* The topic does not exist yet, so this makes no notice. */
+    set_paused(SHOP, true); /* The topic does not exist yet, so this makes no notice. */
     set_paused(SHOP, false);
     create(NOTICES_TOPIC, EVENTS, PAGER);
     return 0;
@@ -182,8 +167,8 @@ static void test_the_queue_keeps_the_newest(void **state)
     for (unsigned i = 0; i < BOUND_NOTICES + 3; i++)
         set_paused(SHOP, i % 2 == 0);
     notices_tick(notices, &status, now_ms);
-    assert_non_null(memmem(notices_next(notices)->name.data,
-                           notices_next(notices)->name.length, "resumed", 7));
+    assert_non_null(
+        memmem(notices_next(notices)->name.data, notices_next(notices)->name.length, "resumed", 7));
     for (; notices_next(notices) != NULL; notices_advance(notices))
         count++;
     assert_int_equal(count, BOUND_NOTICES);
@@ -208,8 +193,7 @@ static void test_a_restart_is_no_missing_member(void **state)
 static void test_certificates_and_disks_of_members(void **state)
 {
     (void)state;
-    status.members[1].cluster_certificate_expires_s =
-        (now_ms + 8 * DAY_MS) / 1000;
+    status.members[1].cluster_certificate_expires_s = (now_ms + 8 * DAY_MS) / 1000;
     status.members[0].disk_total_bytes = 1000;
     status.members[0].disk_reserve_bytes = 100;
     status.members[0].disk_free_bytes = 200;

@@ -37,9 +37,8 @@ static struct backend_point point(uint32_t step, uint32_t index)
 {
     struct backend_stats stats = {0};
     time_series_read(&series, step, &stats);
-    return index < stats.parts[0].count
-               ? stats.parts[0].points[index]
-               : stats.parts[1].points[index - stats.parts[0].count];
+    return index < stats.parts[0].count ? stats.parts[0].points[index]
+                                        : stats.parts[1].points[index - stats.parts[0].count];
 }
 
 static void tick_seconds(uint32_t seconds, uint64_t published)
@@ -48,8 +47,7 @@ static void tick_seconds(uint32_t seconds, uint64_t published)
     if (series.seconds.count == 0)
         now_ms = start_ms;
     for (uint32_t i = 0; i < seconds; i++) {
-        time_series_add(&series, &(struct backend_point){.published = published,
-                                                         .failed = 1});
+        time_series_add(&series, &(struct backend_point){.published = published, .failed = 1});
         time_series_tick(&series, now_ms += 1000, i);
     }
 }
@@ -59,12 +57,9 @@ static void test_seconds(void **state)
     (void)state;
     assert_int_equal(count(1), 0);
     assert_int_equal(count(60), 0);
-    time_series_add(&series,
-                    &(struct backend_point){.published = 2, .dead = 1});
-    time_series_add(&series,
-                    &(struct backend_point){.published = 3, .delivered = 4});
-    const struct backend_point *closed =
-        time_series_tick(&series, start_ms + 1000, 9);
+    time_series_add(&series, &(struct backend_point){.published = 2, .dead = 1});
+    time_series_add(&series, &(struct backend_point){.published = 3, .delivered = 4});
+    const struct backend_point *closed = time_series_tick(&series, start_ms + 1000, 9);
     assert_int_equal(closed->published, 5);
     time_series_tick(&series, start_ms + 2000, 8);
     assert_int_equal(count(1), 2);
@@ -101,8 +96,7 @@ static void test_oldest_points_are_overwritten(void **state)
         assert_int_equal(point(1, i).at_ms, start_ms + (i + 8) * 1000ull);
 }
 
-/* A clock that is set back neither stops the minutes nor makes a point
- * negative. */
+/* A clock that is set back neither stops the minutes nor makes a point negative. */
 static void test_clock_set_back(void **state)
 {
     (void)state;
@@ -116,8 +110,7 @@ static void test_clock_set_back(void **state)
     assert_true(count(60) >= 3);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_series, close_series)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_series, close_series)
 
 int main(void)
 {

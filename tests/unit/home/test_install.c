@@ -1,5 +1,5 @@
-/* Another state is put in place as a whole or not at all, wherever a crash comes:
- * each test stops at a point of the way and starts again. */
+/* Another state is put in place as a whole or not at all, wherever a crash comes: each test stops
+ * at a point of the way and starts again. */
 #include "src/home/install.h"
 #include "src/home/members_file.h"
 
@@ -128,8 +128,8 @@ static void test_a_part_that_is_missing_stays(void **state)
     expect_text(dir.log, "new");
 }
 
-/* A crash between the renames: the log is in place, the store was moved away, and
- * the start has made an empty one. */
+/* A crash between the renames: the log is in place, the store was moved away, and the start has
+ * made an empty one. */
 static void test_a_start_goes_on_where_a_crash_came(void **state)
 {
     char path[PATH_MAX + 16];
@@ -162,8 +162,7 @@ static void replace(bool complete)
 }
 
 /* It may be the last copy of something. */
-static void
-test_a_state_set_aside_lives_until_another_has_all_of_it(void **state)
+static void test_a_state_set_aside_lives_until_another_has_all_of_it(void **state)
 {
     (void)state;
     assert_int_equal(install_set_aside(&dir, NULL), 0);
@@ -255,8 +254,7 @@ static void test_members_of_this_version_and_of_the_last(void **state)
     (void)state;
     assert_false(members_file_read(&dir, &members));
     address_file_add(&old, "b:1");
-    assert_int_equal(address_file_write(&dir, ADDRESS_FILE_MEMBERS, &old, NULL),
-                     0);
+    assert_int_equal(address_file_write(&dir, ADDRESS_FILE_MEMBERS, &old, NULL), 0);
     assert_true(members_file_read(&dir, &members));
     assert_int_equal(members.node_id, 0);
     assert_string_equal(members.others.addresses[0], "b:1");
@@ -267,8 +265,7 @@ static void test_members_of_this_version_and_of_the_last(void **state)
     assert_int_equal(members.others.count, 0);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_directory, remove_directory)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_directory, remove_directory)
 
 int main(void)
 {

@@ -10,8 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* As of a cluster that was restored: messages from FAKE_RESTORED_ID on have another
- * one. */
+/* As of a cluster that was restored: messages from FAKE_RESTORED_ID on have another one. */
 static const struct id_spaces id_spaces = {
     .count = 2,
     .ranges = {{.first_id = 1, .space = 0x1122334455667788u},
@@ -22,12 +21,10 @@ static char *log_end(struct fake_backend *fake)
     return fake->log + strlen(fake->log);
 }
 
-#define NOTE(fake, ...)                                                        \
-    snprintf(log_end(fake), sizeof(fake)->log - strlen((fake)->log),           \
-             __VA_ARGS__)
+#define NOTE(fake, ...)                                                                            \
+    snprintf(log_end(fake), sizeof(fake)->log - strlen((fake)->log), __VA_ARGS__)
 
-static void answer(struct fake_backend *fake, uint64_t ticket,
-                   struct backend_result result)
+static void answer(struct fake_backend *fake, uint64_t ticket, struct backend_result result)
 {
     assert(fake->pending_count < FAKE_PENDING_MAX);
     result.ticket = ticket;
@@ -38,18 +35,16 @@ static void answer(struct fake_backend *fake, uint64_t ticket,
     fake->pending[fake->pending_count++] = result;
 }
 
-static void on_publish(void *context, uint64_t ticket,
-                       const struct backend_publish *publish)
+static void on_publish(void *context, uint64_t ticket, const struct backend_publish *publish)
 {
     struct fake_backend *fake = context;
     const struct idempotency *once = publish->idempotency;
-    struct slice first =
-        publish->count > 0 ? publish->messages[0].payload : slice_of(NULL, 0);
-    NOTE(fake, "publish %.*s %u [%.*s]", (int)publish->topic.length,
-         publish->topic.data, publish->count, (int)first.length, first.data);
+    struct slice first = publish->count > 0 ? publish->messages[0].payload : slice_of(NULL, 0);
+    NOTE(fake, "publish %.*s %u [%.*s]", (int)publish->topic.length, publish->topic.data,
+         publish->count, (int)first.length, first.data);
     if (once != NULL)
-        NOTE(fake, " once %u:%u:%.*s %02x", once->scope, once->route,
-             (int)once->key.length, once->key.data, once->request_hash[0]);
+        NOTE(fake, " once %u:%u:%.*s %02x", once->scope, once->route, (int)once->key.length,
+             once->key.data, once->request_hash[0]);
     NOTE(fake, "\n");
     usleep(fake->busy_ms * 1000);
     answer(fake, ticket,
@@ -65,17 +60,14 @@ static int outcome_code(struct slice topic)
     static const struct {
         const char *topic;
         int code;
-    } known[] = {{"none", ERR_NOT_FOUND},
-                 {"lost", ERR_UNKNOWN_OUTCOME},
-                 {"used", ERR_CONFLICT}};
+    } known[] = {{"none", ERR_NOT_FOUND}, {"lost", ERR_UNKNOWN_OUTCOME}, {"used", ERR_CONFLICT}};
     for (size_t i = 0; i < sizeof known / sizeof *known; i++)
         if (slice_is(topic, known[i].topic))
             return known[i].code;
     return 0;
 }
 
-static void on_publish_each(void *context, uint64_t ticket,
-                            const struct backend_publish *publishes,
+static void on_publish_each(void *context, uint64_t ticket, const struct backend_publish *publishes,
                             uint32_t count)
 {
     static struct backend_outcome outcomes[BOUND_BATCH_LINES];
@@ -86,129 +78,111 @@ static void on_publish_each(void *context, uint64_t ticket,
         struct slice topic = publishes[i].topic;
         int code = outcome_code(topic);
         if (count <= 10)
-            NOTE(fake,
-                 "line %.*s [%.*s] %zu key %.*s at %" PRIu64 " once %.*s\n",
-                 (int)topic.length, topic.data, (int)message->payload.length,
-                 message->payload.data, message->attributes.length,
-                 (int)message->key.length, message->key.data,
+            NOTE(fake, "line %.*s [%.*s] %zu key %.*s at %" PRIu64 " once %.*s\n",
+                 (int)topic.length, topic.data, (int)message->payload.length, message->payload.data,
+                 message->attributes.length, (int)message->key.length, message->key.data,
                  message->schedule_ms, once == NULL ? 0 : (int)once->key.length,
                  once == NULL ? NULL : once->key.data);
         if (publishes[i].traceparent.length > 0)
             NOTE(fake, "of trace %.*s\n", (int)publishes[i].traceparent.length,
                  publishes[i].traceparent.data);
-        outcomes[i] = (struct backend_outcome){
-            .code = code,
-            .field = code == ERR_NOT_FOUND ? "topic" : NULL,
-            .id = code == 0 ? fake->next_id++ : 0,
-            .replayed = code == 0 && fake->replayed};
+        outcomes[i] = (struct backend_outcome){.code = code,
+                                               .field = code == ERR_NOT_FOUND ? "topic" : NULL,
+                                               .id = code == 0 ? fake->next_id++ : 0,
+                                               .replayed = code == 0 && fake->replayed};
     }
-    answer(fake, ticket,
-           (struct backend_result){
-               .batch = {.count = count, .outcomes = outcomes}});
+    answer(fake, ticket, (struct backend_result){.batch = {.count = count, .outcomes = outcomes}});
 }
 
 static const struct topic *topics(uint32_t after)
 {
     static struct topic all[1100];
     for (uint32_t i = 0; i < 1100; i++)
-        all[i] = (struct topic){.id = after + i + 1,
-                                .options = {.name = slice_text("orders"),
-                                            .origin_host = slice_text("h")},
-                                .created_ms = 1700000000123,
-                                .messages = 5,
-                                .publishers = 2};
+        all[i] = (struct topic){
+            .id = after + i + 1,
+            .options = {.name = slice_text("orders"), .origin_host = slice_text("h")},
+            .created_ms = 1700000000123,
+            .messages = 5,
+            .publishers = 2};
     return all;
 }
 
-static void on_topic_create(void *context, uint64_t ticket,
-                            const struct topic_options *options)
+static void on_topic_create(void *context, uint64_t ticket, const struct topic_options *options)
 {
     struct fake_backend *fake = context;
-    NOTE(fake, "topic %.*s %.*s\n", (int)options->name.length,
-         options->name.data, (int)options->origin_host.length,
-         options->origin_host.data);
-    answer(fake, ticket,
-           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
+    NOTE(fake, "topic %.*s %.*s\n", (int)options->name.length, options->name.data,
+         (int)options->origin_host.length, options->origin_host.data);
+    answer(fake, ticket, (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 /* How many elements a page of a list with `total` has. */
-static uint32_t page_size(const struct fake_backend *fake,
-                          const struct backend_page *page)
+static uint32_t page_size(const struct fake_backend *fake, const struct backend_page *page)
 {
-    uint32_t left = fake->list_total > page->after_id
-                        ? fake->list_total - page->after_id
-                        : 0;
+    uint32_t left = fake->list_total > page->after_id ? fake->list_total - page->after_id : 0;
     return left < page->limit ? left : page->limit;
 }
 
 /* Told of local reads alone: the others are what most tests make. */
-static void note_consistency(struct fake_backend *fake,
-                             enum backend_consistency consistency)
+static void note_consistency(struct fake_backend *fake, enum backend_consistency consistency)
 {
     if (consistency == BACKEND_LOCAL)
         NOTE(fake, "local\n");
 }
 
-static void on_topic_get(void *context, uint64_t ticket,
-                         enum backend_consistency consistency,
+static void on_topic_get(void *context, uint64_t ticket, enum backend_consistency consistency,
                          struct slice name)
 {
     note_consistency(context, consistency);
-    NOTE((struct fake_backend *)context, "topic get %.*s\n", (int)name.length,
-         name.data);
-    answer(context, ticket,
-           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
+    NOTE((struct fake_backend *)context, "topic get %.*s\n", (int)name.length, name.data);
+    answer(context, ticket, (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 static void on_topic_change(void *context, uint64_t ticket,
                             const struct backend_topic_change *change)
 {
-    NOTE((struct fake_backend *)context, "topic change %.*s %x\n",
-         (int)change->name.length, change->name.data, change->given);
-    answer(context, ticket,
-           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
+    NOTE((struct fake_backend *)context, "topic change %.*s %x\n", (int)change->name.length,
+         change->name.data, change->given);
+    answer(context, ticket, (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
-static void on_topic_delete(void *context, uint64_t ticket, struct slice name,
-                            bool force, struct slice if_match)
+static void on_topic_delete(void *context, uint64_t ticket, struct slice name, bool force,
+                            struct slice if_match)
 {
     (void)if_match;
-    NOTE((struct fake_backend *)context, "topic delete %.*s%s\n",
-         (int)name.length, name.data, force ? " by force" : "");
+    NOTE((struct fake_backend *)context, "topic delete %.*s%s\n", (int)name.length, name.data,
+         force ? " by force" : "");
     answer(context, ticket, (struct backend_result){0});
 }
 
-static void on_topic_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+static void on_topic_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct backend_page *page)
 {
     struct fake_backend *fake = context;
     note_consistency(fake, consistency);
     answer(fake, ticket,
-           (struct backend_result){.topics = {.count = page_size(fake, page),
-                                              .all = topics(page->after_id)}});
+           (struct backend_result){
+               .topics = {.count = page_size(fake, page), .all = topics(page->after_id)}});
 }
 
 static const struct publisher_view *publisher(void)
 {
     static struct publisher_view view;
-    view = (struct publisher_view){
-        .publisher = {.id = 7,
-                      .topic = slice_text("orders"),
-                      .options = {.target = slice_text("http://h/x"),
-                                  .type = PUBLISHER_HTTP,
-                                  .timeout_seconds = 30,
-                                  .secret = slice_text("whsec_abc"),
-                                  .max_in_flight = 16},
-                      .created_ms = 1700000000123,
-                      .paused = true,
-                      .pause_reason = slice_text("requested"),
-                      .paused_ms = 1700000001000},
-        .counts = {.backlog = 3,
-                   .last_error_ms = 1700000002000,
-                   .last_error = {.class = ATTEMPT_HTTP_5XX,
-                                  .status = 503,
-                                  .response = slice_text("no\xff")}}};
+    view = (struct publisher_view){.publisher = {.id = 7,
+                                                 .topic = slice_text("orders"),
+                                                 .options = {.target = slice_text("http://h/x"),
+                                                             .type = PUBLISHER_HTTP,
+                                                             .timeout_seconds = 30,
+                                                             .secret = slice_text("whsec_abc"),
+                                                             .max_in_flight = 16},
+                                                 .created_ms = 1700000000123,
+                                                 .paused = true,
+                                                 .pause_reason = slice_text("requested"),
+                                                 .paused_ms = 1700000001000},
+                                   .counts = {.backlog = 3,
+                                              .last_error_ms = 1700000002000,
+                                              .last_error = {.class = ATTEMPT_HTTP_5XX,
+                                                             .status = 503,
+                                                             .response = slice_text("no\xff")}}};
     return &view;
 }
 
@@ -218,59 +192,53 @@ static const struct publisher_activity activity = {
 static void answer_publisher(struct fake_backend *fake, uint64_t ticket)
 {
     answer(fake, ticket,
-           (struct backend_result){.publishers = {.count = 1,
-                                                  .all = publisher(),
-                                                  .activities = &activity}});
+           (struct backend_result){
+               .publishers = {.count = 1, .all = publisher(), .activities = &activity}});
 }
 
 static void on_publisher_create(void *context, uint64_t ticket,
                                 const struct backend_publisher_create *create)
 {
     struct fake_backend *fake = context;
-    NOTE(fake, "publisher %.*s %.*s %s\n", (int)create->topic.length,
-         create->topic.data, (int)create->options.target.length,
-         create->options.target.data, create->active ? "active" : "paused");
+    NOTE(fake, "publisher %.*s %.*s %s\n", (int)create->topic.length, create->topic.data,
+         (int)create->options.target.length, create->options.target.data,
+         create->active ? "active" : "paused");
     answer_publisher(fake, ticket);
 }
 
 /* One page of two, of a list that the caller may see or not. */
-static void on_publisher_list(void *context, uint64_t ticket,
-                              enum backend_consistency consistency,
+static void on_publisher_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                               const struct publisher_query *query)
 {
-    static const char *const orders[] = {"by id", "by age", "by backlog",
-                                         "by dead"};
+    static const char *const orders[] = {"by id", "by age", "by backlog", "by dead"};
     static struct publisher_page page;
     struct fake_backend *fake = context;
     const struct publisher_view *view = publisher();
     page = (struct publisher_page){
-        .count = query->reach.length == 0 ||
-                 text_list_has(query->reach, view->publisher.topic),
-        .next = {.rank = query->order == PUBLISHER_BY_ID ? 0 : 1700000001000,
-                 .id = 7},
+        .count = query->reach.length == 0 || text_list_has(query->reach, view->publisher.topic),
+        .next = {.rank = query->order == PUBLISHER_BY_ID ? 0 : 1700000001000, .id = 7},
         .totals = {.publishers = 9, .backlog = 3}};
     note_consistency(context, consistency);
-    NOTE(fake, "list [%.*s] [%.*s] %x %s after %llu:%u limit %u\n",
-         (int)query->topic.length, query->topic.data, (int)query->text.length,
-         query->text.data, query->conditions, orders[query->order],
-         (unsigned long long)query->after.rank, query->after.id, query->limit);
+    NOTE(fake, "list [%.*s] [%.*s] %x %s after %llu:%u limit %u\n", (int)query->topic.length,
+         query->topic.data, (int)query->text.length, query->text.data, query->conditions,
+         orders[query->order], (unsigned long long)query->after.rank, query->after.id,
+         query->limit);
     answer(fake, ticket,
-           (struct backend_result){.publishers = {.count = page.count,
-                                                  .all = view,
-                                                  .page = &page,
-                                                  .activities = &activity}});
+           (struct backend_result){
+               .publishers = {
+                   .count = page.count, .all = view, .page = &page, .activities = &activity}});
 }
 
-static void on_publisher_get(void *context, uint64_t ticket,
-                             enum backend_consistency consistency, uint32_t id)
+static void on_publisher_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                             uint32_t id)
 {
     note_consistency(context, consistency);
     NOTE((struct fake_backend *)context, "get %u\n", id);
     answer_publisher(context, ticket);
 }
 
-static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id,
-                                bool if_settled, struct slice if_match)
+static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id, bool if_settled,
+                                struct slice if_match)
 {
     (void)if_settled;
     (void)if_match;
@@ -278,8 +246,7 @@ static void on_publisher_delete(void *context, uint64_t ticket, uint32_t id,
     answer(context, ticket, (struct backend_result){0});
 }
 
-static uint32_t on_publisher_faults(void *context,
-                                    const struct publisher_options *options,
+static uint32_t on_publisher_faults(void *context, const struct publisher_options *options,
                                     struct backend_fault *faults)
 {
     (void)context;
@@ -296,8 +263,7 @@ static void on_publisher_change(void *context, uint64_t ticket,
     answer_publisher(context, ticket);
 }
 
-static void on_publisher_rotate(void *context, uint64_t ticket, uint32_t id,
-                                struct slice if_match)
+static void on_publisher_rotate(void *context, uint64_t ticket, uint32_t id, struct slice if_match)
 {
     (void)if_match;
     NOTE((struct fake_backend *)context, "rotate %u\n", id);
@@ -317,15 +283,13 @@ static void on_publisher_test(void *context, uint64_t ticket, uint32_t id,
     (void)message;
     NOTE((struct fake_backend *)context, "test %u\n", id);
     answer(context, ticket,
-           (struct backend_result){.publishers = {.count = 1,
-                                                  .all = publisher(),
-                                                  .activities = &activity,
-                                                  .test = &attempt}});
+           (struct backend_result){
+               .publishers = {
+                   .count = 1, .all = publisher(), .activities = &activity, .test = &attempt}});
 }
 
 static void on_publisher_errors(void *context, uint64_t ticket,
-                                enum backend_consistency consistency,
-                                uint32_t id)
+                                enum backend_consistency consistency, uint32_t id)
 {
     static const struct failure failures[] = {
         {.class = ATTEMPT_HTTP_5XX,
@@ -342,23 +306,21 @@ static void on_publisher_errors(void *context, uint64_t ticket,
     note_consistency(context, consistency);
     NOTE((struct fake_backend *)context, "errors %u\n", id);
     answer(context, ticket,
-           (struct backend_result){.failures = {.count = 2,
-                                                .all = failures,
-                                                .since_ms = 1699912800000}});
+           (struct backend_result){
+               .failures = {.count = 2, .all = failures, .since_ms = 1699912800000}});
 }
 
-static void on_publisher_pause(void *context, uint64_t ticket, uint32_t id,
-                               bool paused, struct slice reason,
-                               struct slice if_match)
+static void on_publisher_pause(void *context, uint64_t ticket, uint32_t id, bool paused,
+                               struct slice reason, struct slice if_match)
 {
     (void)if_match;
-    NOTE((struct fake_backend *)context, "%s %u%.*s\n",
-         paused ? "pause" : "resume", id, (int)reason.length, reason.data);
+    NOTE((struct fake_backend *)context, "%s %u%.*s\n", paused ? "pause" : "resume", id,
+         (int)reason.length, reason.data);
     answer_publisher(context, ticket);
 }
 
-static void on_message_get(void *context, uint64_t ticket,
-                           enum backend_consistency consistency, uint64_t id)
+static void on_message_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                           uint64_t id)
 {
     static const uint32_t replicas[] = {1, 3};
     static struct delivery deliveries[2];
@@ -369,8 +331,7 @@ static void on_message_get(void *context, uint64_t ticket,
     static struct message_view view;
     static struct encoder attributes;
     note_consistency(context, consistency);
-    NOTE((struct fake_backend *)context, "message %llu\n",
-         (unsigned long long)id);
+    NOTE((struct fake_backend *)context, "message %llu\n", (unsigned long long)id);
     attributes.length = 0;
     attribute_encode(&attributes, slice_text("kind"), slice_text("a\"b"));
     deliveries[0] = (struct delivery){.publisher_id = 1,
@@ -378,26 +339,24 @@ static void on_message_get(void *context, uint64_t ticket,
                                       .type = PUBLISHER_HTTP,
                                       .state = DELIVERY_DELIVERED,
                                       .attempts = 1};
-    deliveries[1] =
-        (struct delivery){.publisher_id = 2,
-                          .target = slice_text("http://b/"),
-                          .type = PUBLISHER_HTTP,
-                          .state = DELIVERY_RETRYING,
-                          .attempts = 1,
-                          .history = {{.number = 1,
-                                       .class = ATTEMPT_CONNECT,
-                                       .started_ms = 1700000000000,
-                                       .duration_ms = 3,
-                                       .response = slice_text("refused")}},
-                          .history_count = 1};
-    view = (struct message_view){
-        .message = {.id = id,
-                    .received_ms = 1700000000123,
-                    .attributes = encoder_slice(&attributes),
-                    .payload = slice_text("{ \"n\": 1e400 }")},
-        .topic = slice_text("orders"),
-        .deliveries = deliveries,
-        .delivery_count = 2};
+    deliveries[1] = (struct delivery){.publisher_id = 2,
+                                      .target = slice_text("http://b/"),
+                                      .type = PUBLISHER_HTTP,
+                                      .state = DELIVERY_RETRYING,
+                                      .attempts = 1,
+                                      .history = {{.number = 1,
+                                                   .class = ATTEMPT_CONNECT,
+                                                   .started_ms = 1700000000000,
+                                                   .duration_ms = 3,
+                                                   .response = slice_text("refused")}},
+                                      .history_count = 1};
+    view = (struct message_view){.message = {.id = id,
+                                             .received_ms = 1700000000123,
+                                             .attributes = encoder_slice(&attributes),
+                                             .payload = slice_text("{ \"n\": 1e400 }")},
+                                 .topic = slice_text("orders"),
+                                 .deliveries = deliveries,
+                                 .delivery_count = 2};
     explanation.facts.message.id = id;
     answer(context, ticket,
            (struct backend_result){.messages = {.all = &view,
@@ -409,31 +368,28 @@ static void on_message_get(void *context, uint64_t ticket,
                                                 .activities = &activity}});
 }
 
-static void on_message_list(void *context, uint64_t ticket,
-                            enum backend_consistency consistency,
+static void on_message_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct backend_search *search)
 {
     static struct message_view view;
     note_consistency(context, consistency);
     NOTE((struct fake_backend *)context, "list %.*s %u %x %.*s %llu.%llu %u\n",
-         (int)search->topic.length, search->topic.data, search->publisher_id,
-         search->states, (int)search->key.length, search->key.data,
-         (unsigned long long)search->cursor.ms,
+         (int)search->topic.length, search->topic.data, search->publisher_id, search->states,
+         (int)search->key.length, search->key.data, (unsigned long long)search->cursor.ms,
          (unsigned long long)search->cursor.id, search->limit);
     if (search->oldest_first || failure_filter_is_set(search->failure))
-        NOTE((struct fake_backend *)context, "failed %u %u %s\n",
-             search->failure.class, search->failure.status,
-             search->oldest_first ? "oldest first" : "newest first");
+        NOTE((struct fake_backend *)context, "failed %u %u %s\n", search->failure.class,
+             search->failure.status, search->oldest_first ? "oldest first" : "newest first");
     if (search->text.length > 0)
-        NOTE((struct fake_backend *)context, "q %.*s\n",
-             (int)search->text.length, search->text.data);
+        NOTE((struct fake_backend *)context, "q %.*s\n", (int)search->text.length,
+             search->text.data);
     for (uint32_t i = 0; i < search->term_count; i++)
         NOTE((struct fake_backend *)context, "%s %.*s=%.*s\n",
              search->terms[i].kind == SEARCH_FIELD ? "field" : "attribute",
              (int)search->terms[i].name.length, search->terms[i].name.data,
              (int)search->terms[i].value.length, search->terms[i].value.data);
-    if (search->received_from_ms + search->received_to_ms +
-            search->processed_from_ms + search->processed_to_ms !=
+    if (search->received_from_ms + search->received_to_ms + search->processed_from_ms +
+            search->processed_to_ms !=
         0)
         NOTE((struct fake_backend *)context, "times %llu %llu %llu %llu\n",
              (unsigned long long)search->received_from_ms,
@@ -441,9 +397,7 @@ static void on_message_list(void *context, uint64_t ticket,
              (unsigned long long)search->processed_from_ms,
              (unsigned long long)search->processed_to_ms);
     view = (struct message_view){
-        .message = {.id = 5,
-                    .received_ms = 1700000000123,
-                    .payload = slice_text("\"\xc3\xa9\"")},
+        .message = {.id = 5, .received_ms = 1700000000123, .payload = slice_text("\"\xc3\xa9\"")},
         .topic = slice_text("orders")};
     answer(context, ticket,
            (struct backend_result){.messages = {.all = &view,
@@ -453,8 +407,7 @@ static void on_message_list(void *context, uint64_t ticket,
                                                 .searched_ms = 1700000000123}});
 }
 
-static void on_message_explain(void *context, uint64_t ticket,
-                               enum backend_consistency consistency,
+static void on_message_explain(void *context, uint64_t ticket, enum backend_consistency consistency,
                                uint64_t id, uint32_t publisher_id)
 {
     static struct backend_explanation explanation;
@@ -468,78 +421,66 @@ static void on_message_explain(void *context, uint64_t ticket,
                                                 .activities = &activity}});
 }
 
-static void on_message_request(void *context, uint64_t ticket,
-                               enum backend_consistency consistency,
+static void on_message_request(void *context, uint64_t ticket, enum backend_consistency consistency,
                                uint64_t id, uint32_t publisher_id)
 {
     note_consistency(context, consistency);
-    NOTE((struct fake_backend *)context, "request %llu %u\n",
-         (unsigned long long)id, publisher_id);
+    NOTE((struct fake_backend *)context, "request %llu %u\n", (unsigned long long)id, publisher_id);
     answer(context, ticket,
-           (struct backend_result){.outgoing =
-                                       slice_text("{\"method\":\"POST\"}")});
+           (struct backend_result){.outgoing = slice_text("{\"method\":\"POST\"}")});
 }
 
-static void on_message_decide(struct fake_backend *fake, uint64_t ticket,
-                              const char *what, uint64_t id,
-                              uint32_t publisher_id)
+static void on_message_decide(struct fake_backend *fake, uint64_t ticket, const char *what,
+                              uint64_t id, uint32_t publisher_id)
 {
     NOTE(fake, "%s %llu %u\n", what, (unsigned long long)id, publisher_id);
     on_message_get(fake, ticket, BACKEND_LINEARIZABLE, id);
 }
 
-static void on_message_retry(void *context, uint64_t ticket, uint64_t id,
-                             uint32_t publisher_id)
+static void on_message_retry(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id)
 {
     on_message_decide(context, ticket, "retry", id, publisher_id);
 }
 
-static void on_message_discard(void *context, uint64_t ticket, uint64_t id,
-                               uint32_t publisher_id)
+static void on_message_discard(void *context, uint64_t ticket, uint64_t id, uint32_t publisher_id)
 {
     on_message_decide(context, ticket, "discard", id, publisher_id);
 }
 
 static void answer_replay(struct fake_backend *fake, uint64_t ticket)
 {
-    static struct replay_view replay = {
-        .replay = {.id = 7,
-                   .publisher_id = 1,
-                   .matched = 2,
-                   .done = 1,
-                   .started_ms = 1,
-                   .any_state = false,
-                   .wanted = DELIVERY_DEAD},
-        .topic = {(const uint8_t *)"orders", 6}};
-    static const struct replay_page page = {
-        .replays = &replay, .count = 1, .next = 7};
+    static struct replay_view replay = {.replay = {.id = 7,
+                                                   .publisher_id = 1,
+                                                   .matched = 2,
+                                                   .done = 1,
+                                                   .started_ms = 1,
+                                                   .any_state = false,
+                                                   .wanted = DELIVERY_DEAD},
+                                        .topic = {(const uint8_t *)"orders", 6}};
+    static const struct replay_page page = {.replays = &replay, .count = 1, .next = 7};
     answer(fake, ticket,
-           (struct backend_result){.publishers = {.replays = &page,
-                                                  .count = 1,
-                                                  .all = publisher(),
-                                                  .activities = &activity}});
+           (struct backend_result){
+               .publishers = {
+                   .replays = &page, .count = 1, .all = publisher(), .activities = &activity}});
 }
 
-static void on_replay(void *context, uint64_t ticket, const char *what,
-                      uint32_t id)
+static void on_replay(void *context, uint64_t ticket, const char *what, uint32_t id)
 {
     NOTE((struct fake_backend *)context, "%s %u\n", what, id);
     answer_replay(context, ticket);
 }
 
-static void on_replay_list(void *context, uint64_t ticket,
-                           enum backend_consistency consistency,
+static void on_replay_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                            const struct replay_query *query)
 {
     note_consistency(context, consistency);
-    NOTE((struct fake_backend *)context, "replays of %u in %x below %u\n",
-         query->publisher_id, query->states, query->before);
+    NOTE((struct fake_backend *)context, "replays of %u in %x below %u\n", query->publisher_id,
+         query->states, query->before);
     answer_replay(context, ticket);
 }
 
 /* Nothing matches a dry run. */
-static void on_replay_start(void *context, uint64_t ticket,
-                            const struct backend_replay *replay)
+static void on_replay_start(void *context, uint64_t ticket, const struct backend_replay *replay)
 {
     if (!replay->dry_run) {
         on_replay(context, ticket, "replay", replay->publisher_id);
@@ -549,8 +490,8 @@ static void on_replay_start(void *context, uint64_t ticket,
     answer(context, ticket, (struct backend_result){0});
 }
 
-static void on_replay_get(void *context, uint64_t ticket,
-                          enum backend_consistency consistency, uint32_t id)
+static void on_replay_get(void *context, uint64_t ticket, enum backend_consistency consistency,
+                          uint32_t id)
 {
     (void)consistency;
     on_replay(context, ticket, "replay_get", id);
@@ -591,14 +532,13 @@ static int on_stats(void *context, const struct backend_stats_query *query,
         {.at_ms = 1700000000000, .published = 1, .backlog = 9},
         {.at_ms = 1700000001000, .delivered = 2, .failed = 3, .dead = 1}};
     if (query->publisher_id != 0 || query->topic.length > 0)
-        NOTE((struct fake_backend *)context, "stats %u %.*s\n",
-             query->publisher_id, (int)query->topic.length, query->topic.data);
+        NOTE((struct fake_backend *)context, "stats %u %.*s\n", query->publisher_id,
+             (int)query->topic.length, query->topic.data);
     if (query->publisher_id == 404)
         return ERR_NOT_FOUND;
-    *ret_stats =
-        (struct backend_stats){.node_id = 1,
-                               .since_ms = 1700000000000 - query->step_seconds,
-                               .parts = {{&points[0], 1}, {&points[1], 1}}};
+    *ret_stats = (struct backend_stats){.node_id = 1,
+                                        .since_ms = 1700000000000 - query->step_seconds,
+                                        .parts = {{&points[0], 1}, {&points[1], 1}}};
     return 0;
 }
 
@@ -607,29 +547,27 @@ static void on_metrics(void *context, uint64_t ticket)
     static const struct backend_metrics metrics = {.messages_published = 42,
                                                    .log_sync_us = 1500000};
     answer(context, ticket,
-           (struct backend_result){.publishers = {.metrics = &metrics,
-                                                  .count = 1,
-                                                  .all = publisher(),
-                                                  .activities = &activity}});
+           (struct backend_result){
+               .publishers = {
+                   .metrics = &metrics, .count = 1, .all = publisher(), .activities = &activity}});
 }
 
 void fake_init(struct fake_backend *fake)
 {
-    *fake = (struct fake_backend){
-        .next_id = 42,
-        .status = {.live = true,
-                   .ready = true,
-                   .writable = true,
-                   .node_id = 1,
-                   .leader_id = 1,
-                   .leader = true,
-                   .member_count = 1,
-                   .members = {{.id = 1,
-                                .voter = true,
-                                .state = "leader",
-                                .raft_address = "127.0.0.1:4001",
-                                .url = "http://127.0.0.1:4000",
-                                .version = "0.1.0"}}}};
+    *fake = (struct fake_backend){.next_id = 42,
+                                  .status = {.live = true,
+                                             .ready = true,
+                                             .writable = true,
+                                             .node_id = 1,
+                                             .leader_id = 1,
+                                             .leader = true,
+                                             .member_count = 1,
+                                             .members = {{.id = 1,
+                                                          .voter = true,
+                                                          .state = "leader",
+                                                          .raft_address = "127.0.0.1:4001",
+                                                          .url = "http://127.0.0.1:4000",
+                                                          .version = "0.1.0"}}}};
 }
 
 static void on_transfer(void *context, uint64_t ticket, uint32_t to)
@@ -658,8 +596,7 @@ static void on_forward(void *context, uint64_t ticket, struct slice request)
 static void on_served(void *context, uint64_t ticket, struct slice answer)
 {
     struct fake_backend *fake = context;
-    struct backend_result result = {
-        .ticket = ticket, .code = fake->code, .forwarded = answer};
+    struct backend_result result = {.ticket = ticket, .code = fake->code, .forwarded = answer};
     http_server_done(fake->server, &result);
 }
 
@@ -669,29 +606,24 @@ static void serve_forwards(struct fake_backend *fake)
     fake->forward_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct fake_forward forward = fake->forwards[i];
-        http_server_serve(fake->server, slice_of(forward.bytes, forward.length),
-                          on_served, fake, forward.ticket);
+        http_server_serve(fake->server, slice_of(forward.bytes, forward.length), on_served, fake,
+                          forward.ticket);
         free(forward.bytes);
     }
 }
 
-static void on_token_create(void *context, uint64_t ticket,
-                            const struct token *token)
+static void on_token_create(void *context, uint64_t ticket, const struct token *token)
 {
     static struct token made;
-    NOTE((struct fake_backend *)context, "token %.*s %s\n",
-         (int)token->name.length, token->name.data, role_text(token->role));
-    made =
-        (struct token){.id = 1, .name = slice_text("app"), .role = ROLE_READ};
-    answer(
-        context, ticket,
-        (struct backend_result){.tokens = {.count = 1,
-                                           .all = &made,
-                                           .secret = slice_text("po_secret")}});
+    NOTE((struct fake_backend *)context, "token %.*s %s\n", (int)token->name.length,
+         token->name.data, role_text(token->role));
+    made = (struct token){.id = 1, .name = slice_text("app"), .role = ROLE_READ};
+    answer(context, ticket,
+           (struct backend_result){
+               .tokens = {.count = 1, .all = &made, .secret = slice_text("po_secret")}});
 }
 
-static void on_token_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+static void on_token_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct backend_page *page)
 {
     (void)page;
@@ -701,13 +633,11 @@ static void on_token_list(void *context, uint64_t ticket,
 
 static void on_token_revoke(void *context, uint64_t ticket, struct slice name)
 {
-    NOTE((struct fake_backend *)context, "revoke %.*s\n", (int)name.length,
-         name.data);
+    NOTE((struct fake_backend *)context, "revoke %.*s\n", (int)name.length, name.data);
     answer(context, ticket, (struct backend_result){0});
 }
 
-static void on_audit_list(void *context, uint64_t ticket,
-                          enum backend_consistency consistency,
+static void on_audit_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                           const struct audit_query *query)
 {
     static const struct audit_page nothing;
@@ -716,8 +646,7 @@ static void on_audit_list(void *context, uint64_t ticket,
     answer(context, ticket, (struct backend_result){.audit = &nothing});
 }
 
-static void on_history_list(void *context, uint64_t ticket,
-                            enum backend_consistency consistency,
+static void on_history_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                             const struct history_query *query)
 {
     static struct history_entry entries[] = {
@@ -735,21 +664,18 @@ static void on_history_list(void *context, uint64_t ticket,
                  .type = HISTORY_LEADER,
                  .action = HISTORY_ELECTED,
                  .node_id = 2}}};
-    static const struct history_page page = {
-        .entries = entries, .count = 2, .next = 8};
+    static const struct history_page page = {.entries = entries, .count = 2, .next = 8};
     note_consistency(context, consistency);
-    NOTE((struct fake_backend *)context, "history %u %u [%.*s] %u below %u\n",
-         query->publisher_id, query->type, (int)query->topic.length,
-         query->topic.data, query->limit, (unsigned)query->before);
+    NOTE((struct fake_backend *)context, "history %u %u [%.*s] %u below %u\n", query->publisher_id,
+         query->type, (int)query->topic.length, query->topic.data, query->limit,
+         (unsigned)query->before);
     answer(context, ticket, (struct backend_result){.history = &page});
 }
 
-static bool on_authenticate(void *context, struct slice token,
-                            struct backend_caller *ret_caller)
+static bool on_authenticate(void *context, struct slice token, struct backend_caller *ret_caller)
 {
     struct fake_backend *fake = context;
-    *ret_caller = (struct backend_caller){.role = ROLE_ADMIN,
-                                          .name = slice_text("anonymous")};
+    *ret_caller = (struct backend_caller){.role = ROLE_ADMIN, .name = slice_text("anonymous")};
     if (fake->caller == NULL)
         return true;
     *ret_caller = *fake->caller;
@@ -757,8 +683,7 @@ static bool on_authenticate(void *context, struct slice token,
 }
 
 /* Whoever has shown "good" gets the session "good-session". */
-static bool on_session_make(void *context, struct slice token,
-                            char ret_text[BACKEND_SESSION_SIZE])
+static bool on_session_make(void *context, struct slice token, char ret_text[BACKEND_SESSION_SIZE])
 {
     (void)context;
     snprintf(ret_text, BACKEND_SESSION_SIZE, "good-session");
@@ -790,15 +715,13 @@ static bool on_recognize(void *context, const struct backend_caller *caller)
 }
 
 /* Everything is of the topic "orders". */
-static void on_topic_of(void *context, uint64_t ticket,
-                        enum backend_consistency consistency,
+static void on_topic_of(void *context, uint64_t ticket, enum backend_consistency consistency,
                         enum backend_resource thing, uint64_t id)
 {
     struct fake_backend *fake = context;
     note_consistency(fake, consistency);
     NOTE(fake, "topic of %d %llu\n", (int)thing, (unsigned long long)id);
-    answer(fake, ticket,
-           (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
+    answer(fake, ticket, (struct backend_result){.topics = {.count = 1, .all = topics(0)}});
 }
 
 /* ---- Backups: every second part comes late ---- */
@@ -812,21 +735,19 @@ struct backup {
 };
 static struct backup the_backup;
 
-static int on_backup_open(void *context, void (*ready)(void *reader),
-                          void *reader, struct backup **ret_backup)
+static int on_backup_open(void *context, void (*ready)(void *reader), void *reader,
+                          struct backup **ret_backup)
 {
     struct fake_backend *fake = context;
     if (the_backup.fake != NULL)
         return ERR_BUSY;
     NOTE(fake, "backup begins\n");
-    the_backup =
-        (struct backup){.fake = fake, .ready = ready, .reader = reader};
+    the_backup = (struct backup){.fake = fake, .ready = ready, .reader = reader};
     *ret_backup = &the_backup;
     return 0;
 }
 
-static int on_backup_take(struct backup *backup, struct encoder *part,
-                          struct error *error)
+static int on_backup_take(struct backup *backup, struct encoder *part, struct error *error)
 {
     part->length = 0;
     if (backup->taken % 2 == 1 && !backup->late) {
@@ -837,10 +758,8 @@ static int on_backup_take(struct backup *backup, struct encoder *part,
     if (backup->taken == backup->fake->backup_parts)
         return backup->fake->backup_code == 0
                    ? ERR_END
-                   : error_set(error, backup->fake->backup_code,
-                               "as the test says");
-    memset(encoder_extend(part, 100 * 1000), 'a' + (int)backup->taken++,
-           100 * 1000);
+                   : error_set(error, backup->fake->backup_code, "as the test says");
+    memset(encoder_extend(part, 100 * 1000), 'a' + (int)backup->taken++, 100 * 1000);
     return 0;
 }
 

@@ -1,7 +1,7 @@
 /* fake_backend.h - a backend that does what a test says.
  *
- * It notes each call as a line of text and answers it when the loop is
- * pumped, unless it was told to hold its answers. Thread: the test's. */
+ * It notes each call as a line of text and answers it when the loop is pumped, unless it was told
+ * to hold its answers. Thread: the test's. */
 #ifndef POSTOFFICE_TESTS_HTTP_FAKE_BACKEND_H
 #define POSTOFFICE_TESTS_HTTP_FAKE_BACKEND_H
 
@@ -30,9 +30,8 @@ struct fake_backend {
     uint64_t next_id;
     uint32_t list_total; /* Elements of its lists. */
     void *server;
-    /* Whoever shows the token "good" is this one; NULL: all are anonymous. Of a
-     * forwarded one the fake says that it may not be any more when `revoked`
-     * is set. */
+    /* Whoever shows the token "good" is this one; NULL: all are anonymous. Of a forwarded one the
+     * fake says that it may not be any more when `revoked` is set. */
     const struct backend_caller *caller;
     bool revoked;
     /* Another node leads: requests are sent on, to this same server. */

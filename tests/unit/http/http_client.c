@@ -32,8 +32,7 @@ void house_open(struct house *house, const struct http_options *options)
     fake_init(&house->fake);
     struct backend backend = fake_backend(&house->fake);
     struct error error = {0};
-    int rc = http_server_open(&house->loop, &filled, &backend, &house->server,
-                              &error);
+    int rc = http_server_open(&house->loop, &filled, &backend, &house->server, &error);
     if (rc != 0)
         fprintf(stderr, "%s\n", error.text);
     assert(rc == 0);
@@ -61,8 +60,7 @@ static void on_closed(void *context)
 void house_close(struct house *house, uint32_t grace_ms)
 {
     http_server_close(house->server, grace_ms, on_closed, house);
-    for (uint64_t end = clock_ms() + PATIENCE_MS;
-         !house->closed && clock_ms() < end;)
+    for (uint64_t end = clock_ms() + PATIENCE_MS; !house->closed && clock_ms() < end;)
         house_turn(house, 10);
     assert(house->closed);
     uv_run(&house->loop, UV_RUN_NOWAIT);
@@ -74,8 +72,7 @@ int client_connect(struct house *house)
 {
     int client = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_port =
-                                      htons(http_server_port(house->server, 0)),
+                                  .sin_port = htons(http_server_port(house->server, 0)),
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     int rc = connect(client, (struct sockaddr *)&address, sizeof address);
     assert(rc == 0);
@@ -83,8 +80,7 @@ int client_connect(struct house *house)
     return client;
 }
 
-bool client_send(struct house *house, int client, const void *bytes,
-                 size_t length)
+bool client_send(struct house *house, int client, const void *bytes, size_t length)
 {
     const char *at = bytes;
     uint64_t end = clock_ms() + PATIENCE_MS;
@@ -122,8 +118,7 @@ char *client_answer(struct house *house, int client, bool bare)
         size_t whole = answer_length(answer, bare);
         if (whole != 0 && have == whole)
             return answer;
-        /* Byte by byte up to the body, so that a pipelined answer behind
-         * this one is left alone. */
+        /* Byte by byte up to the body, so that a pipelined answer behind this one is left alone. */
         size_t wanted = whole == 0 ? 1 : whole - have;
         ssize_t got = recv(client, answer + have, wanted, 0);
         if (got > 0)

@@ -61,8 +61,7 @@ static struct encoder read_all(int client)
         all.length -= 65536 - (got > 0 ? (size_t)got : 0);
         if (got == 0 || (got < 0 && errno != EAGAIN))
             return all;
-        if (all.length > 5 &&
-            memcmp(all.data + all.length - 5, "0\r\n\r\n", 5) == 0)
+        if (all.length > 5 && memcmp(all.data + all.length - 5, "0\r\n\r\n", 5) == 0)
             return all;
         if (got < 0)
             house_turn(&house, 5);
@@ -80,16 +79,14 @@ static uint32_t count(const struct encoder *all, char letter)
 {
     const char *body = strstr((const char *)all->data, "\r\n\r\n");
     uint32_t found = 0;
-    for (const char *at = body; at < (const char *)all->data + all->length;
-         at++)
+    for (const char *at = body; at < (const char *)all->data + all->length; at++)
         found += *at == letter;
     return found;
 }
 
 static void expect_ended(void)
 {
-    for (uint64_t end = clock_ms() + 20000;
-         strstr(house.fake.log, "backup ends") == NULL;) {
+    for (uint64_t end = clock_ms() + 20000; strstr(house.fake.log, "backup ends") == NULL;) {
         assert_true(clock_ms() < end);
         house_turn(&house, 5);
     }
@@ -171,16 +168,11 @@ static void test_head_takes_none(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_it_comes_whole, open_house,
-                                        close_house),
-        cmocka_unit_test_setup_teardown(test_one_that_fails_is_cut, open_house,
-                                        close_house),
-        cmocka_unit_test_setup_teardown(test_who_takes_nothing_is_cut,
-                                        open_house, close_house),
-        cmocka_unit_test_setup_teardown(test_one_more_is_refused, open_house,
-                                        close_house),
-        cmocka_unit_test_setup_teardown(test_head_takes_none, open_house,
-                                        close_house),
+        cmocka_unit_test_setup_teardown(test_it_comes_whole, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_one_that_fails_is_cut, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_who_takes_nothing_is_cut, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_one_more_is_refused, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_head_takes_none, open_house, close_house),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

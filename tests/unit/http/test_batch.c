@@ -33,8 +33,7 @@ static void send_batch(const char *headers, const char *body, int status)
     assert_int_equal(answer_status(last), status);
 }
 
-/* The answer told line by line: an id, or the status and pointer of an error.
- */
+/* The answer told line by line: an id, or the status and pointer of an error. */
 static void expect_lines(const char *wanted)
 {
     char told[512] = "";
@@ -51,8 +50,7 @@ static void expect_lines(const char *wanted)
             snprintf(told + length, sizeof told - length, "%lld%s ",
                      json_integer_value(json_object_get(error, "status")),
                      json_string_value(json_object_get(
-                         json_array_get(json_object_get(error, "errors"), 0),
-                         "pointer"))
+                         json_array_get(json_object_get(error, "errors"), 0), "pointer"))
                          ?: "");
         json_decref(json);
     }
@@ -74,13 +72,12 @@ static void test_lines(void **state)
     (void)state;
     send_batch(NDJSON, LINE("a") "\n", 200);
     public_id_format(public_id, 0x1122334455667788u, 42);
-    snprintf(wanted, sizeof wanted, "{\"id\":42,\"public_id\":\"%s\"}\n",
-             public_id);
+    snprintf(wanted, sizeof wanted, "{\"id\":42,\"public_id\":\"%s\"}\n", public_id);
     assert_string_equal(answer_body(last), wanted);
     expect_header("\r\ncontent-type: application/x-ndjson\r\n");
     expect_log("line a [1] 0 key  at 0 once \n");
-    /* Of several topics, with their own keys and times; the last line needs no
-     * end, and what is blank does not count. */
+    /* Of several topics, with their own keys and times; the last line needs no end, and what is
+     * blank does not count. */
     send_batch("Content-Type: Application/X-NDJSON; charset=utf-8\r\n",
                "\r\n \n{\"topic\":\"a\",\"payload\":[ ],"
                "\"attributes\":{\"x\":\"y\"},\"key\":\"k\"}\r\n\n"
@@ -111,8 +108,7 @@ static void test_refused_lines(void **state)
                          "{\"topic\":\"a\"\n"
                          "{\"topic\":\"a b\",\"payload\":1,\"attributes\":{}}\n"
                          "{\"topic\":\"a\",\"payload\":1,\"attributes\":{},"
-                         "\"more\":1}\n" LINE("none") "\n" LINE(
-                             "lost") "\n" LINE("b") "\n[]\n",
+                         "\"more\":1}\n" LINE("none") "\n" LINE("lost") "\n" LINE("b") "\n[]\n",
                200);
     expect_lines("42 400 400/topic 400/more 400/topic 504 43 400 ");
     expect_log("line a [1] 0 key  at 0 once \n"
@@ -133,8 +129,7 @@ static void test_large_line(void **state)
     (void)state;
     static char body[128 * 1024];
     size_t wide = 64 * 1024;
-    char *end =
-        stpcpy(body, "{\"topic\":\"a\",\"attributes\":{},\"payload\":\"");
+    char *end = stpcpy(body, "{\"topic\":\"a\",\"attributes\":{},\"payload\":\"");
     memset(end, 'x', wide);
     strcpy(end + wide, "\"}\n" LINE("a"));
     send_batch(NDJSON, body, 200);
@@ -144,8 +139,7 @@ static void test_large_line(void **state)
 static void test_keys(void **state)
 {
     (void)state;
-    send_batch(NDJSON "Idempotency-Key: k\r\n",
-               LINE("a") "\n\n{}\n" LINE("used"), 200);
+    send_batch(NDJSON "Idempotency-Key: k\r\n", LINE("a") "\n\n{}\n" LINE("used"), 200);
     /* The line that cannot be read keeps its number. */
     expect_lines("42 400/topic 422 ");
     expect_log("line a [1] 0 key  at 0 once k:1\n"
@@ -188,15 +182,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_lines, open_house, close_house),
-        cmocka_unit_test_setup_teardown(test_refused_lines, open_house,
-                                        close_house),
-        cmocka_unit_test_setup_teardown(test_large_line, open_house,
-                                        close_house),
+        cmocka_unit_test_setup_teardown(test_refused_lines, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_large_line, open_house, close_house),
         cmocka_unit_test_setup_teardown(test_keys, open_house, close_house),
-        cmocka_unit_test_setup_teardown(test_whole_refused, open_house,
-                                        close_house),
-        cmocka_unit_test_setup_teardown(test_too_many_lines, open_house,
-                                        close_house),
+        cmocka_unit_test_setup_teardown(test_whole_refused, open_house, close_house),
+        cmocka_unit_test_setup_teardown(test_too_many_lines, open_house, close_house),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Clients that hurry, dawdle, vanish or come in crowds, and the server's end
- * while they are there. */
+/* Clients that hurry, dawdle, vanish or come in crowds, and the server's end while they are
+ * there. */
 #include "each_house.h"
 
 #include "base/clock.h"
@@ -23,8 +23,7 @@
 static void expect_alive(void)
 {
     int client = client_connect(&house);
-    char *answer = client_exchange(&house, client,
-                                   "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_int_equal(answer_status(answer), 200);
     free(answer);
     close(client);
@@ -51,8 +50,8 @@ static void test_pipelining(void **state)
     close(client);
 }
 
-/* Answers come in the order that the backend finds, not that of requests;
- * each goes to the one who asked. */
+/* Answers come in the order that the backend finds, not that of requests; each goes to the one who
+ * asked. */
 static void test_answers_find_their_request(void **state)
 {
     (void)state;
@@ -62,8 +61,7 @@ static void test_answers_find_their_request(void **state)
     for (int i = 0; i < COUNT; i++) {
         char text[256];
         clients[i] = client_connect(&house);
-        snprintf(text, sizeof text,
-                 "GET /api/messages/%d HTTP/1.1\r\nHost: h\r\n\r\n", i + 1);
+        snprintf(text, sizeof text, "GET /api/messages/%d HTTP/1.1\r\nHost: h\r\n\r\n", i + 1);
         client_send(&house, clients[i], text, strlen(text));
         while (house.fake.pending_count < (uint32_t)i + 1)
             house_turn(&house, 10);
@@ -98,8 +96,7 @@ static unsigned lines_in(const char *log)
     return count;
 }
 
-/* However many large ones come at once, the loop sees to other things in
- * between. */
+/* However many large ones come at once, the loop sees to other things in between. */
 static void test_requests_take_turns(void **state)
 {
     (void)state;
@@ -116,8 +113,7 @@ static void test_requests_take_turns(void **state)
     }
     house.fake.busy_ms = 30;
     for (int i = 0; i < COUNT; i++)
-        assert_int_equal(send(clients[i], text, strlen(text), MSG_NOSIGNAL),
-                         strlen(text));
+        assert_int_equal(send(clients[i], text, strlen(text), MSG_NOSIGNAL), strlen(text));
     for (unsigned seen = 0, now; seen < COUNT; seen = now) {
         house_turn(&house, 10);
         now = lines_in(house.fake.log);
@@ -132,8 +128,8 @@ static void test_requests_take_turns(void **state)
     }
 }
 
-/* Clients that reset while their request waits: their answers go nowhere,
- * and nobody else's answer suffers. */
+/* Clients that reset while their request waits: their answers go nowhere, and nobody else's answer
+ * suffers. */
 static void test_vanished_clients(void **state)
 {
     (void)state;
@@ -178,9 +174,8 @@ static void test_resets_are_noticed(void **state)
     (void)state;
     static const char get[] = "GET /api/topics HTTP/1.1\r\nHost: h\r\n\r\n";
     const struct linger reset = {.l_onoff = 1};
-    const struct http_options options = {.body_bytes_max = 1 << 20,
-                                         .connections_max = 8,
-                                         .leader_wait_ms = 60000};
+    const struct http_options options = {
+        .body_bytes_max = 1 << 20, .connections_max = 8, .leader_wait_ms = 60000};
     house_close(&house, 0);
     house_open(&house, &options);
     house.fake.code = ERR_UNAVAILABLE;
@@ -191,8 +186,7 @@ static void test_resets_are_noticed(void **state)
         house_turn(&house, 10);
     setsockopt(client, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     close(client);
-    for (uint64_t end = clock_ms() + 10000;
-         threads_connection_count(house.server->threads) > 0;) {
+    for (uint64_t end = clock_ms() + 10000; threads_connection_count(house.server->threads) > 0;) {
         assert_true(clock_ms() < end);
         house_turn(&house, 10);
     }
@@ -200,16 +194,15 @@ static void test_resets_are_noticed(void **state)
     expect_alive();
 }
 
-/* A client that sends on and on while its first request waits is read no further than a
- * bound. All that it sent is answered, in turn. */
+/* A client that sends on and on while its first request waits is read no further than a bound. All
+ * that it sent is answered, in turn. */
 static void test_requests_ahead(void **state)
 {
     (void)state;
     enum { MOST = 8 << 20, QUIET_TURNS = 50, BLANKS = 4000, BUFFER = 65536 };
     char get[BLANKS + 100];
     size_t length = (size_t)snprintf(
-        get, sizeof get,
-        "GET /api/topics HTTP/1.1\r\nHost: h\r\nx: %*s\r\n\r\n", BLANKS, "y");
+        get, sizeof get, "GET /api/topics HTTP/1.1\r\nHost: h\r\nx: %*s\r\n\r\n", BLANKS, "y");
     size_t sent = 0, answered = 0;
     house.fake.hold = true;
     int client = client_connect(&house);
@@ -233,19 +226,17 @@ static void test_requests_ahead(void **state)
     close(client);
 }
 
-/* Whoever gives a header many times takes no more memory than its bytes and the list that
- * they make. */
+/* Whoever gives a header many times takes no more memory than its bytes and the list that they
+ * make. */
 static void test_repeated_header(void **state)
 {
     (void)state;
     enum { COUNT = 90, LENGTH = 1000 };
     static char text[COUNT * (LENGTH + 10) + 200];
-    size_t length = (size_t)snprintf(text, sizeof text,
-                                     "GET /api/topics HTTP/1.1\r\nHost: h\r\n");
+    size_t length = (size_t)snprintf(text, sizeof text, "GET /api/topics HTTP/1.1\r\nHost: h\r\n");
     for (int i = 0; i < COUNT; i++)
-        length += (size_t)snprintf(text + length, sizeof text - length,
-                                   "%s: %0*d\r\n", i % 2 == 0 ? "X-A" : "x-a",
-                                   LENGTH, i);
+        length += (size_t)snprintf(text + length, sizeof text - length, "%s: %0*d\r\n",
+                                   i % 2 == 0 ? "X-A" : "x-a", LENGTH, i);
     length += (size_t)snprintf(text + length, sizeof text - length,
                                "Cookie: a=1\r\ncookie: b=2\r\n"
                                "Content-Type: text/json\r\n"
@@ -304,8 +295,8 @@ static int open_impatient_house(void **state)
     return 0;
 }
 
-/* Headers and bodies that trickle are cut with a word; others are not hurt,
- * however long their answer takes. */
+/* Headers and bodies that trickle are cut with a word; others are not hurt, however long their
+ * answer takes. */
 static void test_slow_clients(void **state)
 {
     (void)state;
@@ -396,8 +387,7 @@ static void test_idle_clients(void **state)
     (void)state;
     int fresh = client_connect(&house);
     int used = client_connect(&house);
-    char *answer =
-        client_exchange(&house, used, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, used, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_int_equal(answer_status(answer), 200);
     free(answer);
     assert_true(client_sees_end(&house, fresh));
@@ -406,16 +396,15 @@ static void test_idle_clients(void **state)
     close(used);
 }
 
-/* A busy connection is never idle nor slow, however often it is looked at in
- * the midst of a request. */
+/* A busy connection is never idle nor slow, however often it is looked at in the midst of a
+ * request. */
 static void test_busy_is_not_slow(void **state)
 {
     (void)state;
     int client = client_connect(&house);
     uint64_t end = clock_ms() + 1000;
     while (clock_ms() < end) {
-        char *answer = client_exchange(
-            &house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+        char *answer = client_exchange(&house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
         assert_int_equal(answer_status(answer), 200);
         free(answer);
     }
@@ -430,12 +419,10 @@ static void test_unread_answers(void **state)
     int client = client_connect(&house);
     int small = 4096;
     setsockopt(client, SOL_SOCKET, SO_RCVBUF, &small, sizeof small);
-    static const char get[] =
-        "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n\r\n";
+    static const char get[] = "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n\r\n";
     for (int i = 0; i < 40; i++)
         send(client, get, sizeof get - 1, MSG_NOSIGNAL);
-    /* An answer of 210 KB earns 13 s: patience is shortened by asking for
-     * the end with a grace. */
+    /* An answer of 210 KB earns 13 s: patience is shortened by asking for the end with a grace. */
     let_pass(100);
     house_close(&house, 200);
     close(client);
@@ -447,8 +434,7 @@ static int others(void)
 {
     static const char name[] = "\npostoffice_http_connections ";
     int client = client_connect(&house);
-    char *answer = client_exchange(&house, client,
-                                   "GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, client, "GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n");
     const char *found = strstr(answer, name);
     assert_non_null(found);
     int count = atoi(found + sizeof name - 1) - 1;
@@ -465,8 +451,7 @@ static void test_many_unread_answers(void **state)
     struct http_options options = impatient;
     int clients[COUNT];
     int small = 4096;
-    static const char get[] =
-        "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n\r\n";
+    static const char get[] = "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n\r\n";
     house_close(&house, 0);
     options.answers_bytes_max = 1 << 20;
     options.slow_ms = 600000;
@@ -487,13 +472,11 @@ static void test_many_unread_answers(void **state)
 }
 
 /* What a client without a place gets. */
-static void expect_without_place(const char *method, const char *path,
-                                 int status)
+static void expect_without_place(const char *method, const char *path, int status)
 {
     char text[256];
     int client = client_connect(&house);
-    snprintf(text, sizeof text, "%s %s HTTP/1.1\r\nHost: h\r\n\r\n", method,
-             path);
+    snprintf(text, sizeof text, "%s %s HTTP/1.1\r\nHost: h\r\n\r\n", method, path);
     char *answer = client_exchange(&house, client, text);
     assert_int_equal(answer_status(answer), status);
     assert_non_null(strcasestr(answer, "\r\nconnection: close\r\n"));
@@ -504,8 +487,8 @@ static void expect_without_place(const char *method, const char *path,
     close(client);
 }
 
-/* Eight are served. Others are told to come back, but probes are answered, else
- * a node would be restarted for being busy, and metrics say how many came. */
+/* Eight are served. Others are told to come back, but probes are answered, else a node would be
+ * restarted for being busy, and metrics say how many came. */
 static void test_too_many_connections(void **state)
 {
     (void)state;
@@ -530,8 +513,7 @@ static void test_too_many_connections(void **state)
     expect_without_place("GET", "/api/messages/1", 503);
     house.fake.hold = false;
     int client = client_connect(&house);
-    char *metrics = client_exchange(&house, client,
-                                    "GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *metrics = client_exchange(&house, client, "GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_non_null(strstr(metrics, "\npostoffice_http_refused_total 5\n"));
     assert_non_null(strstr(metrics, "\npostoffice_http_connections_limit 8\n"));
     free(metrics);
@@ -549,8 +531,8 @@ static void test_too_many_connections(void **state)
     expect_alive();
 }
 
-/* Whoever takes all places and does nothing with them, such as a program that
- * forgets its connections, keeps others out for a moment only. */
+/* Whoever takes all places and does nothing with them, such as a program that forgets its
+ * connections, keeps others out for a moment only. */
 static void test_idle_places_are_given_up(void **state)
 {
     (void)state;
@@ -568,8 +550,7 @@ static void test_idle_places_are_given_up(void **state)
     }
     for (uint64_t end = clock_ms() + 10000;;) {
         int client = client_connect(&house);
-        char *answer = client_exchange(
-            &house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+        char *answer = client_exchange(&house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
         close(client);
         if (answer != NULL) {
             assert_int_equal(answer_status(answer), 200);
@@ -585,21 +566,18 @@ static void test_idle_places_are_given_up(void **state)
 
 /* ---- The end ---- */
 
-/* Before the server closes, each connection ends behind its next answer, and
- * new ones are taken. */
+/* Before the server closes, each connection ends behind its next answer, and new ones are taken. */
 static void test_shutdown_begins(void **state)
 {
     (void)state;
     int kept = client_connect(&house);
-    char *answer =
-        client_exchange(&house, kept, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, kept, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_null(strcasestr(answer, "\r\nconnection: close\r\n"));
     free(answer);
     http_server_begin_shutdown(house.server);
     int clients[] = {kept, client_connect(&house)};
     for (int i = 0; i < 2; i++) {
-        answer = client_exchange(&house, clients[i],
-                                 "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+        answer = client_exchange(&house, clients[i], "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
         assert_int_equal(answer_status(answer), 200);
         assert_non_null(strcasestr(answer, "\r\nconnection: close\r\n"));
         free(answer);
@@ -613,8 +591,7 @@ static void test_close_lets_requests_end(void **state)
     (void)state;
     house.fake.hold = true;
     int idle = client_connect(&house);
-    char *answer =
-        client_exchange(&house, idle, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, idle, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
     free(answer);
     int busy = client_connect(&house);
     static const char get[] = "GET /api/topics HTTP/1.1\r\nHost: h\r\n\r\n";
@@ -660,10 +637,8 @@ static void test_close_gives_up(void **state)
     close(client);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
-#define HASTY(name)                                                            \
-    cmocka_unit_test_setup_teardown(name, open_impatient_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define HASTY(name) cmocka_unit_test_setup_teardown(name, open_impatient_house, close_house)
 
 int main(void)
 {

@@ -14,8 +14,7 @@ static char *ask(const char *method, const char *path, const char *headers)
     char text[512];
     int client = client_connect(&house);
     int length =
-        snprintf(text, sizeof text, "%s %s HTTP/1.1\r\nHost: h\r\n%s\r\n",
-                 method, path, headers);
+        snprintf(text, sizeof text, "%s %s HTTP/1.1\r\nHost: h\r\n%s\r\n", method, path, headers);
     assert_true(client_send(&house, client, text, (size_t)length));
     char *answer = client_answer(&house, client, strcmp(method, "HEAD") == 0);
     close(client);
@@ -101,8 +100,7 @@ static void test_what_was_sent_on(void **state)
 static void test_nobody_is_there_any_more(void **state)
 {
     (void)state;
-    static const char text[] =
-        "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n" GZIP "\r\n";
+    static const char text[] = "GET /api/topics?limit=1000 HTTP/1.1\r\nHost: h\r\n" GZIP "\r\n";
     house.fake.list_total = 1000;
     for (int i = 0; i < 20; i++) {
         int client = client_connect(&house);
@@ -120,8 +118,7 @@ static void test_nobody_is_there_any_more(void **state)
     open_house(state);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
 
 int main(void)
 {

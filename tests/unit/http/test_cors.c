@@ -13,8 +13,7 @@
 
 #define PAGE "Origin: https://shop.example\r\n"
 
-static const char *const origins[] = {"https://shop.example",
-                                      "http://localhost:3000/"};
+static const char *const origins[] = {"https://shop.example", "http://localhost:3000/"};
 
 static void open_house(struct house *house)
 {
@@ -32,8 +31,7 @@ static char *ask(struct house *house, const char *start, const char *headers)
 {
     char text[1024];
     int client = client_connect(house);
-    snprintf(text, sizeof text,
-             "%s HTTP/1.1\r\nHost: po.example\r\n%sContent-Length: 0\r\n\r\n",
+    snprintf(text, sizeof text, "%s HTTP/1.1\r\nHost: po.example\r\n%sContent-Length: 0\r\n\r\n",
              start, headers);
     char *answer = client_exchange(house, client, text);
     close(client);
@@ -41,15 +39,13 @@ static char *ask(struct house *house, const char *start, const char *headers)
     return answer;
 }
 
-static void expect(struct house *house, const char *start, const char *headers,
-                   int status, const char *allowed)
+static void expect(struct house *house, const char *start, const char *headers, int status,
+                   const char *allowed)
 {
     char *answer = ask(house, start, headers);
     const char *found = strstr(answer, "access-control-allow-origin: ");
-    if (answer_status(answer) != status ||
-        (allowed == NULL) != (found == NULL) ||
-        (found != NULL &&
-         strncmp(strchr(found, ' ') + 1, allowed, strlen(allowed)) != 0))
+    if (answer_status(answer) != status || (allowed == NULL) != (found == NULL) ||
+        (found != NULL && strncmp(strchr(found, ' ') + 1, allowed, strlen(allowed)) != 0))
         fail_msg("%s %s: %s", start, headers, answer);
     free(answer);
 }
@@ -73,13 +69,10 @@ static void test_nobody_else_does(void **state)
     (void)state;
     open_house(&house);
     expect(&house, "GET /api/topics", "", 200, NULL);
-    expect(&house, "GET /api/topics", "Origin: http://shop.example\r\n", 200,
-           NULL);
-    expect(&house, "GET /api/topics", "Origin: https://shop.example:444\r\n",
-           200, NULL);
+    expect(&house, "GET /api/topics", "Origin: http://shop.example\r\n", 200, NULL);
+    expect(&house, "GET /api/topics", "Origin: https://shop.example:444\r\n", 200, NULL);
     expect(&house, "GET /api/topics", "Origin: null\r\n", 200, NULL);
-    expect(&house, "POST /api/messages",
-           "Origin: https://shop.example.evil\r\n", 403, NULL);
+    expect(&house, "POST /api/messages", "Origin: https://shop.example.evil\r\n", 403, NULL);
     house_close(&house, 1000);
 }
 
@@ -102,15 +95,13 @@ static void test_a_browser_asks_first(void **state)
                        PAGE "Access-Control-Request-Method: POST\r\n"
                             "Access-Control-Request-Headers: content-type\r\n");
     assert_int_equal(answer_status(answer), 204);
-    assert_non_null(strstr(
-        answer, "access-control-allow-origin: https://shop.example\r\n"));
+    assert_non_null(strstr(answer, "access-control-allow-origin: https://shop.example\r\n"));
     assert_non_null(strstr(answer, "access-control-allow-methods: POST\r\n"));
-    assert_non_null(
-        strstr(answer, "access-control-allow-headers: content-type\r\n"));
+    assert_non_null(strstr(answer, "access-control-allow-headers: content-type\r\n"));
     assert_non_null(strstr(answer, "vary: origin\r\n"));
     free(answer);
-    expect(&house, "OPTIONS /api/topics",
-           PAGE "Access-Control-Request-Method: POST\r\n", 405, NULL);
+    expect(&house, "OPTIONS /api/topics", PAGE "Access-Control-Request-Method: POST\r\n", 405,
+           NULL);
     expect(&house, "OPTIONS /api/messages",
            "Origin: https://evil.example\r\n"
            "Access-Control-Request-Method: POST\r\n",

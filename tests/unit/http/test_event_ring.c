@@ -25,8 +25,7 @@ static int close_ring(void **state)
 
 static uint64_t add(const char *topic, const char *text)
 {
-    return event_ring_add(&ring, EVENT_TOPIC, slice_text(topic),
-                          slice_text(text));
+    return event_ring_add(&ring, EVENT_TOPIC, slice_text(topic), slice_text(text));
 }
 
 static void expect(uint64_t after, uint64_t number, const char *text)
@@ -84,12 +83,9 @@ static void test_the_future_is_unknown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_read_in_order, open_ring,
-                                        close_ring),
-        cmocka_unit_test_setup_teardown(test_the_oldest_gives_way, open_ring,
-                                        close_ring),
-        cmocka_unit_test_setup_teardown(test_the_future_is_unknown, open_ring,
-                                        close_ring),
+        cmocka_unit_test_setup_teardown(test_read_in_order, open_ring, close_ring),
+        cmocka_unit_test_setup_teardown(test_the_oldest_gives_way, open_ring, close_ring),
+        cmocka_unit_test_setup_teardown(test_the_future_is_unknown, open_ring, close_ring),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

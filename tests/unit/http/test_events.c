@@ -1,5 +1,4 @@
-/* GET /api/events: streams through the real server, which a test feeds with
- * events. */
+/* GET /api/events: streams through the real server, which a test feeds with events. */
 #include "http_client.h"
 
 #include "base/bounds.h"
@@ -49,8 +48,7 @@ static int follow(const char *query, const char *headers)
 {
     char text[512];
     int client = client_connect(&house);
-    snprintf(text, sizeof text,
-             "GET /api/events%s HTTP/1.1\r\nHost: h\r\n%s\r\n", query, headers);
+    snprintf(text, sizeof text, "GET /api/events%s HTTP/1.1\r\nHost: h\r\n%s\r\n", query, headers);
     assert_true(client_send(&house, client, text, strlen(text)));
     seen_length = 0;
     seen[0] = '\0';
@@ -63,8 +61,7 @@ static bool read_until(int client, const char *wanted)
     for (uint64_t end = clock_ms() + 20000; clock_ms() < end;) {
         if (strstr(seen, wanted) != NULL)
             return true;
-        ssize_t got =
-            recv(client, seen + seen_length, sizeof seen - 1 - seen_length, 0);
+        ssize_t got = recv(client, seen + seen_length, sizeof seen - 1 - seen_length, 0);
         if (got > 0)
             seen[seen_length += (size_t)got] = '\0';
         else if (got == 0 || errno != EAGAIN)
@@ -84,12 +81,10 @@ static void forget(void)
 
 static void happen(enum event_type type, const char *topic, uint32_t id)
 {
-    http_server_event(house.server,
-                      &(struct backend_event){.type = type,
-                                              .id = id,
-                                              .topic = slice_text(topic),
-                                              .action = "changed",
-                                              .term = 7});
+    http_server_event(
+        house.server,
+        &(struct backend_event){
+            .type = type, .id = id, .topic = slice_text(topic), .action = "changed", .term = 7});
 }
 
 /* The id of the last event that was seen. */
@@ -108,27 +103,21 @@ static void test_events_are_told(void **state)
 {
     (void)state;
     int client = follow("", "");
-    assert_true(read_until(
-        client,
-        "event: open\ndata: {\"node\":1,\"version\":\"" POSTOFFICE_VERSION
-        "\",\"at\":\"20"));
-    assert_non_null(
-        strcasestr(seen, "\r\ncontent-type: text/event-stream\r\n"));
+    assert_true(read_until(client,
+                           "event: open\ndata: {\"node\":1,\"version\":\"" POSTOFFICE_VERSION
+                           "\",\"at\":\"20"));
+    assert_non_null(strcasestr(seen, "\r\ncontent-type: text/event-stream\r\n"));
     assert_non_null(strcasestr(seen, "\r\ncache-control: no-store\r\n"));
     assert_null(strcasestr(seen, "content-length"));
     happen(EVENT_TOPIC, "orders", 3);
-    assert_true(read_until(client,
-                           "event: topic\ndata: {\"topic_id\":3,\"topic\":"
-                           "\"orders\",\"action\":\"changed\",\"at\":\"20"));
+    assert_true(read_until(client, "event: topic\ndata: {\"topic_id\":3,\"topic\":"
+                                   "\"orders\",\"action\":\"changed\",\"at\":\"20"));
     happen(EVENT_PUBLISHER, "a", 4);
     happen(EVENT_CIRCUIT, "a", 5);
     happen(EVENT_LEADER, "", 0);
-    assert_true(
-        read_until(client, "event: publisher\ndata: {\"publisher\":4,"));
+    assert_true(read_until(client, "event: publisher\ndata: {\"publisher\":4,"));
     assert_true(read_until(client, "event: circuit\ndata: {\"publisher\":5,"));
-    assert_true(read_until(
-        client,
-        "event: leader\ndata: {\"leader\":null,\"term\":7,\"at\":\"20"));
+    assert_true(read_until(client, "event: leader\ndata: {\"leader\":null,\"term\":7,\"at\":\"20"));
     close(client);
 }
 
@@ -151,8 +140,7 @@ static void test_filters(void **state)
 static void test_bad_filters(void **state)
 {
     static const char *const bad[] = {
-        "?types=",      "?types=topic,", "?types=other",
-        "?topic=a%20b", "?topic=",       "?more=1",
+        "?types=", "?types=topic,", "?types=other", "?topic=a%20b", "?topic=", "?more=1",
     };
     (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
@@ -188,10 +176,9 @@ static void expect_reset(const char *id)
     char header[256];
     snprintf(header, sizeof header, "Last-Event-ID: %s\r\n", id);
     int client = follow("", header);
-    assert_true(read_until(
-        client,
-        "event: reset\ndata: {\"node\":1,\"version\":\"" POSTOFFICE_VERSION
-        "\",\"at\":\"20"));
+    assert_true(read_until(client,
+                           "event: reset\ndata: {\"node\":1,\"version\":\"" POSTOFFICE_VERSION
+                           "\",\"at\":\"20"));
     happen(EVENT_TOPIC, "a", 77);
     if (!read_until(client, "\"topic_id\":77"))
         fail_msg("%s: %s", id, seen);
@@ -303,8 +290,7 @@ static void test_head(void **state)
 {
     (void)state;
     int client = client_connect(&house);
-    char *answer = client_exchange(
-        &house, client, "HEAD /api/events HTTP/1.1\r\nHost: h\r\n\r\n");
+    char *answer = client_exchange(&house, client, "HEAD /api/events HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_int_equal(answer_status(answer), 200);
     free(answer);
     close(client);
@@ -343,8 +329,8 @@ static void test_a_limited_caller(void **state)
 static void test_a_revoked_token_ends_the_stream(void **state)
 {
     (void)state;
-    caller = (struct backend_caller){
-        .kind = CALLER_OF_FILE, .role = ROLE_READ, .name = slice_text("x")};
+    caller =
+        (struct backend_caller){.kind = CALLER_OF_FILE, .role = ROLE_READ, .name = slice_text("x")};
     house.fake.caller = &caller;
     int client = follow("", GOOD);
     assert_true(read_until(client, "event: open"));
@@ -355,8 +341,7 @@ static void test_a_revoked_token_ends_the_stream(void **state)
     close(client);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
 
 int main(void)
 {

@@ -1,5 +1,5 @@
-/* Requests that another node answers: sent on by one server and served by
- * another (here the same one), the client must not see a difference. */
+/* Requests that another node answers: sent on by one server and served by another (here the same
+ * one), the client must not see a difference. */
 #include "http_client.h"
 
 #include "base/codec.h"
@@ -16,8 +16,7 @@
 
 #include <cmocka.h>
 
-static char *ask(struct house *house, const char *method, const char *target,
-                 const char *body)
+static char *ask(struct house *house, const char *method, const char *target, const char *body)
 {
     char text[4096];
     int client = client_connect(house);
@@ -32,8 +31,7 @@ static char *ask(struct house *house, const char *method, const char *target,
 }
 
 /* The same answer, but for its Date. */
-static void expect_same(const char *method, const char *target,
-                        const char *body)
+static void expect_same(const char *method, const char *target, const char *body)
 {
     char *answers[2];
     for (int elsewhere = 0; elsewhere < 2; elsewhere++) {
@@ -54,14 +52,12 @@ static void expect_same(const char *method, const char *target,
 static void test_answers_are_the_same(void **state)
 {
     (void)state;
-    static const char publish[] =
-        "{\"topic\":\"t\",\"payload\":{\"a\": 1e400},\"attributes\":{}}";
+    static const char publish[] = "{\"topic\":\"t\",\"payload\":{\"a\": 1e400},\"attributes\":{}}";
     expect_same("POST", "/api/messages", publish);
     expect_same("POST", "/api/messages/", publish);
     expect_same("POST", "/api/messages", "{\"topic\":\"t\"}");
     expect_same("POST", "/api/messages", "not json");
-    expect_same("POST", "/api/topics",
-                "{\"name\":\"t\",\"origin_host\":\"h\"}");
+    expect_same("POST", "/api/topics", "{\"name\":\"t\",\"origin_host\":\"h\"}");
     expect_same("GET", "/api/topics?limit=2", "");
     expect_same("GET", "/api/topics?limit=0", "");
     expect_same("GET", "/api/publishers/7", "");
@@ -98,8 +94,8 @@ static const char *const reads[] = {
     "/api/messages/7/?consistency=local",
 };
 
-/* Whoever leads, and whatever became of it: the node asks nobody, waits for
- * nobody, and says how old its answer is. */
+/* Whoever leads, and whatever became of it: the node asks nobody, waits for nobody, and says how
+ * old its answer is. */
 static void test_a_local_read_stays_here(void **state)
 {
     (void)state;
@@ -115,8 +111,7 @@ static void test_a_local_read_stays_here(void **state)
         char *answer = ask(&house, "GET", reads[i / 3], "");
         assert_int_equal(answer_status(answer), statuses[i % 3]);
         assert_int_equal(strncmp(house.fake.log, "local\n", 6), 0);
-        const char *told =
-            strcasestr(answer, "\r\npostoffice-applied-index: 1234\r\n");
+        const char *told = strcasestr(answer, "\r\npostoffice-applied-index: 1234\r\n");
         assert_true((told != NULL) == (codes[i % 3] != ERR_UNAVAILABLE));
         free(answer);
         house_close(&house, 0);
@@ -204,8 +199,7 @@ static void test_unreadable_requests_are_refused(void **state)
     house_open(&house, NULL);
     for (size_t length = 0; length < good.length; length++) {
         served_status = 0;
-        http_server_serve(house.server, slice_of(good.data, length), on_served,
-                          NULL, 5);
+        http_server_serve(house.server, slice_of(good.data, length), on_served, NULL, 5);
         assert_int_equal(served_status, 400);
     }
     unsigned seed = 4;
@@ -214,8 +208,7 @@ static void test_unreadable_requests_are_refused(void **state)
         for (size_t i = 0; i < sizeof rubbish; i++)
             rubbish[i] = (uint8_t)rand_r(&seed);
         served_status = 0;
-        http_server_serve(house.server, slice_of(rubbish, sizeof rubbish),
-                          on_served, NULL, 5);
+        http_server_serve(house.server, slice_of(rubbish, sizeof rubbish), on_served, NULL, 5);
         assert_int_equal(served_status, 400);
     }
     encoder_close(&good);
@@ -234,8 +227,7 @@ static void test_close_answers_what_waits(void **state)
     house_open(&house, NULL);
     house.fake.hold = true;
     served_status = 0;
-    http_server_serve(house.server, encoder_slice(&request), on_served, NULL,
-                      5);
+    http_server_serve(house.server, encoder_slice(&request), on_served, NULL, 5);
     assert_int_equal(served_status, 0);
     house_close(&house, 0);
     assert_int_equal(served_status, 504);
@@ -272,8 +264,7 @@ static void test_too_many_are_refused_with_words(void **state)
     house_open(&house, NULL);
     house.fake.hold = true;
     for (int i = 0; i < MOST; i++)
-        http_server_serve(house.server, encoder_slice(&request), on_told, NULL,
-                          5);
+        http_server_serve(house.server, encoder_slice(&request), on_told, NULL, 5);
     assert_string_equal(told, "");
     http_server_serve(house.server, encoder_slice(&request), on_told, NULL, 5);
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
@@ -285,8 +276,7 @@ static void test_too_many_are_refused_with_words(void **state)
 static int delete_seven(struct house *house)
 {
     int client = client_connect(house);
-    static const char text[] =
-        "DELETE /api/publishers/7 HTTP/1.1\r\nHost: h\r\n\r\n";
+    static const char text[] = "DELETE /api/publishers/7 HTTP/1.1\r\nHost: h\r\n\r\n";
     assert_true(client_send(house, client, text, sizeof text - 1));
     return client;
 }
@@ -317,10 +307,9 @@ static void test_a_request_waits_for_a_leader(void **state)
 
 static int publish_many(struct house *house)
 {
-    static const char text[] =
-        "POST /api/bulk_messages HTTP/1.1\r\nHost: h\r\n"
-        "content-type: application/json\r\nContent-Length: 43\r\n\r\n"
-        "{\"topic\":\"t\",\"payload\":[1],\"attributes\":{}}";
+    static const char text[] = "POST /api/bulk_messages HTTP/1.1\r\nHost: h\r\n"
+                               "content-type: application/json\r\nContent-Length: 43\r\n\r\n"
+                               "{\"topic\":\"t\",\"payload\":[1],\"attributes\":{}}";
     int client = client_connect(house);
     assert_true(client_send(house, client, text, sizeof text - 1));
     return client;
@@ -403,8 +392,8 @@ static void test_it_does_not_wait_for_ever(void **state)
     house_close(&house, 0);
 }
 
-/* A server that closes while somebody waits for a leader answers it: nothing
- * was done, for certain. */
+/* A server that closes while somebody waits for a leader answers it: nothing was done, for
+ * certain. */
 static void test_close_while_one_waits(void **state)
 {
     (void)state;

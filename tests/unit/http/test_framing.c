@@ -25,13 +25,11 @@ static void expect_status(const char *text, int status)
 static void test_chunk_sizes(void **state)
 {
     (void)state;
-    static const char *const chunks[] = {"2g\r\n{}\r\n0\r\n\r\n",
-                                         "0x2\r\n{}\r\n0\r\n\r\n",
+    static const char *const chunks[] = {"2g\r\n{}\r\n0\r\n\r\n", "0x2\r\n{}\r\n0\r\n\r\n",
                                          "2\n{}\r\n0\r\n\r\n"};
     for (size_t i = 0; i < sizeof chunks / sizeof *chunks; i++) {
         char text[256];
-        snprintf(text, sizeof text, POST "Transfer-Encoding: chunked\r\n\r\n%s",
-                 chunks[i]);
+        snprintf(text, sizeof text, POST "Transfer-Encoding: chunked\r\n\r\n%s", chunks[i]);
         expect_status(text, 400);
     }
 }
@@ -56,9 +54,8 @@ static void test_habits_of_clients(void **state)
     expect_status(POST "Transfer-Encoding: gzip, chunked\r\n\r\n", 501);
     expect_status(POST "Transfer-Encoding: chunked, gzip\r\n\r\n", 400);
     int client = client_connect(&house);
-    char *answer = client_exchange(
-        &house, client,
-        POST "Content-Encoding: gzip\r\nContent-Length: 1\r\n\r\nx");
+    char *answer = client_exchange(&house, client,
+                                   POST "Content-Encoding: gzip\r\nContent-Length: 1\r\n\r\nx");
     assert_int_equal(answer_status(answer), 415);
     assert_non_null(strstr(answer, "\r\naccept-encoding: identity\r\n"));
     free(answer);
@@ -74,15 +71,12 @@ static void test_largest_body(void **state)
     for (int chunked = 0; chunked <= 1; chunked++) {
         for (int over = 0; over <= 1; over++) {
             int size = LIMIT + over;
-            int length = snprintf(text, 512,
-                                  "POST /api/messages HTTP/1.1\r\nHost: h\r\n");
+            int length = snprintf(text, 512, "POST /api/messages HTTP/1.1\r\nHost: h\r\n");
             if (chunked)
                 length +=
-                    snprintf(text + length, 64,
-                             "Transfer-Encoding: chunked\r\n\r\n%x\r\n", size);
+                    snprintf(text + length, 64, "Transfer-Encoding: chunked\r\n\r\n%x\r\n", size);
             else
-                length += snprintf(text + length, 64,
-                                   "Content-Length: %d\r\n\r\n", size);
+                length += snprintf(text + length, 64, "Content-Length: %d\r\n\r\n", size);
             memset(text + length, ' ', (size_t)size);
             memcpy(text + length, MESSAGE, sizeof MESSAGE - 1);
             length += size;
@@ -104,8 +98,7 @@ static void test_blanks(void **state)
     (void)state;
     int client = client_connect(&house);
     char *answer = client_exchange(
-        &house, client,
-        "GET /livez HTTP/1.1\r\nHost: h\r\nx-request-id: r-9 \t\r\n\r\n");
+        &house, client, "GET /livez HTTP/1.1\r\nHost: h\r\nx-request-id: r-9 \t\r\n\r\n");
     assert_non_null(strcasestr(answer, "\r\nx-request-id: r-9\r\n"));
     free(answer);
     close(client);
@@ -118,19 +111,14 @@ static void test_host(void **state)
     expect_status("GET /api/topics HTTP/1.0\r\n\r\n", 200);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
 
 int main(void)
 {
     logger_setup(LOGGER_ERROR, LOGGER_TEXT);
     const struct CMUnitTest tests[] = {
-        TEST(test_chunk_sizes),
-        TEST(test_doubts),
-        TEST(test_habits_of_clients),
-        TEST(test_largest_body),
-        TEST(test_blanks),
-        TEST(test_host),
+        TEST(test_chunk_sizes),  TEST(test_doubts), TEST(test_habits_of_clients),
+        TEST(test_largest_body), TEST(test_blanks), TEST(test_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

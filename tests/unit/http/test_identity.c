@@ -1,5 +1,5 @@
-/* Who may do what: every route with every role, limits to topics, the forms of
- * a token, and a caller of whom another member tells. */
+/* Who may do what: every route with every role, limits to topics, the forms of a token, and a
+ * caller of whom another member tells. */
 #include "http_client.h"
 
 #include "base/codec.h"
@@ -18,13 +18,12 @@
 
 static struct backend_caller caller_of(enum role role)
 {
-    return (struct backend_caller){
-        .kind = CALLER_OF_FILE, .role = role, .name = slice_text("app")};
+    return (struct backend_caller){.kind = CALLER_OF_FILE, .role = role, .name = slice_text("app")};
 }
 
 /* `header`: a whole line with its end, or empty. */
-static char *ask(struct house *house, const char *method, const char *target,
-                 const char *header, const char *body)
+static char *ask(struct house *house, const char *method, const char *target, const char *header,
+                 const char *body)
 {
     char text[8192];
     int client = client_connect(house);
@@ -40,24 +39,23 @@ static char *ask(struct house *house, const char *method, const char *target,
 
 #define GOOD "Authorization: Bearer good\r\n"
 
-static int status_of(struct house *house, const char *method,
-                     const char *target, const char *header, const char *body)
+static int status_of(struct house *house, const char *method, const char *target,
+                     const char *header, const char *body)
 {
     char *answer = ask(house, method, target, header, body);
     int status = answer_status(answer);
     if (status == 401)
-        assert_non_null(strcasestr(
-            answer, "\r\nwww-authenticate: Bearer realm=\"postoffice\"\r\n"));
+        assert_non_null(
+            strcasestr(answer, "\r\nwww-authenticate: Bearer realm=\"postoffice\"\r\n"));
     free(answer);
     return status;
 }
 
-/* Clients that were given a URL with credentials send them when Basic is asked
- * for; a browser would show a dialog. */
+/* Clients that were given a URL with credentials send them when Basic is asked for; a browser would
+ * show a dialog. */
 static void test_challenges(void **state)
 {
-    static const char basic[] =
-        "\r\nwww-authenticate: Basic realm=\"postoffice\"";
+    static const char basic[] = "\r\nwww-authenticate: Basic realm=\"postoffice\"";
     (void)state;
     struct house house;
     struct backend_caller caller = caller_of(ROLE_READ);
@@ -74,8 +72,8 @@ static void test_challenges(void **state)
 
 /* ---- Every route, every role ---- */
 
-/* What the contract says, told a second time: by method and path the roles
- * that may, as letters: P, R, O, A; "-": open to all. */
+/* What the contract says, told a second time: by method and path the roles that may, as letters: P,
+ * R, O, A; "-": open to all. */
 static const char *who_may(const struct route *route)
 {
     static const struct {
@@ -103,10 +101,8 @@ static const char *who_may(const struct route *route)
         {"GET", "/", "-"}, /* The web admin's files. */
     };
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
-        if ((rules[i].method == NULL ||
-             strcmp(rules[i].method, route->method) == 0) &&
-            strncmp(route->pattern, rules[i].prefix, strlen(rules[i].prefix)) ==
-                0)
+        if ((rules[i].method == NULL || strcmp(rules[i].method, route->method) == 0) &&
+            strncmp(route->pattern, rules[i].prefix, strlen(rules[i].prefix)) == 0)
             return rules[i].roles;
     return "";
 }
@@ -117,8 +113,7 @@ static void fill_pattern(const char *pattern, char *target, size_t size)
     const char *brace = strchr(pattern, '{');
     const char *rest = brace == NULL ? "" : strchr(brace, '}') + 1;
     int length = brace == NULL ? (int)strlen(pattern) : (int)(brace - pattern);
-    snprintf(target, size, "%.*s%s%s", length, pattern,
-             brace == NULL ? "" : "!", rest);
+    snprintf(target, size, "%.*s%s%s", length, pattern, brace == NULL ? "" : "!", rest);
 }
 
 static void check_route(struct house *house, const struct route *route,
@@ -133,22 +128,20 @@ static void check_route(struct house *house, const struct route *route,
     int shown = status_of(house, route->method, target, GOOD, "{");
     bool may = open || strchr(roles, letter) != NULL;
     if ((bare == 401) == open || shown == 401 || (shown == 403) == may)
-        fail_msg("%s %s: %d without a token, %d with one of %c", route->method,
-                 target, bare, shown, letter);
+        fail_msg("%s %s: %d without a token, %d with one of %c", route->method, target, bare, shown,
+                 letter);
 }
 
 static void test_every_route_and_role(void **state)
 {
     (void)state;
     static const char letters[] = "PROA";
-    static const enum role roles[] = {ROLE_PUBLISH, ROLE_READ, ROLE_OPERATE,
-                                      ROLE_ADMIN};
+    static const enum role roles[] = {ROLE_PUBLISH, ROLE_READ, ROLE_OPERATE, ROLE_ADMIN};
     struct house house;
     house_open(&house, NULL);
     for (unsigned i = 0; i < 4; i++) {
         struct backend_caller caller = caller_of(roles[i]);
-        for (const struct route *route = http_routes; route->method != NULL;
-             route++)
+        for (const struct route *route = http_routes; route->method != NULL; route++)
             check_route(&house, route, &caller, letters[i]);
     }
     house_close(&house, 0);
@@ -189,8 +182,7 @@ static void test_forms_of_a_token(void **state)
     house_open(&house, NULL);
     house.fake.caller = &caller;
     for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        int status =
-            status_of(&house, "GET", "/api/cluster", forms[i].header, "");
+        int status = status_of(&house, "GET", "/api/cluster", forms[i].header, "");
         if (status != forms[i].status)
             fail_msg("%d for %s", status, forms[i].header);
     }
@@ -236,18 +228,16 @@ struct limit_case {
 };
 
 static const struct limit_case limits[] = {
-    {"POST", "/api/messages",
-     "{\"topic\":\"orders\",\"payload\":1,\"attributes\":{}}", 201, 403},
-    {"POST", "/api/bulk_messages",
-     "{\"topic\":\"orders\",\"payload\":[1],\"attributes\":{}}", 201, 403},
-    {"POST", "/api/bulk_messages",
-     "{\"topic\":\"orders\",\"payload\":[],\"attributes\":{}}", 201, 403},
+    {"POST", "/api/messages", "{\"topic\":\"orders\",\"payload\":1,\"attributes\":{}}", 201, 403},
+    {"POST", "/api/bulk_messages", "{\"topic\":\"orders\",\"payload\":[1],\"attributes\":{}}", 201,
+     403},
+    {"POST", "/api/bulk_messages", "{\"topic\":\"orders\",\"payload\":[],\"attributes\":{}}", 201,
+     403},
     {"POST", "/api/schedule_messages",
      "{\"topic\":\"orders\",\"payload\":1,\"attributes\":{},"
      "\"schedule_at\":\"2030-01-01T00:00:00Z\"}",
      201, 403},
-    {"POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}", 201,
-     403},
+    {"POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}", 201, 403},
     {"GET", "/api/topics/orders", "", 200, 403},
     {"PATCH", "/api/topics/orders", "{\"retention_seconds\":5}", 200, 403},
     {"DELETE", "/api/topics/orders", "", 204, 403},
@@ -279,13 +269,11 @@ static void check_limits(bool elsewhere)
         const struct limit_case *one = &limits[i / 2];
         bool inside = i % 2 == 0;
         struct house house;
-        struct backend_caller caller =
-            limited(ROLE_OPERATE, inside ? "orders" : "order");
+        struct backend_caller caller = limited(ROLE_OPERATE, inside ? "orders" : "order");
         house_open(&house, NULL);
         house.fake.caller = &caller;
         house.fake.elsewhere = elsewhere;
-        int status =
-            status_of(&house, one->method, one->target, GOOD, one->body);
+        int status = status_of(&house, one->method, one->target, GOOD, one->body);
         if (status != (inside ? one->inside : one->outside))
             fail_msg("%s %s: %d %s", one->method, one->target, status,
                      inside ? "inside" : "outside");
@@ -304,14 +292,12 @@ static void test_a_limited_token_is_confined(void **state)
 static void test_lists_are_filtered(void **state)
 {
     (void)state;
-    static const char *const lists[] = {"/api/topics?limit=2",
-                                        "/api/publishers?limit=1",
+    static const char *const lists[] = {"/api/topics?limit=2", "/api/publishers?limit=1",
                                         "/api/messages?limit=1"};
     for (size_t i = 0; i < 2 * (sizeof lists / sizeof *lists); i++) {
         bool inside = i % 2 == 0;
         struct house house;
-        struct backend_caller caller =
-            limited(ROLE_READ, inside ? "orders" : "order");
+        struct backend_caller caller = limited(ROLE_READ, inside ? "orders" : "order");
         house_open(&house, NULL);
         house.fake.caller = &caller;
         house.fake.list_total = 5;
@@ -326,8 +312,7 @@ static void test_lists_are_filtered(void **state)
 
 /* ---- Others' word ---- */
 
-/* The leader is told who asks, not the token; and it knows better who was
- * revoked. */
+/* The leader is told who asks, not the token; and it knows better who was revoked. */
 static void test_a_caller_is_told_on(void **state)
 {
     (void)state;
@@ -350,10 +335,9 @@ static void test_a_caller_is_told_on(void **state)
 static void publish_once(struct house *house, const struct backend_caller *as)
 {
     house->fake.caller = as;
-    assert_int_equal(
-        status_of(house, "POST", "/api/messages", GOOD "Idempotency-Key: k\r\n",
-                  "{\"topic\":\"orders\",\"payload\":1,\"attributes\":{}}"),
-        201);
+    assert_int_equal(status_of(house, "POST", "/api/messages", GOOD "Idempotency-Key: k\r\n",
+                               "{\"topic\":\"orders\",\"payload\":1,\"attributes\":{}}"),
+                     201);
 }
 
 /* Keys are their caller's: the number in front is the scope. */

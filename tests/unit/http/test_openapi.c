@@ -1,6 +1,6 @@
-/* ui/openapi.json says what the router does, and the router nothing else: each
- * route is an operation and each operation a route, with the same parameters,
- * kind of body, role, and whether it is built. */
+/* ui/openapi.json says what the router does, and the router nothing else: each route is an
+ * operation and each operation a route, with the same parameters, kind of body, role, and whether
+ * it is built. */
 #include "http/resources.h"
 
 #include <jansson.h>
@@ -25,8 +25,7 @@ static int load(void **state)
     struct slice text = openapi_document();
     json_error_t error;
     (void)state;
-    document = json_loadb((const char *)text.data, text.length,
-                          JSON_REJECT_DUPLICATES, &error);
+    document = json_loadb((const char *)text.data, text.length, JSON_REJECT_DUPLICATES, &error);
     if (document == NULL)
         fail_msg("line %d: %s", error.line, error.text);
     return 0;
@@ -88,8 +87,7 @@ static json_t *operation_of(const struct route *route)
 static const struct route *route_of(const char *method, const char *pattern)
 {
     for (const struct route *route = http_routes; is_of_api(route); route++)
-        if (strcasecmp(route->method, method) == 0 &&
-            strcmp(route->pattern, pattern) == 0)
+        if (strcasecmp(route->method, method) == 0 && strcmp(route->pattern, pattern) == 0)
             return route;
     return NULL;
 }
@@ -112,8 +110,7 @@ static void test_every_operation_is_a_route(void **state)
     {
         json_object_foreach(path, method, operation)
         {
-            if (strcmp(method, "parameters") != 0 &&
-                route_of(method, pattern) == NULL)
+            if (strcmp(method, "parameters") != 0 && route_of(method, pattern) == NULL)
                 fail_msg("%s %s is no route", method, pattern);
         }
     }
@@ -124,8 +121,7 @@ static void test_operation_ids_are_unique(void **state)
     json_t *seen = json_object();
     (void)state;
     for (const struct route *route = http_routes; is_of_api(route); route++) {
-        const char *id =
-            json_string_value(at(operation_of(route), "operationId"));
+        const char *id = json_string_value(at(operation_of(route), "operationId"));
         assert_non_null(id);
         if (at(seen, id) != NULL)
             fail_msg("operationId %s is given twice", id);
@@ -141,14 +137,13 @@ static bool is_in(json_t *parameter, const char *place)
     return strcmp(json_string_value(at(parameter, "in")), place) == 0;
 }
 
-/* The router's name of it: one that stands for any name behind a prefix says
- * so by x-any, one that may repeat by being an array. */
+/* The router's name of it: one that stands for any name behind a prefix says so by x-any, one that
+ * may repeat by being an array. */
 static const char *router_name(json_t *parameter)
 {
     static char repeated[64];
     json_t *any = at(parameter, "x-any");
-    const char *name =
-        json_string_value(any != NULL ? any : at(parameter, "name"));
+    const char *name = json_string_value(any != NULL ? any : at(parameter, "name"));
     if (at(at(parameter, "schema"), "items") == NULL)
         return name;
     snprintf(repeated, sizeof repeated, "%s+", name);
@@ -182,20 +177,19 @@ static void test_query_parameters(void **state)
     for (const struct route *route = http_routes; is_of_api(route); route++) {
         json_t *reference;
         size_t index, count = 0;
-        json_array_foreach(at(operation_of(route), "parameters"), index,
-                           reference)
+        json_array_foreach(at(operation_of(route), "parameters"), index, reference)
         {
             json_t *parameter = resolve(reference);
             if (!is_in(parameter, "query"))
                 continue;
             count++;
             if (!list_has(route->parameters, router_name(parameter)))
-                fail_msg("%s %s does not know the parameter %s", route->method,
-                         route->pattern, router_name(parameter));
+                fail_msg("%s %s does not know the parameter %s", route->method, route->pattern,
+                         router_name(parameter));
         }
         if (count != list_count(route->parameters))
-            fail_msg("%s %s: openapi.json has %zu of the parameters %s",
-                     route->method, route->pattern, count, route->parameters);
+            fail_msg("%s %s: openapi.json has %zu of the parameters %s", route->method,
+                     route->pattern, count, route->parameters);
     }
 }
 
@@ -230,8 +224,7 @@ static void test_bodies(void **state)
         json_t *body = at(operation_of(route), "requestBody");
         bool json = at(at(body, "content"), "application/json") != NULL;
         if (json != route->json)
-            fail_msg("%s %s: whether it takes JSON differs", route->method,
-                     route->pattern);
+            fail_msg("%s %s: whether it takes JSON differs", route->method, route->pattern);
     }
 }
 
@@ -246,15 +239,13 @@ static void test_roles(void **state)
     for (const struct route *route = http_routes; is_of_api(route); route++) {
         json_t *operation = operation_of(route);
         json_t *security = at(operation, "security");
-        assert_string_equal(json_string_value(at(operation, "x-role")),
-                            words[route->right]);
+        assert_string_equal(json_string_value(at(operation, "x-role")), words[route->right]);
         /* Otherwise that of the whole file holds, and refusals are named. */
         bool open = json_is_array(security) && json_array_size(security) == 0;
         bool refused = at(at(operation, "responses"), "401") != NULL &&
                        at(at(operation, "responses"), "403") != NULL;
         if (open != (route->right == RIGHT_NONE) || (!open && !refused))
-            fail_msg("%s %s: whether it is open differs", route->method,
-                     route->pattern);
+            fail_msg("%s %s: whether it is open differs", route->method, route->pattern);
     }
 }
 
@@ -263,8 +254,7 @@ static void test_version(void **state)
     json_t *info = at(document, "info");
     (void)state;
     assert_string_equal(json_string_value(at(document, "openapi")), "3.1.0");
-    assert_string_equal(json_string_value(at(info, "version")),
-                        POSTOFFICE_VERSION);
+    assert_string_equal(json_string_value(at(info, "version")), POSTOFFICE_VERSION);
 }
 
 /* Every reference among the components points to something that is there. */

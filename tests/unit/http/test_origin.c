@@ -11,14 +11,12 @@
 #include <cmocka.h>
 
 /* `headers`: whole lines with their ends. */
-static void expect(struct house *house, const char *method, const char *headers,
-                   const char *code)
+static void expect(struct house *house, const char *method, const char *headers, const char *code)
 {
     char text[1024];
     int client = client_connect(house);
     /* A body that no handler takes: what is let in is answered 400. */
-    snprintf(text, sizeof text,
-             "%s /api/topics HTTP/1.%d\r\n%sContent-Length: 1\r\n\r\n{", method,
+    snprintf(text, sizeof text, "%s /api/topics HTTP/1.%d\r\n%sContent-Length: 1\r\n\r\n{", method,
              strstr(headers, "Host") != NULL, headers);
     char *answer = client_exchange(house, client, text);
     close(client);
@@ -41,9 +39,8 @@ static void open_house(struct house *house, bool local)
 }
 
 static const char *const here[] = {
-    "localhost",    "LocalHost:4000", "127.0.0.1", "127.0.0.1:4000",
-    "127.9.9.9:80", "[::1]",          "[::1]:80",  "a.localhost:4000",
-    "po.example",   "PO.example:443",
+    "localhost", "LocalHost:4000", "127.0.0.1",        "127.0.0.1:4000", "127.9.9.9:80",
+    "[::1]",     "[::1]:80",       "a.localhost:4000", "po.example",     "PO.example:443",
 };
 static const char *const elsewhere[] = {
     "evil.example",     "evil.example:4000", "127.0.0.1.evil.example",
@@ -78,17 +75,14 @@ static void test_a_foreign_host_is_refused_on_loopback(void **state)
 /* Whoever shows a token is no page that guesses. */
 static void test_with_a_token_any_host_is_good(void **state)
 {
-    static const struct backend_caller caller = {.kind = CALLER_OF_FILE,
-                                                 .role = ROLE_ADMIN,
-                                                 .name = {(uint8_t *)"app", 3}};
+    static const struct backend_caller caller = {
+        .kind = CALLER_OF_FILE, .role = ROLE_ADMIN, .name = {(uint8_t *)"app", 3}};
     struct house house;
     (void)state;
     open_house(&house, true);
     house.fake.caller = &caller;
-    expect(&house, "POST", "Host: po.evil\r\nAuthorization: Bearer good\r\n",
-           NULL);
-    expect(&house, "POST",
-           "Host: h\r\nOrigin: http://evil\r\nAuthorization: Bearer good\r\n",
+    expect(&house, "POST", "Host: po.evil\r\nAuthorization: Bearer good\r\n", NULL);
+    expect(&house, "POST", "Host: h\r\nOrigin: http://evil\r\nAuthorization: Bearer good\r\n",
            "cross_origin");
     house_close(&house, 0);
 }
@@ -124,15 +118,11 @@ static void test_the_browser_tells_whose_page_it_is(void **state)
     struct house house;
     (void)state;
     open_house(&house, false);
-    expect(
-        &house, "POST",
-        "Host: h\r\nOrigin: https://proxy\r\nSec-Fetch-Site: same-origin\r\n",
-        NULL);
+    expect(&house, "POST", "Host: h\r\nOrigin: https://proxy\r\nSec-Fetch-Site: same-origin\r\n",
+           NULL);
     expect(&house, "POST", "Host: h\r\nSec-Fetch-Site: none\r\n", NULL);
-    expect(&house, "POST", "Host: h\r\nSec-Fetch-Site: same-site\r\n",
-           "cross_origin");
-    expect(&house, "POST", "Host: h\r\nSec-Fetch-Site: cross-site\r\n",
-           "cross_origin");
+    expect(&house, "POST", "Host: h\r\nSec-Fetch-Site: same-site\r\n", "cross_origin");
+    expect(&house, "POST", "Host: h\r\nSec-Fetch-Site: cross-site\r\n", "cross_origin");
     expect(&house, "GET", "Host: h\r\nSec-Fetch-Site: cross-site\r\n", NULL);
     house_close(&house, 0);
 }

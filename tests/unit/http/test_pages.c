@@ -1,5 +1,5 @@
-/* The web admin's pages and files: what the server fills in, how they may be
- * kept, and compression. */
+/* The web admin's pages and files: what the server fills in, how they may be kept, and
+ * compression. */
 #include "http/wire/header_list.h"
 #include "http_client.h"
 
@@ -26,8 +26,7 @@ static int close_all(void **state)
 
 static void open_at(const char *url)
 {
-    struct http_options options = {
-        .connections_max = 4, .body_bytes_max = 1000, .advertised = url};
+    struct http_options options = {.connections_max = 4, .body_bytes_max = 1000, .advertised = url};
     house_open(&house, &options);
 }
 
@@ -35,8 +34,7 @@ static const char *get(const char *path, const char *headers)
 {
     char text[512];
     int client = client_connect(&house);
-    snprintf(text, sizeof text,
-             "GET %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n%s\r\n", path,
+    snprintf(text, sizeof text, "GET %s HTTP/1.1\r\nHost: h\r\nConnection: close\r\n%s\r\n", path,
              headers);
     free(last);
     last = client_exchange(&house, client, text);
@@ -164,8 +162,8 @@ static void test_compressed(void **state)
     expect_none("content-encoding");
     expect("\r\nvary: accept-encoding\r\n");
     expect("\r\netag: \"");
-    snprintf(headers, sizeof headers,
-             "Accept-Encoding: gzip\r\nIf-None-Match: W/\"%s\"\r\n", version);
+    snprintf(headers, sizeof headers, "Accept-Encoding: gzip\r\nIf-None-Match: W/\"%s\"\r\n",
+             version);
     get("/app.js", headers);
     assert_int_equal(answer_status(last), 304);
 }
@@ -195,9 +193,8 @@ static void test_who_accepts_gzip(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(test_places),     TEST(test_path_of_a_proxy),
-        TEST(test_health),     TEST(test_versions),
-        TEST(test_compressed), cmocka_unit_test(test_who_accepts_gzip),
+        TEST(test_places),   TEST(test_path_of_a_proxy), TEST(test_health),
+        TEST(test_versions), TEST(test_compressed),      cmocka_unit_test(test_who_accepts_gzip),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

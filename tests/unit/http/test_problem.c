@@ -12,8 +12,7 @@ static json_t *written(const struct problem *problem)
 {
     struct encoder out = {0};
     problem_write(problem, slice_text("/api/x"), slice_text("r-1"), &out);
-    json_t *value = json_loadb((const char *)out.data, out.length,
-                               JSON_REJECT_DUPLICATES, NULL);
+    json_t *value = json_loadb((const char *)out.data, out.length, JSON_REJECT_DUPLICATES, NULL);
     assert_non_null(value);
     encoder_close(&out);
     return value;
@@ -28,8 +27,7 @@ static const char *text(json_t *value, const char *name)
 static const char *original(json_t *value, const char *field, size_t index)
 {
     json_t *errors = json_object_get(json_object_get(value, "data"), "errors");
-    return json_string_value(
-        json_array_get(json_object_get(errors, field), index));
+    return json_string_value(json_array_get(json_object_get(errors, field), index));
 }
 
 static void test_fields(void **state)
@@ -51,10 +49,8 @@ static void test_fields(void **state)
     assert_string_equal(text(value, "request_id"), "r-1");
     json_t *errors = json_object_get(value, "errors");
     assert_int_equal(json_array_size(errors), 5);
-    assert_string_equal(text(json_array_get(errors, 2), "pointer"),
-                        "/attributes/a~1b~0c");
-    assert_true(
-        json_is_null(json_object_get(json_array_get(errors, 4), "pointer")));
+    assert_string_equal(text(json_array_get(errors, 2), "pointer"), "/attributes/a~1b~0c");
+    assert_true(json_is_null(json_object_get(json_array_get(errors, 4), "pointer")));
     assert_string_equal(text(json_array_get(errors, 4), "parameter"), "limit");
     assert_string_equal(original(value, "name", 0), "can't be blank");
     assert_string_equal(original(value, "name", 1), "twice");
@@ -94,11 +90,9 @@ static void test_codes(void **state)
         json_t *value = written(&problem);
         assert_string_equal(text(value, "code"), cases[i].name);
         if (cases[i].field != NULL)
-            assert_string_equal(original(value, cases[i].field, 0),
-                                cases[i].said);
+            assert_string_equal(original(value, cases[i].field, 0), cases[i].said);
         else
-            assert_string_equal(original(value, "detail", 0),
-                                text(value, "detail"));
+            assert_string_equal(original(value, "detail", 0), text(value, "detail"));
         json_decref(value);
     }
 }

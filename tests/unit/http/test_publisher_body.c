@@ -21,19 +21,17 @@ static int tear_down(void **state)
 static void read_publisher(const char *body)
 {
     body_begin();
-    request_body_publisher(slice_text(body), &body_arena, &body_problem,
-                           &publisher);
+    request_body_publisher(slice_text(body), &body_arena, &body_problem, &publisher);
 }
 
 static void read_change(const char *body)
 {
     body_begin();
-    request_body_publisher_change(slice_text(body), &body_arena, &body_problem,
-                                  &change);
+    request_body_publisher_change(slice_text(body), &body_arena, &body_problem, &change);
 }
 
-#define PUBLISHER(more)                                                        \
-    "{\"topic\":\"t\",\"target\":\"http://h/\",\"type\":\"http\","             \
+#define PUBLISHER(more)                                                                            \
+    "{\"topic\":\"t\",\"target\":\"http://h/\",\"type\":\"http\","                                 \
     "\"active\":true" more "}"
 
 static void test_publisher(void **state)
@@ -48,11 +46,10 @@ static void test_publisher(void **state)
     assert_int_equal(publisher.options.retry_seconds_max, 3600);
     assert_int_equal(publisher.options.max_in_flight, 16);
     assert_int_equal(publisher.options.max_attempts, 100);
-    read_publisher(PUBLISHER(
-        ",\"from_now\":\"true\",\"seconds_timeout\":1,\"seconds_retry\":2,"
-        "\"retry_max_seconds\":3,\"chunk_size\":4,\"max_in_flight\":1024,"
-        "\"max_attempts\":6,\"description\":\"d\",\"ordering\":\"none\","
-        "\"guarantee\":\"at_least_once\",\"headers\":{},\"filter\":null"));
+    read_publisher(PUBLISHER(",\"from_now\":\"true\",\"seconds_timeout\":1,\"seconds_retry\":2,"
+                             "\"retry_max_seconds\":3,\"chunk_size\":4,\"max_in_flight\":1024,"
+                             "\"max_attempts\":6,\"description\":\"d\",\"ordering\":\"none\","
+                             "\"guarantee\":\"at_least_once\",\"headers\":{},\"filter\":null"));
     body_expect("0");
     assert_true(publisher.from_now);
     assert_int_equal(publisher.options.timeout_seconds, 1);
@@ -82,24 +79,22 @@ static void test_publisher_errors(void **state)
     body_expect("400 type: is invalid: http or pubsub is expected");
     read_publisher(PUBLISHER(",\"max_in_flight\":1025,\"seconds_retry\":-1,"
                              "\"max_attempts\":1.5"));
-    body_expect(
-        "400 seconds_retry: is invalid: an integer from 1 to 2592000 is "
-        "expected; max_in_flight: is invalid: an integer from 1 to 1024 is "
-        "expected; max_attempts: is invalid: an integer from 1 to 1000000 "
-        "is expected");
+    body_expect("400 seconds_retry: is invalid: an integer from 1 to 2592000 is "
+                "expected; max_in_flight: is invalid: an integer from 1 to 1024 is "
+                "expected; max_attempts: is invalid: an integer from 1 to 1000000 "
+                "is expected");
 }
 
 static void test_options(void **state)
 {
     (void)state;
     const struct publisher_options *options = &publisher.options;
-    read_publisher(PUBLISHER(
-        ",\"ordering\":\"strict\",\"on_poison\":\"block\",\"guarantee\":"
-        "\"at_most_once\",\"body_format\":\"envelope\","
-        "\"rate_limit_per_second\":5,\"expire_after_seconds\":60,"
-        "\"filter\":{\"attributes\":{\"kind\":[\"a\",\"b\"]}},"
-        "\"headers\":{\"X-One\":\"1\",\"x-two\":\"t\\u0077o\"},"
-        "\"secret\":\"whsec_x\",\"basic_auth\":\"u:p\""));
+    read_publisher(PUBLISHER(",\"ordering\":\"strict\",\"on_poison\":\"block\",\"guarantee\":"
+                             "\"at_most_once\",\"body_format\":\"envelope\","
+                             "\"rate_limit_per_second\":5,\"expire_after_seconds\":60,"
+                             "\"filter\":{\"attributes\":{\"kind\":[\"a\",\"b\"]}},"
+                             "\"headers\":{\"X-One\":\"1\",\"x-two\":\"t\\u0077o\"},"
+                             "\"secret\":\"whsec_x\",\"basic_auth\":\"u:p\""));
     body_expect("0");
     assert_int_equal(options->ordering, ORDERING_STRICT);
     assert_int_equal(options->on_poison, POISON_BLOCK);
@@ -107,8 +102,7 @@ static void test_options(void **state)
     assert_int_equal(options->body_format, BODY_ENVELOPE);
     assert_int_equal(options->rate_limit_per_second, 5);
     assert_int_equal(options->expire_after_seconds, 60);
-    assert_true(
-        slice_is(options->filter, "{\"attributes\":{\"kind\":[\"a\",\"b\"]}}"));
+    assert_true(slice_is(options->filter, "{\"attributes\":{\"kind\":[\"a\",\"b\"]}}"));
     assert_true(slice_is(options->secret, "whsec_x"));
     assert_true(slice_is(options->basic_auth, "u:p"));
     struct slice headers = options->headers;
@@ -127,8 +121,7 @@ static void test_option_errors(void **state)
     static const struct {
         const char *more, *wanted;
     } cases[] = {
-        {"\"ordering\":\"sideways\"",
-         "400 ordering: is invalid: none, key or strict is expected"},
+        {"\"ordering\":\"sideways\"", "400 ordering: is invalid: none, key or strict is expected"},
         {"\"guarantee\":7", "400 guarantee: is invalid: at_least_once or "
                             "at_most_once is expected"},
         {"\"body_format\":\"xml\"",
@@ -137,21 +130,16 @@ static void test_option_errors(void **state)
         {"\"rate_limit_per_second\":0",
          "400 rate_limit_per_second: is invalid: an integer from 1 to 1000000 "
          "is expected"},
-        {"\"headers\":[1]",
-         "400 headers: is invalid: an object of texts is expected"},
-        {"\"headers\":{\"a\":1}",
-         "400 headers/a: is invalid: a text is expected"},
-        {"\"headers\":{\"Ab\":\"1\",\"aB\":\"2\"}",
-         "400 headers/aB: is given twice"},
-        {"\"headers\":{\"\":\"1\"}",
-         "400 headers: has a name that is not 1 to 128 bytes long"},
+        {"\"headers\":[1]", "400 headers: is invalid: an object of texts is expected"},
+        {"\"headers\":{\"a\":1}", "400 headers/a: is invalid: a text is expected"},
+        {"\"headers\":{\"Ab\":\"1\",\"aB\":\"2\"}", "400 headers/aB: is given twice"},
+        {"\"headers\":{\"\":\"1\"}", "400 headers: has a name that is not 1 to 128 bytes long"},
         {"\"basic_auth\":\"u:p\",\"bearer_token\":\"t\"",
          "400 bearer_token: cannot stand beside basic_auth"},
         {"\"bearer_token\":\"t\",\"headers\":{\"Authorization\":\"x\"}",
          "400 headers: holds an authorization beside basic_auth or "
          "bearer_token"},
-        {"\"secret\":null,\"filter\":{},\"headers\":{},\"bearer_token\":\"\"",
-         "0"},
+        {"\"secret\":null,\"filter\":{},\"headers\":{},\"bearer_token\":\"\"", "0"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char body[256];
@@ -172,9 +160,9 @@ static void test_option_errors(void **state)
 static void test_numbers_as_texts(void **state)
 {
     (void)state;
-    static const char *const wrong[] = {
-        "0",   "3601", "-5",  "+5",   " 5",      "5 ",
-        "5.0", "5e0",  "0x5", "five", "\\u0035", "18446744073709551621"};
+    static const char *const wrong[] = {"0",   "3601", "-5",      "+5",
+                                        " 5",  "5 ",   "5.0",     "5e0",
+                                        "0x5", "five", "\\u0035", "18446744073709551621"};
     char body[256];
     read_publisher(PUBLISHER(",\"seconds_timeout\":\"5\",\"seconds_retry\":"
                              "\"010\",\"chunk_size\":\"\""));
@@ -183,8 +171,7 @@ static void test_numbers_as_texts(void **state)
     assert_int_equal(publisher.options.retry_seconds, 10);
     assert_int_equal(publisher.options.chunk_size, 100);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        snprintf(body, sizeof body, PUBLISHER(",\"seconds_timeout\":\"%s\""),
-                 wrong[i]);
+        snprintf(body, sizeof body, PUBLISHER(",\"seconds_timeout\":\"%s\""), wrong[i]);
         read_publisher(body);
         body_expect("400 seconds_timeout: is invalid: an integer from 1 to "
                     "3600 is expected");
@@ -258,10 +245,9 @@ static void test_oauth(void **state)
                "400 oauth_client_secret: must be given with oauth_token_url");
     expect_gap(",\"oauth_scope\":\"x\"",
                "400 oauth_token_url: is missing beside other options of OAuth");
-    expect_gap(
-        ",\"oauth_token_url\":\"ftp://a\"",
-        "400 oauth_token_url: is invalid: it begins with neither http:// "
-        "nor https://");
+    expect_gap(",\"oauth_token_url\":\"ftp://a\"",
+               "400 oauth_token_url: is invalid: it begins with neither http:// "
+               "nor https://");
     read_change("{\"oauth_token_url\":\"http://a/\",\"basic_auth\":\"a:b\"}");
     body_expect("400 oauth_token_url: cannot stand beside basic_auth");
 }
@@ -300,8 +286,7 @@ static void test_small_bodies(void **state)
     struct slice reason;
     uint32_t id;
     body_begin();
-    request_body_pause(slice_text("{\"reason\":\"holiday\"}"), &body_arena,
-                       &body_problem, &reason);
+    request_body_pause(slice_text("{\"reason\":\"holiday\"}"), &body_arena, &body_problem, &reason);
     body_expect("0");
     assert_true(slice_is(reason, "holiday"));
     body_begin();
@@ -312,13 +297,11 @@ static void test_small_bodies(void **state)
     request_body_none(slice_text("{\"reason\":1}"), &body_arena, &body_problem);
     body_expect("400 reason: is not a field of this request");
     body_begin();
-    request_body_decision(slice_text("{\"publisher\":7}"), &body_arena,
-                          &body_problem, &id);
+    request_body_decision(slice_text("{\"publisher\":7}"), &body_arena, &body_problem, &id);
     body_expect("0");
     assert_int_equal(id, 7);
     body_begin();
-    request_body_decision(slice_text("{\"publisher\":0}"), &body_arena,
-                          &body_problem, &id);
+    request_body_decision(slice_text("{\"publisher\":0}"), &body_arena, &body_problem, &id);
     assert_int_equal(body_problem.status, 400);
 }
 
@@ -351,27 +334,23 @@ static void test_replay(void **state)
                 "\"q\":\"\\u00e9\"}");
     body_expect("0");
     assert_int_equal(replay.request.action, REPLAY_DISCARD);
-    assert_int_equal(replay.request.states,
-                     1 << DELIVERY_PENDING | 1 << DELIVERY_DEAD);
+    assert_int_equal(replay.request.states, 1 << DELIVERY_PENDING | 1 << DELIVERY_DEAD);
     assert_int_equal(replay.request.failure.class, ATTEMPT_HTTP_5XX);
     assert_int_equal(replay.request.failure.status, 503);
     assert_true(slice_is(replay.request.key, "k"));
     assert_true(slice_is(replay.request.text, "\xc3\xa9"));
     read_replay("{\"state\":[\"filtered\",\"discarded\",\"filtered\"]}");
-    assert_int_equal(replay.request.states,
-                     1 << DELIVERY_FILTERED | 1 << DELIVERY_DISCARDED);
+    assert_int_equal(replay.request.states, 1 << DELIVERY_FILTERED | 1 << DELIVERY_DISCARDED);
     read_replay("{\"action\":\"discard\",\"state\":[]}");
-    body_expect(
-        "400 state: is invalid: pending, retrying, ambiguous or dead is "
-        "expected");
+    body_expect("400 state: is invalid: pending, retrying, ambiguous or dead is "
+                "expected");
     read_replay("{\"action\":\"discard\",\"state\":[\"dead\",\"filtered\"],"
                 "\"class\":\"ok\",\"status\":99}");
-    body_expect(
-        "400 state: is invalid: pending, retrying, ambiguous or dead is "
-        "expected; class: is invalid: timeout, connect, dns, tls, "
-        "policy, http_1xx, http_3xx, http_4xx, http_5xx, protocol or "
-        "expired is expected; status: is invalid: an integer from 100 to "
-        "599 is expected");
+    body_expect("400 state: is invalid: pending, retrying, ambiguous or dead is "
+                "expected; class: is invalid: timeout, connect, dns, tls, "
+                "policy, http_1xx, http_3xx, http_4xx, http_5xx, protocol or "
+                "expired is expected; status: is invalid: an integer from 100 to "
+                "599 is expected");
     read_replay("{\"state\":\"pending\",\"from\":\"yesterday\",\"to\":0}");
     body_expect("400 from: is invalid: a time such as 2026-01-31T09:00:00Z is "
                 "expected; to: is invalid: an integer from 1 to "

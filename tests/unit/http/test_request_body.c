@@ -11,12 +11,11 @@
 
 #include <cmocka.h>
 
-#define NAME_FAULT                                                             \
-    "is invalid: a name of 1 to 255 letters, digits, '.', '_', '~' or '-' is " \
+#define NAME_FAULT                                                                                 \
+    "is invalid: a name of 1 to 255 letters, digits, '.', '_', '~' or '-' is "                     \
     "expected"
 
-static const struct body_limits limits = {.message_bytes_max = 1000,
-                                          .bulk_messages_max = 3};
+static const struct body_limits limits = {.message_bytes_max = 1000, .bulk_messages_max = 3};
 
 static struct encoder attributes;
 static struct topic_options topic;
@@ -41,17 +40,15 @@ static void read_message(const char *body)
 {
     body_begin();
     attributes.length = 0;
-    request_body_message(slice_text(body), BODY_NOW_OR_LATER, &limits,
-                         &body_arena, &attributes, &body_problem, &message,
-                         &publish);
+    request_body_message(slice_text(body), BODY_NOW_OR_LATER, &limits, &body_arena, &attributes,
+                         &body_problem, &message, &publish);
 }
 
 static void read_bulk(const char *body)
 {
     body_begin();
     attributes.length = 0;
-    request_body_bulk(slice_text(body), &limits, &body_arena, &attributes,
-                      &body_problem, &publish);
+    request_body_bulk(slice_text(body), &limits, &body_arena, &attributes, &body_problem, &publish);
 }
 
 static void test_topic(void **state)
@@ -92,8 +89,7 @@ static void test_topic(void **state)
     body_expect("400 retention_seconds: is invalid: an integer from 1 to "
                 "3153600000 is expected; indexed_fields: holds a JSON pointer "
                 "twice");
-    static const char *const pointers[] = {"\"\"", "\"a\"", "\"/~2\"", "\"/~\"",
-                                           "7"};
+    static const char *const pointers[] = {"\"\"", "\"a\"", "\"/~2\"", "\"/~\"", "7"};
     for (size_t i = 0; i < sizeof pointers / sizeof *pointers; i++) {
         char body[128];
         snprintf(body, sizeof body,
@@ -111,18 +107,15 @@ static void test_topic_change(void **state)
     struct backend_topic_change change;
     (void)state;
     body_begin();
-    request_body_topic_change(
-        slice_text("{\"retention_seconds\":null,\"recovery_enabled\":true}"),
-        &body_arena, &body_problem, &change);
+    request_body_topic_change(slice_text("{\"retention_seconds\":null,\"recovery_enabled\":true}"),
+                              &body_arena, &body_problem, &change);
     body_expect("0");
-    assert_int_equal(change.given,
-                     TOPIC_GIVES_RETENTION | TOPIC_GIVES_RECOVERY);
+    assert_int_equal(change.given, TOPIC_GIVES_RETENTION | TOPIC_GIVES_RECOVERY);
     assert_int_equal(change.options.retention_seconds, 0);
     assert_true(change.options.recovery_enabled);
     body_begin();
-    request_body_topic_change(
-        slice_text("{\"name\":\"a\",\"colour\":1,\"origin_host\":\"\"}"),
-        &body_arena, &body_problem, &change);
+    request_body_topic_change(slice_text("{\"name\":\"a\",\"colour\":1,\"origin_host\":\"\"}"),
+                              &body_arena, &body_problem, &change);
     body_expect("400 colour: is not a field of this request; name: cannot be "
                 "changed");
 }
@@ -132,8 +125,7 @@ static void test_topic_name_length(void **state)
     (void)state;
     char body[400];
     for (int length = 255; length <= 256; length++) {
-        snprintf(body, sizeof body, "{\"name\":\"%0*d\",\"origin_host\":\"h\"}",
-                 length, 0);
+        snprintf(body, sizeof body, "{\"name\":\"%0*d\",\"origin_host\":\"h\"}", length, 0);
         read_topic(body);
         assert_int_equal(body_problem.status, length == 255 ? 0 : 400);
     }
@@ -142,8 +134,8 @@ static void test_topic_name_length(void **state)
 static void test_malformed(void **state)
 {
     (void)state;
-    static const char *const bodies[] = {
-        " ", "[]", "null", "{", "{}x", "{\"name\":\"\xff\"}", "{'a':1}"};
+    static const char *const bodies[] = {" ",      "[]", "null", "{", "{}x", "{\"name\":\"\xff\"}",
+                                         "{'a':1}"};
     for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {
         read_topic(bodies[i]);
         assert_int_equal(body_problem.status, 400);
@@ -163,11 +155,9 @@ static void test_other_encodings(void **state)
     read_topic("\xef\xbb\xbf{\"name\":x");
     assert_non_null(strstr(body_problem.detail, "at byte 11"));
     read_topic("\xff\xfe{");
-    assert_string_equal(body_problem.detail,
-                        "The body is UTF-16: JSON in UTF-8 is expected.");
+    assert_string_equal(body_problem.detail, "The body is UTF-16: JSON in UTF-8 is expected.");
     read_topic("");
-    assert_string_equal(body_problem.detail,
-                        "The body is empty: a JSON object is expected.");
+    assert_string_equal(body_problem.detail, "The body is empty: a JSON object is expected.");
     static const struct {
         const char bytes[9];
         const char *encoding;
@@ -214,9 +204,8 @@ static void test_message_errors(void **state)
     read_message("{\"topic\":\"no topic\",\"payload\":1,\"attributes\":[1]}");
     body_expect("400 topic: " NAME_FAULT "; attributes: is invalid: an object "
                 "of texts is expected");
-    read_message(
-        "{\"topic\":\"t\",\"payload\":1,\"attributes\":"
-        "{\"a\":1,\"b\":null,\"c\":\"\\ud800\",\"d\":\"\",\"d\":\"\"}}");
+    read_message("{\"topic\":\"t\",\"payload\":1,\"attributes\":"
+                 "{\"a\":1,\"b\":null,\"c\":\"\\ud800\",\"d\":\"\",\"d\":\"\"}}");
     body_expect("400 attributes/a: is invalid: a text is expected; "
                 "attributes/b: is invalid: a text is expected; attributes/c: "
                 "is invalid: a text is expected; attributes/d: is given twice");
@@ -257,12 +246,10 @@ static void test_attribute_bounds(void **state)
     (void)state;
     char body[8192];
     for (int over = 0; over <= 1; over++) {
-        int length =
-            snprintf(body, sizeof body,
-                     "{\"topic\":\"t\",\"payload\":1,\"attributes\":{");
+        int length = snprintf(body, sizeof body, "{\"topic\":\"t\",\"payload\":1,\"attributes\":{");
         for (int i = 0; i < BOUND_ATTRIBUTES + over; i++)
-            length += snprintf(body + length, sizeof body - (size_t)length,
-                               "%s\"a%d\":\"\"", i == 0 ? "" : ",", i);
+            length += snprintf(body + length, sizeof body - (size_t)length, "%s\"a%d\":\"\"",
+                               i == 0 ? "" : ",", i);
         snprintf(body + length, sizeof body - (size_t)length, "}}");
         read_message(body);
         assert_int_equal(body_problem.status, over ? 400 : 0);
@@ -285,8 +272,7 @@ static void test_bulk(void **state)
     assert_true(slice_is(publish.messages[0].payload, "1"));
     assert_true(slice_is(publish.messages[1].payload, "{\"a\": 2}"));
     assert_true(slice_is(publish.messages[2].payload, "\"x\""));
-    assert_true(slice_equal(publish.messages[0].attributes,
-                            publish.messages[2].attributes));
+    assert_true(slice_equal(publish.messages[0].attributes, publish.messages[2].attributes));
     read_bulk("{\"topic\":\"t\",\"payload\":[],\"attributes\":{}}");
     body_expect("0");
     assert_int_equal(publish.count, 0);
@@ -295,15 +281,14 @@ static void test_bulk(void **state)
     read_bulk("{\"topic\":\"t\",\"payload\":{},\"attributes\":{}}");
     body_expect("400 payload: is invalid: a list of payloads is expected");
     char body[1200];
-    snprintf(body, sizeof body,
-             "{\"topic\":\"t\",\"payload\":[1,\"%01000d\"],\"attributes\":{}}",
+    snprintf(body, sizeof body, "{\"topic\":\"t\",\"payload\":[1,\"%01000d\"],\"attributes\":{}}",
              0);
     read_bulk(body);
     body_expect("413");
 }
 
-/* Or the answer to one large request would be larger still, and the loop busy
- * with it for a second. */
+/* Or the answer to one large request would be larger still, and the loop busy with it for a
+ * second. */
 static void test_long_names_are_cut(void **state)
 {
     (void)state;
@@ -315,8 +300,7 @@ static void test_long_names_are_cut(void **state)
     request_body_none(slice_text(body), &body_arena, &body_problem);
     assert_int_equal(body_problem.error_count, 2);
     assert_int_equal(strlen(errors[1].field), PROBLEM_NAME_MAX);
-    snprintf(body, sizeof body,
-             "{\"topic\":\"t\",\"payload\":1,\"attributes\":{\"%0*d\":\"\"}}",
+    snprintf(body, sizeof body, "{\"topic\":\"t\",\"payload\":1,\"attributes\":{\"%0*d\":\"\"}}",
              LONG, 0);
     read_message(body);
     assert_int_equal(body_problem.error_count, 1);

@@ -7,12 +7,10 @@
 
 #include <cmocka.h>
 
-static enum router_verdict find(const char *method, const char *path,
-                                struct router_match *match)
+static enum router_verdict find(const char *method, const char *path, struct router_match *match)
 {
     *match = (struct router_match){0};
-    return router_find(http_routes, slice_text(method), slice_text(path),
-                       match);
+    return router_find(http_routes, slice_text(method), slice_text(path), match);
 }
 
 static void test_found(void **state)
@@ -38,8 +36,7 @@ static void test_found(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct router_match match;
-        assert_int_equal(find(cases[i].method, cases[i].path, &match),
-                         ROUTER_FOUND);
+        assert_int_equal(find(cases[i].method, cases[i].path, &match), ROUTER_FOUND);
         assert_true(match.route->handle == cases[i].handle);
         assert_true(slice_is(match.parameter, cases[i].parameter));
         assert_int_equal(match.head, strcmp(cases[i].method, "HEAD") == 0);
@@ -49,14 +46,9 @@ static void test_found(void **state)
 static void test_not_found(void **state)
 {
     (void)state;
-    static const char *const paths[] = {"",
-                                        "/api",
-                                        "/API/topics",
-                                        "/api/messages/1/2",
-                                        "/api/messages/42/explainx",
-                                        "/livezz",
-                                        "*",
-                                        "/.."};
+    static const char *const paths[] = {
+        "",        "/api", "/API/topics", "/api/messages/1/2", "/api/messages/42/explainx",
+        "/livezz", "*",    "/.."};
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
         struct router_match match;
         if (find("GET", paths[i], &match) != ROUTER_NONE)
@@ -80,8 +72,7 @@ static void test_allow(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct router_match match;
-        assert_int_equal(find(cases[i].method, cases[i].path, &match),
-                         ROUTER_METHOD);
+        assert_int_equal(find(cases[i].method, cases[i].path, &match), ROUTER_METHOD);
         assert_string_equal(match.allow, cases[i].allow);
     }
 }
@@ -90,11 +81,9 @@ static void test_allow(void **state)
 static void test_every_route_is_reachable(void **state)
 {
     (void)state;
-    for (const struct route *route = http_routes; route->method != NULL;
-         route++) {
+    for (const struct route *route = http_routes; route->method != NULL; route++) {
         struct router_match match;
-        assert_int_equal(find(route->method, route->pattern, &match),
-                         ROUTER_FOUND);
+        assert_int_equal(find(route->method, route->pattern, &match), ROUTER_FOUND);
         assert_ptr_equal(match.route, route);
     }
 }

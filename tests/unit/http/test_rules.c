@@ -50,8 +50,7 @@ static void test_framing(void **state)
     }
 }
 
-static void check_query(const char *text, const char *known, int status,
-                        const char *named)
+static void check_query(const char *text, const char *known, int status, const char *named)
 {
     struct arena arena = {0};
     struct query_string query;
@@ -81,8 +80,7 @@ static void test_queries(void **state)
     struct query_string query;
     struct problem problem = {0};
     struct slice value;
-    query_string_parse(slice_text("a=x+y%20z%26&b="), "a,b", &arena, &query,
-                       &problem);
+    query_string_parse(slice_text("a=x+y%20z%26&b="), "a,b", &arena, &query, &problem);
     assert_true(query_string_get(&query, "a", &value));
     assert_true(slice_is(value, "x y z&"));
     assert_true(query_string_get(&query, "b", &value));
@@ -121,8 +119,7 @@ static void test_pages(void **state)
         struct problem problem = {0};
         uint64_t after;
         uint32_t limit;
-        query_string_parse(slice_text(cases[i].text), "limit,cursor", &arena,
-                           &query, &problem);
+        query_string_parse(slice_text(cases[i].text), "limit,cursor", &arena, &query, &problem);
         query_string_page(&query, 't', UINT32_MAX, &after, &limit, &problem);
         assert_int_equal(problem.status, cases[i].status);
         if (problem.status == 0)
@@ -146,8 +143,7 @@ static void test_pages(void **state)
 static void test_patience(void **state)
 {
     (void)state;
-    const struct timeouts timeouts = {
-        .idle_ms = 1000, .grace_ms = 500, .bytes_per_second = 1000};
+    const struct timeouts timeouts = {.idle_ms = 1000, .grace_ms = 500, .bytes_per_second = 1000};
     assert_false(timeouts_expired(&timeouts, IDLE, 100, 1099, 0));
     assert_true(timeouts_expired(&timeouts, IDLE, 100, 1100, 0));
     assert_false(timeouts_expired(&timeouts, WAITING, 0, UINT64_MAX, 0));

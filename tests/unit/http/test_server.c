@@ -16,8 +16,7 @@
 
 #include <cmocka.h>
 
-/* One request on a connection of its own; the answer is kept until the next
- * one. */
+/* One request on a connection of its own; the answer is kept until the next one. */
 static char *last;
 
 static const char *headers = ""; /* More of them; each ends its line. */
@@ -39,23 +38,18 @@ static const char *ask(const char *method, const char *path, const char *body)
     return last;
 }
 
-static void expect(const char *method, const char *path, const char *body,
-                   int status)
+static void expect(const char *method, const char *path, const char *body, int status)
 {
     const char *answer = ask(method, path, body);
     if (answer_status(answer) != status)
         fail_msg("%s %s %s: %s", method, path, body, answer);
-    if (status >= 400 && strncmp(path, "/readyz", 7) != 0 &&
-        strncmp(path, "/livez", 6) != 0 && strstr(path, "health") == NULL) {
-        assert_non_null(
-            strcasestr(answer, "content-type: application/problem+json\r\n"));
+    if (status >= 400 && strncmp(path, "/readyz", 7) != 0 && strncmp(path, "/livez", 6) != 0 &&
+        strstr(path, "health") == NULL) {
+        assert_non_null(strcasestr(answer, "content-type: application/problem+json\r\n"));
         json_t *problem = json_loads(answer_body(answer), 0, NULL);
-        assert_int_equal(json_integer_value(json_object_get(problem, "status")),
-                         status);
-        assert_string_equal(
-            json_string_value(json_object_get(problem, "request_id")), "r-7");
-        assert_non_null(
-            json_object_get(json_object_get(problem, "data"), "errors"));
+        assert_int_equal(json_integer_value(json_object_get(problem, "status")), status);
+        assert_string_equal(json_string_value(json_object_get(problem, "request_id")), "r-7");
+        assert_non_null(json_object_get(json_object_get(problem, "data"), "errors"));
         json_decref(problem);
     }
 }
@@ -72,8 +66,7 @@ static void test_publishing(void **state)
     (void)state;
     char wanted[128], public_id[PUBLIC_ID_SIZE];
     public_id_format(public_id, 0x1122334455667788u, 42);
-    snprintf(wanted, sizeof wanted, "{\"id\":42,\"public_id\":\"%s\"}",
-             public_id);
+    snprintf(wanted, sizeof wanted, "{\"id\":42,\"public_id\":\"%s\"}", public_id);
     expect("POST", "/api/messages", MESSAGE, 201);
     expect_body(wanted);
     expect_log("publish t 1 [{\"a\": 1}]\n");
@@ -81,14 +74,12 @@ static void test_publishing(void **state)
            "{\"topic\":\"t\",\"payload\":[1,\"x\",{}],\"attributes\":{}}", 201);
     expect_body("{\"result\":[43,44,45]}");
     expect_log("publish t 3 [1]\n");
-    expect("POST", "/api/bulk_messages",
-           "{\"topic\":\"t\",\"payload\":[],\"attributes\":{}}", 201);
+    expect("POST", "/api/bulk_messages", "{\"topic\":\"t\",\"payload\":[],\"attributes\":{}}", 201);
     expect_body("{\"result\":[]}");
     expect_log("publish t 0 []\n");
 }
 
-static void expect_warning(const char *path, const char *body,
-                           const char *wanted)
+static void expect_warning(const char *path, const char *body, const char *wanted)
 {
     expect("POST", path, body, 201);
     if (strstr(last, wanted) == NULL)
@@ -114,8 +105,7 @@ static void test_unknown_fields_are_named(void **state)
                    "{\"topic\":\"t\",\"payload\":1,\"attributes\":{},"
                    "\"schedule_at\":\"2030-01-01T00:00:00Z\",\"keys\":1}",
                    keys);
-    expect_warning("/api/topics",
-                   "{\"name\":\"t\",\"origin_host\":\"h\",\"a/b\":1}",
+    expect_warning("/api/topics", "{\"name\":\"t\",\"origin_host\":\"h\",\"a/b\":1}",
                    "\"warnings\":[{\"pointer\":\"/a~1b\",\"detail\":\"is not a "
                    "field of this request and was ignored\"}]}");
     expect_warning("/api/publishers",
@@ -126,8 +116,8 @@ static void test_unknown_fields_are_named(void **state)
     assert_non_null(strstr(last, "maybe \\\"topic\\\" was meant"));
 }
 
-static void expect_once(const char *header, const char *path, const char *body,
-                        int status, const char *log)
+static void expect_once(const char *header, const char *path, const char *body, int status,
+                        const char *log)
 {
     headers = header;
     expect("POST", path, body, status);
@@ -140,11 +130,11 @@ static void expect_once(const char *header, const char *path, const char *body,
 static void test_publishing_once(void **state)
 {
     (void)state;
-    expect_once("Idempotency-Key: a~!\"\\ \t\r\n", "/api/messages", MESSAGE,
-                201, "publish t 1 [{\"a\": 1}] once 0:1:a~!\"\\ e1\n");
+    expect_once("Idempotency-Key: a~!\"\\ \t\r\n", "/api/messages", MESSAGE, 201,
+                "publish t 1 [{\"a\": 1}] once 0:1:a~!\"\\ e1\n");
     assert_null(strcasestr(last, "idempotent-replayed"));
-    expect_once("Idempotency-Key: \"order 7\"\r\n", "/api/messages", MESSAGE,
-                201, "publish t 1 [{\"a\": 1}] once 0:1:\"order 7\" e1\n");
+    expect_once("Idempotency-Key: \"order 7\"\r\n", "/api/messages", MESSAGE, 201,
+                "publish t 1 [{\"a\": 1}] once 0:1:\"order 7\" e1\n");
     /* White space in the body makes it another one. */
     expect_once("idempotency-key: a\r\n", "/api/messages/", MESSAGE " ", 201,
                 "publish t 1 [{\"a\": 1}] once 0:1:a 3a\n");
@@ -226,10 +216,8 @@ static void test_statuses_of_publishing(void **state)
         house.fake.field = cases[i].field;
         expect("POST", "/api/messages", MESSAGE, cases[i].status);
         bool retry = strcasestr(last, "\r\nretry-after: 1\r\n") != NULL;
-        assert_int_equal(retry,
-                         cases[i].status == 429 || cases[i].status == 503);
-        expect("POST", "/api/bulk_messages",
-               "{\"topic\":\"t\",\"payload\":[1],\"attributes\":{}}",
+        assert_int_equal(retry, cases[i].status == 429 || cases[i].status == 503);
+        expect("POST", "/api/bulk_messages", "{\"topic\":\"t\",\"payload\":[1],\"attributes\":{}}",
                cases[i].bulk_status);
     }
     house.fake.code = ERR_NOT_FOUND;
@@ -242,8 +230,7 @@ static void test_statuses_of_publishing(void **state)
 static void test_topics(void **state)
 {
     (void)state;
-    expect("POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}",
-           201);
+    expect("POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}", 201);
     expect_log("topic orders h\n");
     expect_body("{\"data\":{\"id\":1,\"name\":\"orders\",\"origin_host\":\"h\","
                 "\"recovery_enabled\":false,\"retention_seconds\":null,"
@@ -254,8 +241,7 @@ static void test_topics(void **state)
                 "\"published_per_second\":null}}");
     house.fake.code = ERR_EXISTS;
     house.fake.field = "name";
-    expect("POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}",
-           409);
+    expect("POST", "/api/topics", "{\"name\":\"orders\",\"origin_host\":\"h\"}", 409);
     assert_non_null(strstr(last, "\"name\":[\"has already been taken\"]"));
     expect("POST", "/api/topics", "{}", 400);
     assert_non_null(strstr(last, "\"name\":[\"can't be blank\"]"));
@@ -276,8 +262,7 @@ static void test_lists_have_pages(void **state)
         pages++;
         bool more = json_is_string(next);
         if (more)
-            snprintf(path, sizeof path, "/api/topics?cursor=%s&limit=10",
-                     json_string_value(next));
+            snprintf(path, sizeof path, "/api/topics?cursor=%s&limit=10", json_string_value(next));
         json_decref(list);
         if (!more)
             break;
@@ -312,15 +297,11 @@ static void test_publishers(void **state)
     json_t *data = json_object_get(answer, "data");
     assert_int_equal(json_integer_value(json_object_get(data, "id")), 7);
     assert_int_equal(json_integer_value(json_object_get(data, "in_flight")), 4);
-    assert_string_equal(json_string_value(json_object_get(data, "state")),
-                        "paused");
-    assert_string_equal(
-        json_string_value(json_object_get(data, "state_reason")), "requested");
+    assert_string_equal(json_string_value(json_object_get(data, "state")), "paused");
+    assert_string_equal(json_string_value(json_object_get(data, "state_reason")), "requested");
     json_t *error = json_object_get(data, "last_error");
-    assert_string_equal(json_string_value(json_object_get(error, "class")),
-                        "http_5xx");
-    assert_string_equal(json_string_value(json_object_get(error, "text")),
-                        "no\xef\xbf\xbd");
+    assert_string_equal(json_string_value(json_object_get(error, "class")), "http_5xx");
+    assert_string_equal(json_string_value(json_object_get(error, "text")), "no\xef\xbf\xbd");
     json_decref(answer);
     expect("GET", "/api/publishers", "", 200);
     expect("GET", "/api/publishers/7", "", 200);
@@ -411,12 +392,11 @@ static void test_publisher_errors(void **state)
 {
     (void)state;
     expect("GET", "/api/publishers/7/errors", "", 200);
-    assert_non_null(strstr(
-        last, "{\"since\":\"2023-11-13T22:00:00.000Z\",\"data\":[{\"class\":"
-              "\"http_5xx\",\"status\":502,\"attempts\":12,\"dead\":2,"
-              "\"first_at\":\"2023-11-14T22:13:20.000Z\",\"last_at\":"
-              "\"2023-11-14T22:14:20.000Z\",\"text\":\"upstream\"},{"
-              "\"class\":\"timeout\",\"status\":null,"));
+    assert_non_null(strstr(last, "{\"since\":\"2023-11-13T22:00:00.000Z\",\"data\":[{\"class\":"
+                                 "\"http_5xx\",\"status\":502,\"attempts\":12,\"dead\":2,"
+                                 "\"first_at\":\"2023-11-14T22:13:20.000Z\",\"last_at\":"
+                                 "\"2023-11-14T22:14:20.000Z\",\"text\":\"upstream\"},{"
+                                 "\"class\":\"timeout\",\"status\":null,"));
     expect_log("errors 7\n");
     expect("GET", "/api/publishers/x/errors", "", 400);
     expect("GET", "/api/publishers/7/errors?since=1", "", 400);
@@ -428,15 +408,13 @@ static void test_history(void **state)
 {
     (void)state;
     expect("GET", "/api/history?publisher=7&type=circuit&limit=2", "", 200);
-    assert_non_null(strstr(
-        last, "[{\"id\":9,\"at\":\"2023-11-14T22:13:20.000Z\",\"type\":"
-              "\"circuit\",\"action\":\"opened\",\"publisher\":7,\"topic\":"
-              "\"orders\",\"target\":\"https://example.com/"
-              "in\",\"node\":null,\"who\":null,\"detail\":\"http_5xx, "
-              "the target answered 502 (down)\"},"));
+    assert_non_null(strstr(last, "[{\"id\":9,\"at\":\"2023-11-14T22:13:20.000Z\",\"type\":"
+                                 "\"circuit\",\"action\":\"opened\",\"publisher\":7,\"topic\":"
+                                 "\"orders\",\"target\":\"https://example.com/"
+                                 "in\",\"node\":null,\"who\":null,\"detail\":\"http_5xx, "
+                                 "the target answered 502 (down)\"},"));
     assert_non_null(strstr(last, "\"next_cursor\":\"h0000000000000008\""));
-    expect("GET", "/api/history?topic=orders&cursor=h0000000000000008", "",
-           200);
+    expect("GET", "/api/history?topic=orders&cursor=h0000000000000008", "", 200);
     expect_log("history 7 3 [] 2 below 0\nhistory 0 0 [orders] 50 below 8\n");
     expect("GET", "/api/history?type=message", "", 400);
     assert_non_null(strstr(last, "circuit or leader is expected"));
@@ -465,17 +443,15 @@ static void test_publisher_changes(void **state)
     expect("POST", "/api/publishers/7/pause", "{\"reason\":\" why\"}", 200);
     expect("POST", "/api/publishers/7/rotate-secret", "{}", 200);
     expect("POST", "/api/publishers/7/test", "", 200);
-    assert_non_null(strstr(
-        last, "\"test\":{\"number\":1,\"started_at\":"
-              "\"2023-11-14T22:13:20.000Z\",\"duration_ms\":3,\"status\":404,"
-              "\"class\":\"http_4xx\",\"maybe_duplicate\":false,"
-              "\"response\":\"where?\",\"headers\":null}"));
+    assert_non_null(strstr(last, "\"test\":{\"number\":1,\"started_at\":"
+                                 "\"2023-11-14T22:13:20.000Z\",\"duration_ms\":3,\"status\":404,"
+                                 "\"class\":\"http_4xx\",\"maybe_duplicate\":false,"
+                                 "\"response\":\"where?\",\"headers\":null}"));
     expect_log("change 7\npause 7 why\nrotate 7\ntest 7\n");
     expect("PATCH", "/api/publishers/7", "{\"max_atempts\":3}", 400);
     assert_non_null(strstr(last, "\"pointer\":\"/max_atempts\""));
     expect("PATCH", "/api/publishers/7", "{\"topic\":\"t\"}", 400);
-    expect("PATCH", "/api/publishers/7", "{\"target\":\"http://forbidden/\"}",
-           400);
+    expect("PATCH", "/api/publishers/7", "{\"target\":\"http://forbidden/\"}", 400);
     assert_non_null(strstr(last, "\"target\":[\"is refused\"]"));
     expect("PATCH", "/api/publishers/7", "{", 400);
     expect("POST", "/api/publishers/7/resume", "{\"a\":1}", 400);
@@ -522,15 +498,13 @@ static void test_search_cursor(void **state)
     memcpy(cursor, found + strlen("\"next_cursor\":\""), 49);
     cursor[49] = '\0';
     expect_log("list  0 0 k 0.0 50\nattribute a=1\n");
-    snprintf(path, sizeof path,
-             "/api/messages?cursor=%s&attr.a=1&limit=2&key=k", cursor);
+    snprintf(path, sizeof path, "/api/messages?cursor=%s&attr.a=1&limit=2&key=k", cursor);
     expect("GET", path, "", 200);
     expect_log("list  0 0 k 7.5 2\nattribute a=1\n");
-    static const char *const others[] = {
-        "key=k", "key=k&attr.a=2", "key=a&attr.k=1", "key=k&attr.a=1&q=x"};
+    static const char *const others[] = {"key=k", "key=k&attr.a=2", "key=a&attr.k=1",
+                                         "key=k&attr.a=1&q=x"};
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        snprintf(path, sizeof path, "/api/messages?%s&cursor=%s", others[i],
-                 cursor);
+        snprintf(path, sizeof path, "/api/messages?%s&cursor=%s", others[i], cursor);
         expect("GET", path, "", 400);
         assert_non_null(strstr(last, "\"parameter\":\"cursor\""));
     }
@@ -547,8 +521,7 @@ static void test_message_list(void **state)
     assert_non_null(strstr(last, "\"preview\":\"\\\"\xc3\xa9\\\"\""));
     assert_null(strstr(last, "\"payload\""));
     assert_non_null(strstr(last, "\"complete\":false"));
-    assert_non_null(
-        strstr(last, "\"searched_to\":\"2023-11-14T22:13:20.123Z\""));
+    assert_non_null(strstr(last, "\"searched_to\":\"2023-11-14T22:13:20.123Z\""));
     expect("GET", "/api/messages", "", 200);
     expect_log("list  0 0  0.0 50\n");
     expect("GET",
@@ -595,16 +568,14 @@ static void test_message_list(void **state)
     assert_non_null(strstr(last, "\"parameter\":\"topic\""));
 }
 
-static void expect_reason(struct explain facts, const char *reason,
-                          const char *text)
+static void expect_reason(struct explain facts, const char *reason, const char *text)
 {
     char wanted[512];
     facts.message.id = 42;
     facts.publisher.publisher.id = 7;
     house.fake.explanation.facts = facts;
     expect("GET", "/api/messages/42/explain?publisher=7", "", 200);
-    snprintf(wanted, sizeof wanted, "\"reason\":\"%s\",\"text\":\"%s\"", reason,
-             text);
+    snprintf(wanted, sizeof wanted, "\"reason\":\"%s\",\"text\":\"%s\"", reason, text);
     if (strstr(last, wanted) == NULL)
         fail_msg("%s is not in %s", wanted, answer_body(last));
 }
@@ -612,15 +583,12 @@ static void expect_reason(struct explain facts, const char *reason,
 static void test_explain(void **state)
 {
     (void)state;
-    struct explain facts = {.reason = REASON_DELIVERED,
-                            .since_ms = 1700000000123};
-    expect_reason(facts, "delivered",
-                  "It was delivered at 2023-11-14T22:13:20.123Z.");
-    facts = (struct explain){
-        .reason = REASON_PAUSED,
-        .publisher.publisher = {.pause_reason = slice_text("holiday"),
-                                .paused_by = slice_text("boss"),
-                                .paused_ms = 1700000000123}};
+    struct explain facts = {.reason = REASON_DELIVERED, .since_ms = 1700000000123};
+    expect_reason(facts, "delivered", "It was delivered at 2023-11-14T22:13:20.123Z.");
+    facts = (struct explain){.reason = REASON_PAUSED,
+                             .publisher.publisher = {.pause_reason = slice_text("holiday"),
+                                                     .paused_by = slice_text("boss"),
+                                                     .paused_ms = 1700000000123}};
     expect_reason(facts, "paused",
                   "The publisher is paused by boss (holiday) since "
                   "2023-11-14T22:13:20.123Z and holds its messages until it is "
@@ -628,45 +596,40 @@ static void test_explain(void **state)
     facts = (struct explain){
         .reason = REASON_CIRCUIT_OPEN,
         .next_attempt_ms = 1700000001123,
-        .publisher.circuit = {.state = CIRCUIT_OPEN,
-                              .since_ms = 1700000000123,
-                              .error = {.number = 3,
-                                        .class = ATTEMPT_CONNECT,
-                                        .response = slice_text("refused")}}};
+        .publisher.circuit = {
+            .state = CIRCUIT_OPEN,
+            .since_ms = 1700000000123,
+            .error = {.number = 3, .class = ATTEMPT_CONNECT, .response = slice_text("refused")}}};
     expect_reason(facts, "circuit_open",
                   "The circuit is open since 2023-11-14T22:13:20.123Z, because "
                   "the target fails: connect (refused); the next probe is due "
                   "at 2023-11-14T22:13:21.123Z.");
-    facts = (struct explain){
-        .reason = REASON_AMBIGUOUS,
-        .since_ms = 1700000000123,
-        .delivery = {.state = DELIVERY_AMBIGUOUS, .attempts = 1}};
+    facts = (struct explain){.reason = REASON_AMBIGUOUS,
+                             .since_ms = 1700000000123,
+                             .delivery = {.state = DELIVERY_AMBIGUOUS, .attempts = 1}};
     expect_reason(facts, "ambiguous",
                   "It became ambiguous at 2023-11-14T22:13:20.123Z after 1 "
                   "attempt. It may have arrived, and at_most_once does not "
                   "repeat it: retry or discard it.");
-    facts = (struct explain){.reason = REASON_WAITING_FOR_KEY,
-                             .blocking_id = 41,
-                             .message.key = slice_text("k")};
+    facts = (struct explain){
+        .reason = REASON_WAITING_FOR_KEY, .blocking_id = 41, .message.key = slice_text("k")};
     expect_reason(facts, "waiting_for_key",
                   "It waits behind message 41 of the same key \\\"k\\\", which "
                   "is not settled yet.");
     facts = (struct explain){.reason = REASON_QUEUED, .ahead = 1};
     expect_reason(facts, "queued", "It is queued, with 1 message before it.");
-    facts =
-        (struct explain){.reason = REASON_DEAD,
-                         .since_ms = 1700000000123,
-                         .delivery = {.state = DELIVERY_DEAD,
-                                      .attempts = 2,
-                                      .history = {{.number = 2,
-                                                   .class = ATTEMPT_HTTP_5XX,
-                                                   .status = 500}},
-                                      .history_count = 1}};
+    facts = (struct explain){
+        .reason = REASON_DEAD,
+        .since_ms = 1700000000123,
+        .delivery = {.state = DELIVERY_DEAD,
+                     .attempts = 2,
+                     .history = {{.number = 2, .class = ATTEMPT_HTTP_5XX, .status = 500}},
+                     .history_count = 1}};
     expect_reason(facts, "dead",
                   "It was given up as dead at 2023-11-14T22:13:20.123Z after 2 "
                   "attempts: http_5xx, the target answered 500.");
-    house.fake.explanation.verdict = (struct filter_verdict){
-        .clause = "/attributes/kind", .text = "attribute is missing"};
+    house.fake.explanation.verdict =
+        (struct filter_verdict){.clause = "/attributes/kind", .text = "attribute is missing"};
     facts = (struct explain){.reason = REASON_FILTERED};
     expect_reason(facts, "filtered",
                   "The publisher's filter excludes it: at "
@@ -696,8 +659,8 @@ static void test_schedule(void **state)
            "\"2026-01-02 03:04:05.5\"}",
            201);
     expect_body("{\"id\":42}");
-    expect("POST", "/api/schedule_messages",
-           "{\"topic\":\"t\",\"payload\":1,\"attributes\":{}}", 400);
+    expect("POST", "/api/schedule_messages", "{\"topic\":\"t\",\"payload\":1,\"attributes\":{}}",
+           400);
     assert_non_null(strstr(last, "\"schedule_at\":[\"can't be blank\"]"));
 }
 
@@ -705,17 +668,15 @@ static void test_messages(void **state)
 {
     (void)state;
     expect("GET", "/api/messages/42", "", 200);
-    assert_non_null(strstr(
-        last, "\"payload\":{ \"n\": 1e400 },\"origin\":null,\"size\":14,"));
+    assert_non_null(strstr(last, "\"payload\":{ \"n\": 1e400 },\"origin\":null,\"size\":14,"));
     assert_non_null(strstr(last, "\"attributes\":{\"kind\":\"a\\\"b\"}"));
     assert_non_null(strstr(last, "\"state\":\"retrying\",\"deliveries\":["));
     assert_non_null(strstr(last, "\"last_error\":{\"at\":\"2023-11-14T22:13:"
                                  "20.003Z\",\"status\":null,\"class\":"
                                  "\"connect\",\"text\":\"refused\"}"));
     assert_non_null(strstr(last, "\"replicated_to\":[1,3],"));
-    assert_non_null(strstr(
-        last, "\"history\":[],\"explanation\":{\"message\":42,\"publisher\":1,"
-              "\"state\":\"delivered\",\"reason\":\"delivered\","));
+    assert_non_null(strstr(last, "\"history\":[],\"explanation\":{\"message\":42,\"publisher\":1,"
+                                 "\"state\":\"delivered\",\"reason\":\"delivered\","));
     assert_non_null(strstr(last, "\"response\":\"refused\",\"headers\":null}],"
                                  "\"explanation\":null}]"));
     char public_id[PUBLIC_ID_SIZE], path[64];
@@ -765,8 +726,7 @@ static void test_cluster_and_metrics(void **state)
     assert_non_null(strstr(last, "# TYPE postoffice_messages_published_total "
                                  "counter\n"
                                  "postoffice_messages_published_total 42\n"));
-    assert_non_null(
-        strstr(last, "\npostoffice_log_sync_seconds_total 1.500000\n"));
+    assert_non_null(strstr(last, "\npostoffice_log_sync_seconds_total 1.500000\n"));
 }
 
 static void test_wrong_addresses(void **state)
@@ -783,19 +743,16 @@ static void test_wrong_addresses(void **state)
 static void test_bad_addresses(void **state)
 {
     (void)state;
-    static const char *const bad[] = {"",      "4000",      ":4000",
-                                      "h:",    "::1:4000",  "127.0.0.1:x",
-                                      "[::1]", "[::1]4000", "192.0.2.1:1"};
+    static const char *const bad[] = {
+        "", "4000", ":4000", "h:", "::1:4000", "127.0.0.1:x", "[::1]", "[::1]4000", "192.0.2.1:1"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         uv_loop_t loop;
         uv_loop_init(&loop);
-        struct http_options options = {
-            .listen = &bad[i], .listen_count = 1, .connections_max = 1};
+        struct http_options options = {.listen = &bad[i], .listen_count = 1, .connections_max = 1};
         struct backend backend = fake_backend(&house.fake);
         struct http_server *server = NULL;
         struct error error = {0};
-        assert_int_not_equal(
-            http_server_open(&loop, &options, &backend, &server, &error), 0);
+        assert_int_not_equal(http_server_open(&loop, &options, &backend, &server, &error), 0);
         assert_non_null(strstr(error.text, "listen on"));
         assert_null(server);
         uv_run(&loop, UV_RUN_DEFAULT);
@@ -803,8 +760,7 @@ static void test_bad_addresses(void **state)
     }
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
 
 int main(void)
 {

@@ -10,11 +10,10 @@
 #define COOKIE "Cookie: a=b; postoffice-session-" ID "=good-session\r\n"
 #define OWN "Sec-Fetch-Site: same-origin\r\n"
 
-static const struct backend_caller maria = {
-    .kind = CALLER_OF_STORE,
-    .token_id = 7,
-    .role = ROLE_OPERATE,
-    .name = {(const uint8_t *)"maria", 5}};
+static const struct backend_caller maria = {.kind = CALLER_OF_STORE,
+                                            .token_id = 7,
+                                            .role = ROLE_OPERATE,
+                                            .name = {(const uint8_t *)"maria", 5}};
 static char *last;
 
 static int open_all(void **state)
@@ -32,13 +31,12 @@ static int close_all(void **state)
     return close_house(state);
 }
 
-static void expect(const char *method, const char *path, const char *headers,
-                   const char *body, int status)
+static void expect(const char *method, const char *path, const char *headers, const char *body,
+                   int status)
 {
     char text[2048];
     int client = client_connect(&house);
-    snprintf(text, sizeof text,
-             "%s %s HTTP/1.1\r\nHost: h\r\n%sContent-Length: %zu\r\n\r\n%s",
+    snprintf(text, sizeof text, "%s %s HTTP/1.1\r\nHost: h\r\n%sContent-Length: %zu\r\n\r\n%s",
              method, path, headers, strlen(body), body);
     free(last);
     last = client_exchange(&house, client, text);
@@ -98,8 +96,7 @@ static void test_where_no_token_is_needed(void **state)
 static void test_https(void **state)
 {
     (void)state;
-    expect("POST", "/api/session", "Origin: https://h\r\n",
-           "{\"token\":\"good\"}", 200);
+    expect("POST", "/api/session", "Origin: https://h\r\n", "{\"token\":\"good\"}", 200);
     expect_text("; SameSite=Strict; Secure\r\n");
 }
 
@@ -111,14 +108,11 @@ static void test_reading_by_cookie(void **state)
     expect_text("\r\ncache-control: no-store\r\n");
     expect("GET", "/api/topics", "", "", 401);
     expect("GET", "/api/tokens", COOKIE, "", 403);
-    expect("GET", "/api/topics", "Cookie: postoffice-session-" ID "=bad\r\n",
-           "", 401);
+    expect("GET", "/api/topics", "Cookie: postoffice-session-" ID "=bad\r\n", "", 401);
     expect_text("sign in again");
-    expect("GET", "/api/topics",
-           "Cookie: postoffice-session-" ID "x=good-session\r\n", "", 401);
+    expect("GET", "/api/topics", "Cookie: postoffice-session-" ID "x=good-session\r\n", "", 401);
     /* The header goes first. */
-    expect("GET", "/api/topics", COOKIE "Authorization: Bearer bad\r\n", "",
-           401);
+    expect("GET", "/api/topics", COOKIE "Authorization: Bearer bad\r\n", "", 401);
     house.fake.revoked = true;
     expect("GET", "/api/topics", COOKIE, "", 401);
 }
@@ -138,8 +132,7 @@ static void test_changing_by_cookie(void **state)
     expect("POST", path, COOKIE "Authorization: Bearer good\r\n", "{}", 200);
 }
 
-/* A proxy that asks for a password of its own has the browser add that to every
- * request. */
+/* A proxy that asks for a password of its own has the browser add that to every request. */
 static void test_behind_a_proxy_with_a_password(void **state)
 {
     static const char path[] = "/api/publishers/7/pause";

@@ -16,8 +16,7 @@ static void expect(const char *text, const char *url, const char *credentials)
     const char *fault = target_read(slice_text(text), &arena, &target);
     if (fault != NULL)
         fail_msg("refused: [%s]: %s", text, fault);
-    if (!slice_is(target.url, url) ||
-        !slice_is(target.credentials, credentials))
+    if (!slice_is(target.url, url) || !slice_is(target.credentials, credentials))
         fail_msg("[%s] is [%.*s] with [%.*s]", text, (int)target.url.length,
                  (const char *)target.url.data, (int)target.credentials.length,
                  (const char *)target.credentials.data);
@@ -26,12 +25,11 @@ static void expect(const char *text, const char *url, const char *credentials)
 
 static void test_what_is_a_url_stays(void **state)
 {
-    static const char *const urls[] = {
-        "http://h",         "HTTP://Host.example:8080/a?b=c&d#e",
-        "https://1.2.3.4/", "http://[::1]:80/x",
-        "http://[fe80::1]", "http://a_b.svc.cluster.local./",
-        "http://h:/",       "http://h?x=@",
-        "http://h/a@b",     "http://h/%20%zz"};
+    static const char *const urls[] = {"http://h",         "HTTP://Host.example:8080/a?b=c&d#e",
+                                       "https://1.2.3.4/", "http://[::1]:80/x",
+                                       "http://[fe80::1]", "http://a_b.svc.cluster.local./",
+                                       "http://h:/",       "http://h?x=@",
+                                       "http://h/a@b",     "http://h/%20%zz"};
     (void)state;
     for (size_t i = 0; i < sizeof urls / sizeof *urls; i++)
         expect(urls[i], urls[i], "");
@@ -118,8 +116,8 @@ static void test_it_has_a_bound(void **state)
 static bool is_same(const char *a, const char *b)
 {
     struct arena arena = {0};
-    bool same = slice_equal(target_place(slice_text(a), &arena),
-                            target_place(slice_text(b), &arena));
+    bool same =
+        slice_equal(target_place(slice_text(a), &arena), target_place(slice_text(b), &arena));
     arena_close(&arena);
     return same;
 }
@@ -127,12 +125,9 @@ static bool is_same(const char *a, const char *b)
 static void test_same_place(void **state)
 {
     static const char *const same[][2] = {
-        {"http://h/x", "HTTP://H:80/x#a"},
-        {"https://h", "https://h:443/"},
-        {"http://h?a", "http://h:/?a"},
-        {"http://h/%7eme", "http://h/~me"},
-        {"http://h/%c3", "http://h/%C3"},
-        {"http://h/%zz", "http://h/%z%7a"},
+        {"http://h/x", "HTTP://H:80/x#a"},    {"https://h", "https://h:443/"},
+        {"http://h?a", "http://h:/?a"},       {"http://h/%7eme", "http://h/~me"},
+        {"http://h/%c3", "http://h/%C3"},     {"http://h/%zz", "http://h/%z%7a"},
         {"http://[::1]", "http://[::1]:80/"},
     };
     static const char *const other[][2] = {
@@ -164,8 +159,7 @@ static void test_passwords_are_masked(void **state)
     struct arena arena = {0};
     (void)state;
     for (size_t i = 0; i < sizeof samples / sizeof *samples; i++)
-        assert_true(slice_is(target_masked(slice_text(samples[i][0]), &arena),
-                             samples[i][1]));
+        assert_true(slice_is(target_masked(slice_text(samples[i][0]), &arena), samples[i][1]));
     arena_close(&arena);
 }
 

@@ -1,5 +1,5 @@
-/* traceparent as W3C Trace Context has it: what is sound goes on, what is not
- * is as if it had not come. */
+/* traceparent as W3C Trace Context has it: what is sound goes on, what is not is as if it had not
+ * come. */
 #include "http/trace_parent.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-/* Requests on raw sockets: framing, sizes, forms. What is not sound HTTP is
- * refused with words and its connection closed. */
+/* Requests on raw sockets: framing, sizes, forms. What is not sound HTTP is refused with words and
+ * its connection closed. */
 #include "each_house.h"
 
 #include "base/clock.h"
@@ -70,8 +70,7 @@ static void test_hostile_framing(void **state)
     raw("POST /api/messages HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n"
         "Content-Length: 2\r\n\r\n{}",
         400, true);
-    raw("POST /api/messages HTTP/1.1\r\nHost: h\r\nContent-Length: -1\r\n\r\n",
-        400, true);
+    raw("POST /api/messages HTTP/1.1\r\nHost: h\r\nContent-Length: -1\r\n\r\n", 400, true);
     raw("POST /api/messages HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: gzip\r\n"
         "\r\n",
         400, true);
@@ -94,15 +93,13 @@ static void test_refusals_are_problems(void **state)
 {
     (void)state;
     int client = client_connect(&house);
-    char *answer = client_exchange(
-        &house, client,
-        "POST /api/messages HTTP/1.1\r\nHost: h\r\nx-request-id: r-9\r\n"
-        "Content-Length: 99999999\r\n\r\n");
+    char *answer = client_exchange(&house, client,
+                                   "POST /api/messages HTTP/1.1\r\nHost: h\r\nx-request-id: r-9\r\n"
+                                   "Content-Length: 99999999\r\n\r\n");
     assert_int_equal(answer_status(answer), 413);
     assert_non_null(strcasestr(answer, "\r\nx-request-id: r-9\r\n"));
     json_t *problem = json_loads(answer_body(answer), 0, NULL);
-    assert_string_equal(json_string_value(json_object_get(problem, "code")),
-                        "too_large");
+    assert_string_equal(json_string_value(json_object_get(problem, "code")), "too_large");
     json_decref(problem);
     free(answer);
     close(client);
@@ -128,35 +125,32 @@ static void test_other_versions(void **state)
     raw("GET /api/topics HTTP/1.1\r\n\r\n", 400, false);
     raw("GET /livez HTTP/1.1\r\n\r\n", 200, false);
     raw("HEAD /api/topics HTTP/1.1\r\nHost: h\r\n\r\n", 200, false);
-    raw("GET /livez HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", 200,
-        true);
+    raw("GET /livez HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", 200, true);
 }
 
-/* An answer to HEAD, and a 204, have a header alone: what follows on the
- * connection is the next answer. */
+/* An answer to HEAD, and a 204, have a header alone: what follows on the connection is the next
+ * answer. */
 static void test_bare_answers(void **state)
 {
     (void)state;
-    static const char *const texts[] = {
-        "HEAD /api/topics HTTP/1.1\r\nHost: h\r\n\r\n",
-        "HEAD /nothing HTTP/1.1\r\nHost: h\r\n\r\n",
-        "DELETE /api/publishers/7 HTTP/1.1\r\nHost: h\r\n\r\n"};
+    static const char *const texts[] = {"HEAD /api/topics HTTP/1.1\r\nHost: h\r\n\r\n",
+                                        "HEAD /nothing HTTP/1.1\r\nHost: h\r\n\r\n",
+                                        "DELETE /api/publishers/7 HTTP/1.1\r\nHost: h\r\n\r\n"};
     static const int statuses[] = {200, 404, 204};
     int client = client_connect(&house);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         char *answer = client_exchange(&house, client, texts[i]);
         assert_int_equal(answer_status(answer), statuses[i]);
         free(answer);
-        answer = client_exchange(&house, client,
-                                 "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+        answer = client_exchange(&house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
         assert_int_equal(answer_status(answer), 200);
         free(answer);
     }
     close(client);
 }
 
-/* The client sends its whole body although it is refused: it must still see
- * the 413, and no reset. */
+/* The client sends its whole body although it is refused: it must still see the 413, and no
+ * reset. */
 static void test_too_large_is_seen(void **state)
 {
     (void)state;
@@ -203,15 +197,13 @@ static void test_message_too_large(void **state)
     free(answer);
     free(text);
     /* The request was sound: the connection goes on. */
-    answer = client_exchange(&house, client,
-                             "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
+    answer = client_exchange(&house, client, "GET /livez HTTP/1.1\r\nHost: h\r\n\r\n");
     assert_int_equal(answer_status(answer), 200);
     free(answer);
     close(client);
 }
 
-#define TEST(name)                                                             \
-    cmocka_unit_test_setup_teardown(name, open_house, close_house)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_house, close_house)
 
 int main(void)
 {

@@ -1,5 +1,4 @@
-/* When a leader with a full disk gives way, to whom, and when nobody can take
- * messages any more. */
+/* When a leader with a full disk gives way, to whom, and when nobody can take messages any more. */
 #include "src/leader/disk_choice.h"
 
 #include <setjmp.h>
@@ -21,16 +20,14 @@ static struct disk_voter with_room(uint32_t node_id, uint64_t room_bytes)
 }
 
 /* Node 1 leads. */
-static struct disk_choice choose(const struct disk_voter *voters,
-                                 unsigned count)
+static struct disk_choice choose(const struct disk_voter *voters, unsigned count)
 {
     return disk_choose(voters, count, 1);
 }
 
 static void test_a_full_leader_gives_way_to_who_has_most(void **state)
 {
-    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 2000),
-                                  with_room(3, 5000)};
+    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 2000), with_room(3, 5000)};
     (void)state;
     assert_int_equal(choose(voters, 3).next_id, 3);
     assert_false(choose(voters, 3).too_few);
@@ -38,8 +35,8 @@ static void test_a_full_leader_gives_way_to_who_has_most(void **state)
     assert_int_equal(choose(voters, 3).next_id, 0);
 }
 
-/* Who takes over must lose its whole reserve before it is full itself: so the old
- * leader gets it back only after somebody has made room. */
+/* Who takes over must lose its whole reserve before it is full itself: so the old leader gets it
+ * back only after somebody has made room. */
 static void test_leadership_does_not_go_back_and_forth(void **state)
 {
     struct disk_voter voters[] = {with_room(1, 0), with_room(2, RESERVE - 1),
@@ -52,9 +49,8 @@ static void test_leadership_does_not_go_back_and_forth(void **state)
 
 static void test_who_does_not_answer_is_not_chosen(void **state)
 {
-    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 5000),
-                                  with_room(3, 2000), with_room(4, 2000),
-                                  with_room(5, 2000)};
+    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 5000), with_room(3, 2000),
+                                  with_room(4, 2000), with_room(5, 2000)};
     (void)state;
     voters[1].answers = false;
     assert_int_equal(choose(voters, 5).next_id, 3);
@@ -66,8 +62,7 @@ static void test_who_does_not_answer_is_not_chosen(void **state)
 /* With another leader messages would be taken that two of three cannot keep. */
 static void test_a_majority_must_have_room(void **state)
 {
-    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 0),
-                                  with_room(3, 5000)};
+    struct disk_voter voters[] = {with_room(1, 0), with_room(2, 0), with_room(3, 5000)};
     (void)state;
     assert_int_equal(choose(voters, 3).next_id, 0);
     voters[0] = with_room(1, 5000);

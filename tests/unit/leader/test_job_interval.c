@@ -1,5 +1,4 @@
-/* Retention under steady traffic: the amount that a round leaves for the next
- * one must not grow. */
+/* Retention under steady traffic: the amount that a round leaves for the next one must not grow. */
 #include "src/leader/job_interval.h"
 
 #include <setjmp.h>
@@ -11,8 +10,8 @@
 
 enum { SCAN_MS = 10, STEP_MS = 50, A_STEP = 2000, IDLE_MS = 5000, ROUNDS = 50 };
 
-/* Runs one round, with `due` messages at its start and more coming meanwhile.
- * Returns its time, including the rest. */
+/* Runs one round, with `due` messages at its start and more coming meanwhile. Returns its time,
+ * including the rest. */
 static uint64_t round_of(uint64_t due, uint64_t per_second)
 {
     struct job_interval interval = {0};

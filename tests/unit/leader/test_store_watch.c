@@ -8,8 +8,8 @@
 
 #include "src/leader/store_watch.h"
 
-int cluster_transfer(struct cluster *cluster, uint32_t node_id,
-                     cluster_transferred done, void *context)
+int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_transferred done,
+                     void *context)
 {
     (void)cluster;
     (void)node_id;
@@ -31,8 +31,7 @@ static uint64_t look_every_ms(uint32_t election_timeout_ms)
     return every_ms;
 }
 
-/* A commit takes as long as the disk needs, whatever members ask of their
- * network. */
+/* A commit takes as long as the disk needs, whatever members ask of their network. */
 static void test_short_timeout_is_not_for_disks(void **state)
 {
     (void)state;

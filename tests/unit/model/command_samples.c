@@ -86,21 +86,16 @@ static struct topic_options sample_topic(void)
 static const struct command_positions sample_positions = {
     .publisher_id = 4, .count = 2, .positions = two_positions};
 
-static const struct command_decision sample_decision = {.message_id = 7,
-                                                        .publisher_id = 4};
+static const struct command_decision sample_decision = {.message_id = 7, .publisher_id = 4};
 
-static const struct command_decision_step sample_step = {.publisher_id = 4,
-                                                         .state = DELIVERY_DEAD,
-                                                         .from = 7,
-                                                         .upto = 9,
-                                                         .rows_max = 10};
+static const struct command_decision_step sample_step = {
+    .publisher_id = 4, .state = DELIVERY_DEAD, .from = 7, .upto = 9, .rows_max = 10};
 
 /* ---- Each ---- */
 
 static void append_init(struct encoder *out)
 {
-    struct command_init init = {.cluster_id = "0123456789abcde",
-                                .id_space = 0x1122334455667788};
+    struct command_init init = {.cluster_id = "0123456789abcde", .id_space = 0x1122334455667788};
     command_init_encode(out, 1, &init);
 }
 
@@ -124,8 +119,7 @@ static void append_publisher_delete(struct encoder *out)
 
 static void append_pause(struct encoder *out)
 {
-    struct command_pause pause = {
-        .publisher_id = 4, .paused = true, .reason = slice_text("gone")};
+    struct command_pause pause = {.publisher_id = 4, .paused = true, .reason = slice_text("gone")};
     command_pause_encode(out, 1, &pause);
 }
 
@@ -154,8 +148,7 @@ static void append_grant(struct encoder *out)
 static void append_outcomes(struct encoder *out)
 {
     struct outcome outcome = sample_outcome();
-    struct command_outcomes outcomes = {
-        .publisher_id = 4, .count = 1, .outcomes = &outcome};
+    struct command_outcomes outcomes = {.publisher_id = 4, .count = 1, .outcomes = &outcome};
     command_outcomes_encode(out, 1, &outcomes);
 }
 
@@ -188,8 +181,7 @@ static void append_messages_once(struct encoder *out)
 
 static void append_topic_update(struct encoder *out)
 {
-    struct command_topic_update update = {.topic_id = 3,
-                                          .options = sample_topic()};
+    struct command_topic_update update = {.topic_id = 3, .options = sample_topic()};
     command_topic_update_encode(out, 1, &update);
 }
 
@@ -208,29 +200,26 @@ static void append_publisher_update(struct encoder *out)
 
 static void append_circuit(struct encoder *out)
 {
-    struct command_circuit circuit = {
-        .publisher_id = 4,
-        .circuit = {.state = CIRCUIT_OPEN,
-                    .since_ms = 1,
-                    .failures = 2,
-                    .step = 3,
-                    .next_probe_ms = 4,
-                    .error = sample_outcome().attempt},
-        .throttled_until_ms = 5};
+    struct command_circuit circuit = {.publisher_id = 4,
+                                      .circuit = {.state = CIRCUIT_OPEN,
+                                                  .since_ms = 1,
+                                                  .failures = 2,
+                                                  .step = 3,
+                                                  .next_probe_ms = 4,
+                                                  .error = sample_outcome().attempt},
+                                      .throttled_until_ms = 5};
     command_circuit_encode(out, 1, &circuit);
 }
 
 static void append_release(struct encoder *out)
 {
-    struct command_release release = {
-        .topic_id = 3, .upto_ms = 4, .count_max = 5};
+    struct command_release release = {.topic_id = 3, .upto_ms = 4, .count_max = 5};
     command_release_encode(out, 1, &release);
 }
 
 static void append_expire(struct encoder *out)
 {
-    struct command_expire expire = {
-        .topic_id = 3, .from = 4, .upto = 5, .cutoff_ms = 6};
+    struct command_expire expire = {.topic_id = 3, .from = 4, .upto = 5, .cutoff_ms = 6};
     command_expire_encode(out, 1, &expire);
 }
 
@@ -301,11 +290,8 @@ static void append_replay_discard(struct encoder *out)
 
 static void append_replay_step(struct encoder *out)
 {
-    struct command_replay_step replay = {.replay_id = 1,
-                                         .from = 7,
-                                         .upto = 9,
-                                         .count = 2,
-                                         .positions = two_positions};
+    struct command_replay_step replay = {
+        .replay_id = 1, .from = 7, .upto = 9, .count = 2, .positions = two_positions};
     command_replay_step_encode(out, 1, &replay);
 }
 
@@ -316,9 +302,8 @@ static void append_replay_cancel(struct encoder *out)
 
 static void append_token_create(struct encoder *out)
 {
-    struct token token = {.name = slice_text("app"),
-                          .role = ROLE_PUBLISH,
-                          .topics = slice_of("\1\0t", 3)};
+    struct token token = {
+        .name = slice_text("app"), .role = ROLE_PUBLISH, .topics = slice_of("\1\0t", 3)};
     for (uint8_t i = 0; i < TOKEN_DIGEST_SIZE; i++)
         token.digest[i] = i;
     command_token_create_encode(out, 1, &token);
@@ -355,16 +340,14 @@ static void append_level(struct encoder *out)
 
 static void append_recovery_forget(struct encoder *out)
 {
-    static const struct recovered_key keys[] = {{"origin1", "message1"},
-                                                {"origin1", "message2"}};
+    static const struct recovered_key keys[] = {{"origin1", "message1"}, {"origin1", "message2"}};
     struct command_recovery_forget forget = {.count = 2, .keys = keys};
     command_recovery_forget_encode(out, 1, &forget);
 }
 
 static void append_signed(struct encoder *out)
 {
-    struct author author = {.who = slice_text("app"),
-                            .request_id = slice_text("r-1")};
+    struct author author = {.who = slice_text("app"), .request_id = slice_text("r-1")};
     size_t begun = out->length;
     command_id_encode(out, COMMAND_PUBLISHER_DELETE, 1, 4);
     command_sign(out, begun, &author);
@@ -373,8 +356,7 @@ static void append_signed(struct encoder *out)
 /* With what a publisher of feature level 3 may have. */
 static void append_publisher_clients(struct encoder *out)
 {
-    struct command_publisher_update update = {.publisher_id = 4,
-                                              .options = sample_publisher()};
+    struct command_publisher_update update = {.publisher_id = 4, .options = sample_publisher()};
     update.options.basic_auth = slice_text(NULL);
     update.options.bearer_token = slice_text(NULL);
     update.options.client_certificate = slice_text("c");

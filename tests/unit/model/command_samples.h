@@ -55,8 +55,7 @@ extern const struct idempotency sample_request; /* Of SAMPLE_MESSAGES_ONCE. */
 void encode_sample(struct encoder *out, enum sample sample);
 /* Returns the first encoded command. */
 struct command first_command(const struct encoder *out);
-/* Decodes the body by its type, as apply does. Returns 0, ERR_CORRUPT or
- * ERR_VERSION. */
+/* Decodes the body by its type, as apply does. Returns 0, ERR_CORRUPT or ERR_VERSION. */
 int decode_body(const struct command *command, struct arena *arena);
 
 #endif

@@ -1,5 +1,4 @@
-/* Tests the encoding of commands: golden bytes, entries with several commands,
- * and authors. */
+/* Tests the encoding of commands: golden bytes, entries with several commands, and authors. */
 #include "command_samples.h"
 
 #include "base/memory.h"
@@ -12,8 +11,8 @@
 
 #include <cmocka.h>
 
-/* Envelope: version, type, flags, length, time, 0; then the body. Changing one
- * of these breaks every existing log: add a version instead. */
+/* Envelope: version, type, flags, length, time, 0; then the body. Changing one of these breaks
+ * every existing log: add a version instead. */
 static const char *const golden[SAMPLES] = {
     "02010000180000000100000000000000000000003031323334353637383961626364"
     "65008877665544332211",
@@ -165,26 +164,20 @@ static void test_authors_come_back(void **state)
 /* The only command with both fields: the key stands before the author. */
 static void test_a_replay_has_key_and_author(void **state)
 {
-    static const char frozen[] =
-        "\x02\x28\x03\0\x37\0\0\0\x01\0\0\0\0\0\0\0\0\0\0\0"
-        "\x16\0\x09\0\0\0\x06"
-        "0123456789abcdef"
-        "k"
-        "\x03\0\x01"
-        "ar";
-    struct idempotency request = {
-        .scope = 9, .route = IDEMPOTENT_REPLAY, .key = slice_text("k")};
-    struct command_replay_start start = {.publisher_id = 4,
-                                         .idempotency = &request};
+    static const char frozen[] = "\x02\x28\x03\0\x37\0\0\0\x01\0\0\0\0\0\0\0\0\0\0\0"
+                                 "\x16\0\x09\0\0\0\x06"
+                                 "0123456789abcdef"
+                                 "k"
+                                 "\x03\0\x01"
+                                 "ar";
+    struct idempotency request = {.scope = 9, .route = IDEMPOTENT_REPLAY, .key = slice_text("k")};
+    struct command_replay_start start = {.publisher_id = 4, .idempotency = &request};
     struct encoder out = {0};
     struct command command;
     (void)state;
-    memcpy(request.request_hash, "0123456789abcdef",
-           sizeof request.request_hash);
+    memcpy(request.request_hash, "0123456789abcdef", sizeof request.request_hash);
     command_replay_start_encode(&out, 1, &start);
-    command_sign(&out, 0,
-                 &(struct author){.who = slice_text("a"),
-                                  .request_id = slice_text("r")});
+    command_sign(&out, 0, &(struct author){.who = slice_text("a"), .request_id = slice_text("r")});
     assert_memory_equal(out.data, frozen, sizeof frozen - 1);
     struct slice entry = encoder_slice(&out);
     assert_int_equal(command_next(&entry, &command), 0);

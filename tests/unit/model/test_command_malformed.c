@@ -1,6 +1,5 @@
-/* Tests malformed commands: truncated, with trailing bytes, with wrong counts,
- * or of a newer program. Each is an error, and no decoder reads beyond the
- * end. */
+/* Tests malformed commands: truncated, with trailing bytes, with wrong counts, or of a newer
+ * program. Each is an error, and no decoder reads beyond the end. */
 #include "command_samples.h"
 
 #include "base/memory.h"
@@ -37,8 +36,8 @@ static void test_every_truncation_is_an_error(void **state)
         assert_int_equal(decode_copy(out.data, out.length, &arena), 0);
         for (size_t cut = 0; cut < out.length; cut++)
             assert_int_not_equal(decode_copy(out.data, cut, &arena), 0);
-        /* The same with the shorter length in the envelope. Optional fields may
-         * be missing, but only as groups. */
+        /* The same with the shorter length in the envelope. Optional fields may be missing, but
+         * only as groups. */
         uint32_t whole = 0;
         for (size_t cut = COMMAND_ENVELOPE_SIZE; cut < out.length; cut++) {
             put_u32(out.data + 4, (uint32_t)(cut - COMMAND_ENVELOPE_SIZE));
@@ -76,8 +75,7 @@ static void test_garbage_is_survived(void **state)
         encode_sample(&out, random_below(&random, SAMPLES));
         uint32_t hits = 1 + random_below(&random, 4);
         for (uint32_t k = 0; k < hits; k++)
-            out.data[random_below(&random, (uint32_t)out.length)] =
-                (uint8_t)random_number(&random);
+            out.data[random_below(&random, (uint32_t)out.length)] = (uint8_t)random_number(&random);
         decode_copy(out.data, out.length, &arena);
         encoder_close(&out);
         arena_close(&arena);
@@ -132,9 +130,9 @@ static void test_newer_is_not_corrupt(void **state)
 /* A count larger than the body allocates no memory. */
 static void test_counts_are_not_believed(void **state)
 {
-    static const enum sample with_counts[] = {
-        SAMPLE_MESSAGES, SAMPLE_GRANT,  SAMPLE_GRANT,      SAMPLE_OUTCOMES,
-        SAMPLE_INTENT,   SAMPLE_UNPARK, SAMPLE_REPLAY_STEP};
+    static const enum sample with_counts[] = {SAMPLE_MESSAGES,   SAMPLE_GRANT,  SAMPLE_GRANT,
+                                              SAMPLE_OUTCOMES,   SAMPLE_INTENT, SAMPLE_UNPARK,
+                                              SAMPLE_REPLAY_STEP};
     static const size_t offsets[] = {20, 44, 48, 24, 24, 52, 40};
     struct arena arena = {0};
     (void)state;
@@ -142,8 +140,7 @@ static void test_counts_are_not_believed(void **state)
         struct encoder out = {0};
         encode_sample(&out, with_counts[i]);
         put_u32(out.data + offsets[i], UINT32_MAX);
-        assert_int_equal(decode_copy(out.data, out.length, &arena),
-                         ERR_CORRUPT);
+        assert_int_equal(decode_copy(out.data, out.length, &arena), ERR_CORRUPT);
         assert_true(arena.total < 100000);
         encoder_close(&out);
     }

@@ -1,5 +1,5 @@
-/* Tests that every value of a command is decoded as it was encoded, and the
- * limits of attempt histories. */
+/* Tests that every value of a command is decoded as it was encoded, and the limits of attempt
+ * histories. */
 #include "command_samples.h"
 
 #include "base/memory.h"
@@ -94,8 +94,7 @@ static void test_messages_come_back(void **state)
     (void)state;
     encode_sample(&out, SAMPLE_MESSAGES);
     struct command command = first_command(&out);
-    assert_int_equal(command_messages_decode(command.body, &count, &records),
-                     0);
+    assert_int_equal(command_messages_decode(command.body, &count, &records), 0);
     assert_int_equal(count, 1);
     assert_int_equal(records.length, message_encoded_size(&sample_message));
     assert_int_equal(message_next(&records, &message), 0);
@@ -110,8 +109,7 @@ static void test_messages_come_back(void **state)
     assert_int_equal(attribute_next(&message.attributes, &name, &value), 0);
     assert_true(slice_is(name, "a"));
     assert_true(slice_is(value, "bb"));
-    assert_int_equal(attribute_next(&message.attributes, &name, &value),
-                     ERR_END);
+    assert_int_equal(attribute_next(&message.attributes, &name, &value), ERR_END);
     assert_int_equal(message_next(&records, &message), ERR_END);
     encoder_close(&out);
 }
@@ -125,8 +123,7 @@ static void test_keys_come_back(void **state)
     (void)state;
     encode_sample(&plain, SAMPLE_MESSAGES);
     encode_sample(&out, SAMPLE_MESSAGES_ONCE);
-    assert_int_equal(out.length - plain.length,
-                     idempotency_encoded_size(&sample_request));
+    assert_int_equal(out.length - plain.length, idempotency_encoded_size(&sample_request));
     struct command command = first_command(&out);
     assert_int_equal(command.flags, COMMAND_KEYED);
     assert_true(slice_equal(command.body, first_command(&plain).body));
@@ -134,8 +131,7 @@ static void test_keys_come_back(void **state)
     assert_int_equal(request.scope, 9);
     assert_int_equal(request.route, IDEMPOTENT_BULK);
     assert_true(slice_is(request.key, "once"));
-    assert_memory_equal(request.request_hash, sample_request.request_hash,
-                        REQUEST_HASH_SIZE);
+    assert_memory_equal(request.request_hash, sample_request.request_hash, REQUEST_HASH_SIZE);
     assert_int_equal(first_command(&plain).idempotency.length, 0);
     encoder_close(&plain);
     encoder_close(&out);
@@ -162,9 +158,9 @@ static void test_keys_have_a_length(void **state)
 
 static void test_request_hash_is_frozen(void **state)
 {
-    static const uint8_t wanted[REQUEST_HASH_SIZE] = {
-        0x7a, 0xb9, 0x28, 0x6b, 0xf7, 0xba, 0x68, 0x5c,
-        0x17, 0xef, 0x9d, 0xb9, 0x00, 0x3e, 0x27, 0xee};
+    static const uint8_t wanted[REQUEST_HASH_SIZE] = {0x7a, 0xb9, 0x28, 0x6b, 0xf7, 0xba,
+                                                      0x68, 0x5c, 0x17, 0xef, 0x9d, 0xb9,
+                                                      0x00, 0x3e, 0x27, 0xee};
     uint8_t got[REQUEST_HASH_SIZE];
     (void)state;
     idempotency_hash(slice_text("{\"topic\":\"t\"}"), got);
@@ -179,8 +175,7 @@ static void test_deliveries_come_back(void **state)
     struct command_outcomes outcomes;
     (void)state;
     encode_sample(&out, SAMPLE_GRANT);
-    assert_int_equal(
-        command_grant_decode(first_command(&out).body, &arena, &grant), 0);
+    assert_int_equal(command_grant_decode(first_command(&out).body, &arena, &grant), 0);
     assert_int_equal(grant.publisher_id, 4);
     assert_int_equal(grant.from, 7);
     assert_int_equal(grant.upto, 10);
@@ -193,9 +188,7 @@ static void test_deliveries_come_back(void **state)
     assert_int_equal(grant.parked_keys[0], 7);
     out.length = 0;
     encode_sample(&out, SAMPLE_OUTCOMES);
-    assert_int_equal(
-        command_outcomes_decode(first_command(&out).body, &arena, &outcomes),
-        0);
+    assert_int_equal(command_outcomes_decode(first_command(&out).body, &arena, &outcomes), 0);
     assert_int_equal(outcomes.count, 1);
     const struct outcome *got = &outcomes.outcomes[0];
     assert_int_equal(got->position, 7);
@@ -222,10 +215,9 @@ static void test_history_keeps_first_and_last_nine(void **state)
     static uint8_t long_answer[6000];
     (void)state;
     for (uint32_t number = 1; number <= 25; number++) {
-        struct attempt attempt = {
-            .number = number,
-            .class = number == 25 ? ATTEMPT_OK : ATTEMPT_TIMEOUT,
-            .response = slice_of(long_answer, sizeof long_answer)};
+        struct attempt attempt = {.number = number,
+                                  .class = number == 25 ? ATTEMPT_OK : ATTEMPT_TIMEOUT,
+                                  .response = slice_of(long_answer, sizeof long_answer)};
         attempt_history_add(&history, &attempt);
     }
     assert_int_equal(history.count, 10);
@@ -257,8 +249,7 @@ static void test_attempt_has_headers_behind_a_flag(void **state)
     struct attempt read = {0};
     (void)state;
     attempt_encode(&out, &attempt);
-    assert_true(
-        slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden - 1)));
+    assert_true(slice_equal(encoder_slice(&out), slice_of(golden, sizeof golden - 1)));
     assert_int_equal(attempt_decode(encoder_slice(&out), &read), 0);
     assert_true(slice_equal(read.headers, attempt.headers));
     out.data[24] = 0; /* The flag is set, but there are no headers. */

@@ -1,5 +1,5 @@
-/* Tests filters: examples, errors, and random filters compared with a naive
- * matcher that knows the payload as a tree. */
+/* Tests filters: examples, errors, and random filters compared with a naive matcher that knows the
+ * payload as a tree. */
 #include "base/bounds.h"
 #include "base/codec.h"
 #include "base/error.h"
@@ -38,10 +38,9 @@ static bool matches_payload(const char *filter_text, const char *payload)
 
 static void test_places_and_values(void **state)
 {
-    static const char payload[] =
-        "{\"customer\":{\"id\":3.0,\"name\":\"\\u00e9va\",\"vip\":true,"
-        "\"note\":null},\"lines\":[{\"sku\":\"x\"},{\"sku\":\"y\"}],"
-        "\"a/b\":1,\"m~n\":2,\"\":4,\"0\":5}";
+    static const char payload[] = "{\"customer\":{\"id\":3.0,\"name\":\"\\u00e9va\",\"vip\":true,"
+                                  "\"note\":null},\"lines\":[{\"sku\":\"x\"},{\"sku\":\"y\"}],"
+                                  "\"a/b\":1,\"m~n\":2,\"\":4,\"0\":5}";
     static const char *const yes[] = {
         "{}",
         "{\"payload\":{}}",
@@ -74,20 +73,17 @@ static void test_places_and_values(void **state)
             fail_msg("should not match: %s", no[i]);
     assert_true(matches_payload("{\"payload\":{\"\":3}}", " 3 "));
     assert_true(matches_payload("{\"payload\":{\"\":null}}", "null"));
-    assert_true(
-        matches_payload("{\"payload\":{\"/1\":\"b\"}}", "[\"a\",\"b\"]"));
+    assert_true(matches_payload("{\"payload\":{\"/1\":\"b\"}}", "[\"a\",\"b\"]"));
 }
 
 /* The last of two equal names counts, with everything below it. */
 static void test_the_last_of_two_names_counts(void **state)
 {
     (void)state;
-    assert_true(
-        matches_payload("{\"payload\":{\"/a\":2}}", "{\"a\":1,\"a\":2}"));
+    assert_true(matches_payload("{\"payload\":{\"/a\":2}}", "{\"a\":1,\"a\":2}"));
+    assert_false(matches_payload("{\"payload\":{\"/a\":1}}", "{\"a\":1,\"a\":2}"));
     assert_false(
-        matches_payload("{\"payload\":{\"/a\":1}}", "{\"a\":1,\"a\":2}"));
-    assert_false(matches_payload("{\"payload\":{\"/a/b\":1}}",
-                                 "{\"a\":{\"b\":1},\"\\u0061\":{\"c\":1}}"));
+        matches_payload("{\"payload\":{\"/a/b\":1}}", "{\"a\":{\"b\":1},\"\\u0061\":{\"c\":1}}"));
 }
 
 static void test_broken_payloads_match_nothing(void **state)
@@ -98,8 +94,8 @@ static void test_broken_payloads_match_nothing(void **state)
     assert_true(filter_match(NULL, slice_of(NULL, 0), slice_text("")));
 }
 
-static void expect_attributes(const char *filter_text, struct slice attributes,
-                              const char *clause, const char *words)
+static void expect_attributes(const char *filter_text, struct slice attributes, const char *clause,
+                              const char *words)
 {
     struct filter *filter = compile(filter_text);
     struct filter_verdict verdict;
@@ -120,26 +116,21 @@ static void test_attributes(void **state)
     attribute_encode(&attributes, slice_text("x/y"), slice_text(""));
     struct slice all = encoder_slice(&attributes);
     expect_attributes("{\"attributes\":{\"kind\":\"a\"}}", all, NULL, NULL);
-    expect_attributes("{\"attributes\":{\"kind\":[\"b\",\"a\"],\"x/y\":\"\"}}",
-                      all, NULL, NULL);
-    expect_attributes("{\"attributes\":{\"kind\":[\"b\",\"c\"]}}", all,
-                      "/attributes/kind",
+    expect_attributes("{\"attributes\":{\"kind\":[\"b\",\"a\"],\"x/y\":\"\"}}", all, NULL, NULL);
+    expect_attributes("{\"attributes\":{\"kind\":[\"b\",\"c\"]}}", all, "/attributes/kind",
                       "attribute \"kind\" is \"a\", which is none of the "
                       "filter's values");
-    expect_attributes("{\"attributes\":{\"x/y\":\"1\"}}", all,
-                      "/attributes/x~1y",
+    expect_attributes("{\"attributes\":{\"x/y\":\"1\"}}", all, "/attributes/x~1y",
                       "attribute \"x/y\" is \"\", which is none of the "
                       "filter's values");
     expect_attributes("{\"attributes\":{\"kind\":\"a\",\"region\":\"\"}}", all,
                       "/attributes/region", "attribute \"region\" is missing");
-    expect_attributes(
-        "{\"attributes\":{\"kind\":\"a\"},\"payload\":{\"/a\":1}}", all,
-        "/payload/~1a", "payload \"/a\" is missing");
+    expect_attributes("{\"attributes\":{\"kind\":\"a\"},\"payload\":{\"/a\":1}}", all,
+                      "/payload/~1a", "payload \"/a\" is missing");
     encoder_close(&attributes);
 }
 
-static void expect_complaint(const char *text, const char *pointer,
-                             const char *words)
+static void expect_complaint(const char *text, const char *pointer, const char *words)
 {
     struct filter *filter = NULL;
     struct filter_error error = {.pointer = "not set", .text = "not set"};
@@ -162,28 +153,20 @@ static void test_complaints(void **state)
     expect_complaint("{\"body\":{}}", "/body", "is unknown");
     expect_complaint("{\"payload\":3}", "/payload", "must be an object");
     expect_complaint("{\"payload\":{},\"payload\":{}}", "/payload", "twice");
-    expect_complaint("{\"attributes\":{\"kind\":3}}", "/attributes/kind",
+    expect_complaint("{\"attributes\":{\"kind\":3}}", "/attributes/kind", "must be a string");
+    expect_complaint("{\"attributes\":{\"kind\":[\"a\",null]}}", "/attributes/kind/1",
                      "must be a string");
-    expect_complaint("{\"attributes\":{\"kind\":[\"a\",null]}}",
-                     "/attributes/kind/1", "must be a string");
-    expect_complaint("{\"attributes\":{\"kind\":[]}}", "/attributes/kind",
-                     "must not be empty");
-    expect_complaint("{\"attributes\":{\"a\":\"1\",\"\\u0061\":\"2\"}}",
-                     "/attributes/a", "twice");
+    expect_complaint("{\"attributes\":{\"kind\":[]}}", "/attributes/kind", "must not be empty");
+    expect_complaint("{\"attributes\":{\"a\":\"1\",\"\\u0061\":\"2\"}}", "/attributes/a", "twice");
     expect_complaint("{\"attributes\":{\"\":\"1\"}}", "/attributes/", "1 to");
     expect_complaint("{\"payload\":{\"customer\":3}}", "/payload/customer",
                      "is not a JSON pointer");
-    expect_complaint("{\"payload\":{\"/a/~b\":3}}", "/payload/~1a~1~0b",
-                     "is not a JSON pointer");
+    expect_complaint("{\"payload\":{\"/a/~b\":3}}", "/payload/~1a~1~0b", "is not a JSON pointer");
     expect_complaint("{\"payload\":{\"/a\":{}}}", "/payload/~1a", "must be");
-    expect_complaint("{\"payload\":{\"/a\":[1,[2]]}}", "/payload/~1a/1",
-                     "must be");
-    expect_complaint("{\"payload\":{\"/a\":1e9999999999}}", "/payload/~1a",
-                     "exponent");
-    expect_complaint("{\"payload\":{\"/a\":\"\\ud800\"}}", "/payload/~1a",
-                     "text");
-    expect_complaint("{\"payload\":{\"/a/b\":1,\"/a\":2,\"/\\u0061\":3}}",
-                     "/payload/~1a", "twice");
+    expect_complaint("{\"payload\":{\"/a\":[1,[2]]}}", "/payload/~1a/1", "must be");
+    expect_complaint("{\"payload\":{\"/a\":1e9999999999}}", "/payload/~1a", "exponent");
+    expect_complaint("{\"payload\":{\"/a\":\"\\ud800\"}}", "/payload/~1a", "text");
+    expect_complaint("{\"payload\":{\"/a/b\":1,\"/a\":2,\"/\\u0061\":3}}", "/payload/~1a", "twice");
     expect_complaint("{\"payload\":{\"/1/2/3/4/5/6/7/8/9/a/b/c/d/e/f/g/h\":3}}",
                      "/payload/~11~12~13~14~15~16~17~18~19~1a~1b~1c~1d~1e~1f~1g"
                      "~1h",
@@ -198,27 +181,24 @@ static void test_bounds(void **state)
     (void)state;
     for (int clauses = 0; clauses <= BOUND_FILTER_CLAUSES; clauses++) {
         char clause[64];
-        snprintf(clause, sizeof clause, "%s\"/a/%d\":1",
-                 clauses == 0 ? "{\"payload\":{" : ",", clauses);
+        snprintf(clause, sizeof clause, "%s\"/a/%d\":1", clauses == 0 ? "{\"payload\":{" : ",",
+                 clauses);
         encoder_bytes(&text, slice_text(clause));
     }
     encoder_bytes(&text, slice_text("}}"));
-    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error),
-                     ERR_INVALID);
+    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error), ERR_INVALID);
     assert_string_equal(error.pointer, "/payload/~1a~132");
     text.length = 0;
     encoder_bytes(&text, slice_text("{\"payload\":{\"/a\":[1"));
     for (int values = 1; values <= BOUND_FILTER_VALUES; values++)
         encoder_bytes(&text, slice_text(",1"));
     encoder_bytes(&text, slice_text("]}}"));
-    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error),
-                     ERR_INVALID);
+    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error), ERR_INVALID);
     text.length = 0;
     encoder_bytes(&text, slice_text("{}"));
     while (text.length <= BOUND_FILTER_BYTES)
         encoder_u8(&text, ' ');
-    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error),
-                     ERR_INVALID);
+    assert_int_equal(filter_compile(encoder_slice(&text), &filter, &error), ERR_INVALID);
     encoder_close(&text);
 }
 
@@ -248,8 +228,7 @@ static const char *const spellings[SCALARS][SPELLINGS] = {
 };
 static const char *const names[] = {"a", "b", "a/b", "~", "0", "1"};
 static const char *const name_tokens[] = {"a", "b", "a~1b", "~0", "0", "1"};
-static const char *const escaped_names[] = {"\\u0061", "b",       "a\\/b",
-                                            "\\u007e", "\\u0030", "1"};
+static const char *const escaped_names[] = {"\\u0061", "b", "a\\/b", "\\u007e", "\\u0030", "1"};
 enum { NAMES = 6, CHILDREN = 4 };
 
 struct tree {
@@ -279,9 +258,8 @@ static struct tree *grow(struct arena *arena, struct encoder *text, int depth)
         if (tree->kind == -2) {
             tree->names[i] = (int)roll(NAMES);
             encoder_u8(text, '"');
-            encoder_bytes(
-                text, slice_text(roll(2) == 0 ? names[tree->names[i]]
-                                              : escaped_names[tree->names[i]]));
+            encoder_bytes(text, slice_text(roll(2) == 0 ? names[tree->names[i]]
+                                                        : escaped_names[tree->names[i]]));
             encoder_bytes(text, slice_text("\":"));
         }
         tree->children[i] = grow(arena, text, depth - 1);
@@ -290,14 +268,13 @@ static struct tree *grow(struct arena *arena, struct encoder *text, int depth)
     return tree;
 }
 
-static const struct tree *follow(const struct tree *tree, const int *path,
-                                 int length)
+static const struct tree *follow(const struct tree *tree, const int *path, int length)
 {
     for (int i = 0; i < length && tree != NULL; i++) {
         const struct tree *next = NULL;
         for (int k = 0; k < tree->count; k++) {
-            bool here = tree->kind == -2 ? tree->names[k] == path[i]
-                                         : path[i] >= 4 && k == path[i] - 4;
+            bool here =
+                tree->kind == -2 ? tree->names[k] == path[i] : path[i] >= 4 && k == path[i] - 4;
             if (here)
                 next = tree->children[k];
         }
@@ -307,8 +284,7 @@ static const struct tree *follow(const struct tree *tree, const int *path,
 }
 
 /* Appends a clause to the filter and returns whether it matches. */
-static bool add_clause(struct encoder *text, const struct tree *tree,
-                       const int *path, int length)
+static bool add_clause(struct encoder *text, const struct tree *tree, const int *path, int length)
 {
     encoder_u8(text, '"');
     for (int i = 0; i < length; i++) {
@@ -350,8 +326,7 @@ static bool one_random_filter(void)
             paths[i][k] = (int)roll(NAMES);
         for (int k = 0; k < i; k++)
             twice |= lengths[k] == lengths[i] &&
-                     memcmp(paths[k], paths[i],
-                            (size_t)lengths[i] * sizeof paths[i][0]) == 0;
+                     memcmp(paths[k], paths[i], (size_t)lengths[i] * sizeof paths[i][0]) == 0;
         encoder_bytes(&text, slice_text(i == 0 ? "" : ","));
         expected &= add_clause(&text, tree, paths[i], lengths[i]);
     }
@@ -362,9 +337,8 @@ static bool one_random_filter(void)
         struct slice bytes = encoder_slice(&payload);
         bool matches = filter_match(filter, slice_of(NULL, 0), bytes);
         if (matches != expected)
-            fail_msg("%d expected: %.*s of %.*s", expected, (int)text.length,
-                     (char *)text.data, (int)payload.length,
-                     (char *)payload.data);
+            fail_msg("%d expected: %.*s of %.*s", expected, (int)text.length, (char *)text.data,
+                     (int)payload.length, (char *)payload.data);
         filter_explain(filter, slice_of(NULL, 0), bytes, &verdict);
         assert_int_equal(verdict.matches, expected);
     }
@@ -389,9 +363,8 @@ static void test_agrees_with_a_naive_reader(void **state)
 /* Random bytes are rejected or compiled, and never read beyond their end. */
 static void test_mangled_filters(void **state)
 {
-    static const char good[] =
-        "{\"attributes\":{\"kind\":[\"a\",\"b\"]},\"payload\":"
-        "{\"/a/b~1c/0\":[3,\"x\\n\",null],\"/d\":-1.5e3}}";
+    static const char good[] = "{\"attributes\":{\"kind\":[\"a\",\"b\"]},\"payload\":"
+                               "{\"/a/b~1c/0\":[3,\"x\\n\",null],\"/d\":-1.5e3}}";
     (void)state;
     random_state = 7;
     for (int i = 0; i < 20000; i++) {

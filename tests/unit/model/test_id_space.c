@@ -55,9 +55,8 @@ static void test_what_no_message_has_is_forgotten(void **state)
 
 static void test_the_row_is_frozen(void **state)
 {
-    static const uint8_t bytes[] = {1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0,
-                                    0, 0, 0, 0, 0, 2, 1, 0, 0, 0, 0,
-                                    0, 0, 8, 0, 0, 0, 0, 0, 0, 9};
+    static const uint8_t bytes[] = {1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0,
+                                    2, 1, 0, 0, 0, 0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 9};
     struct id_spaces spaces = id_spaces_one(7);
     struct id_spaces read;
     struct encoder row = {0};
@@ -74,16 +73,14 @@ static void test_the_row_is_frozen(void **state)
 
 static void test_malformed_rows(void **state)
 {
-    uint8_t bytes[(BOUND_ID_SPACES + 1) * 16] = {
-        1, [8] = 7, [16] = 2, [24] = 8};
+    uint8_t bytes[(BOUND_ID_SPACES + 1) * 16] = {1, [8] = 7, [16] = 2, [24] = 8};
     struct id_spaces read;
     (void)state;
     assert_int_equal(id_spaces_decode(slice_of(bytes, 32), &read), 0);
     assert_int_equal(id_spaces_decode(slice_of(bytes, 0), &read), ERR_CORRUPT);
     assert_int_equal(id_spaces_decode(slice_of(bytes, 31), &read), ERR_CORRUPT);
     assert_int_equal(id_spaces_decode(slice_of(bytes, 48), &read), ERR_CORRUPT);
-    assert_int_equal(id_spaces_decode(slice_of(bytes, sizeof bytes), &read),
-                     ERR_VERSION);
+    assert_int_equal(id_spaces_decode(slice_of(bytes, sizeof bytes), &read), ERR_VERSION);
     bytes[0] = 2;
     assert_int_equal(id_spaces_decode(slice_of(bytes, 16), &read), ERR_CORRUPT);
 }

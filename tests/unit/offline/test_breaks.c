@@ -1,5 +1,5 @@
-/* `recover` and `restore` are killed before each of their calls that change something, and
- * run again. In between no node may start with half of what they make. */
+/* `recover` and `restore` are killed before each of their calls that change something, and run
+ * again. In between no node may start with half of what they make. */
 #include "base/clock.h"
 #include "raft/cluster_dir.h"
 #include "raft/log.h"
@@ -43,13 +43,13 @@ static void live_or_die(void)
 }
 
 /* Each call that changes the disk, of those that these programs make. */
-#define WRAP(type, name, parameters, arguments)                                \
-    type __real_##name parameters;                                             \
-    type __wrap_##name parameters;                                             \
-    type __wrap_##name parameters                                              \
-    {                                                                          \
-        live_or_die();                                                         \
-        return __real_##name arguments;                                        \
+#define WRAP(type, name, parameters, arguments)                                                    \
+    type __real_##name parameters;                                                                 \
+    type __wrap_##name parameters;                                                                 \
+    type __wrap_##name parameters                                                                  \
+    {                                                                                              \
+        live_or_die();                                                                             \
+        return __real_##name arguments;                                                            \
     }
 
 WRAP(int, rename, (const char *from, const char *to), (from, to))
@@ -57,15 +57,12 @@ WRAP(int, unlink, (const char *path), (path))
 WRAP(int, remove, (const char *path), (path))
 WRAP(int, mkdir, (const char *path, mode_t mode), (path, mode))
 WRAP(int, fsync, (int file), (file))
-WRAP(int, renameat, (int a, const char *from, int b, const char *to),
-     (a, from, b, to))
-WRAP(int, store_commit, (struct store * store, struct error *error),
-     (store, error))
-WRAP(int, store_sync, (struct store * store, struct error *error),
-     (store, error))
+WRAP(int, renameat, (int a, const char *from, int b, const char *to), (a, from, b, to))
+WRAP(int, store_commit, (struct store * store, struct error *error), (store, error))
+WRAP(int, store_sync, (struct store * store, struct error *error), (store, error))
 WRAP(int, disk_write,
-     (int file, const void *bytes, size_t length, uint64_t offset,
-      const char *name, struct error *error),
+     (int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+      struct error *error),
      (file, bytes, length, offset, name, error))
 
 /* Runs it in a process of its own. Returns KILLED, FAILED or 0. */
@@ -93,8 +90,7 @@ static int run(int (*command)(struct error *error), unsigned calls)
 static void encode_entry(struct encoder *entry, uint64_t index)
 {
     const struct topic_options topic = fixture_topic("orders");
-    const struct command_init init = {.cluster_id = "the first one",
-                                      .id_space = 7};
+    const struct command_init init = {.cluster_id = "the first one", .id_space = 7};
     if (index == BASE) {
         command_init_encode(entry, 1000, &init);
         command_topic_create_encode(entry, 1000, &topic);
@@ -203,9 +199,9 @@ static void make_store(const struct data_dir *dir)
         struct command_result *results;
         uint32_t count;
         encode_entry(&entry, index);
-        expect_ok(store_apply(store, index, encoder_slice(&entry), &arena,
-                              &results, &count, &error),
-                  &error);
+        expect_ok(
+            store_apply(store, index, encoder_slice(&entry), &arena, &results, &count, &error),
+            &error);
         arena_close(&arena);
         encoder_close(&entry);
     }
@@ -224,8 +220,7 @@ static void clear(void)
 static void copy_template(void)
 {
     char command[300];
-    snprintf(command, sizeof command, "rm -rf %s && cp -a %s %s", work,
-             template, work);
+    snprintf(command, sizeof command, "rm -rf %s && cp -a %s %s", work, template, work);
     assert_int_equal(system(command), 0);
 }
 
@@ -265,13 +260,11 @@ static void expect_no_half_state(void)
         return;
     expect_ok(inspect_data_dir(work, &found, &error), &error);
     if (inspection_failed(&found))
-        fail_msg("%s%s%s", found.vote_fault.text, found.log_fault.text,
-                 found.store_fault.text);
+        fail_msg("%s%s%s", found.vote_fault.text, found.log_fault.text, found.store_fault.text);
 }
 
 /* `last` is the newest message that must be there then. */
-static void break_off_everywhere(void (*begin)(void),
-                                 int (*command)(struct error *error),
+static void break_off_everywhere(void (*begin)(void), int (*command)(struct error *error),
                                  uint64_t last)
 {
     unsigned calls = 1;
@@ -317,9 +310,7 @@ static char backup[80];
 static int write_to(void *context, struct slice bytes, struct error *error)
 {
     (void)error;
-    return fwrite(bytes.data, 1, bytes.length, context) == bytes.length
-               ? 0
-               : ERR_IO;
+    return fwrite(bytes.data, 1, bytes.length, context) == bytes.length ? 0 : ERR_IO;
 }
 
 static void make_backup(void)
@@ -335,9 +326,7 @@ static void make_backup(void)
     assert_non_null(file);
     expect_ok(store_open(path, &options, &store, &error), &error);
     expect_ok(view_begin(store, &view, &error), &error);
-    expect_ok(
-        copy_send(view, 1000, slice_text("origin"), write_to, file, &error),
-        &error);
+    expect_ok(copy_send(view, 1000, slice_text("origin"), write_to, file, &error), &error);
     view_end(view);
     store_close(store);
     fclose(file);
@@ -345,11 +334,8 @@ static void make_backup(void)
 
 static int restore(struct error *error)
 {
-    const struct restore_options options = {.file = backup,
-                                            .data_dir = work,
-                                            .node_id = 1,
-                                            .raft_address = "a:1",
-                                            .hold = true};
+    const struct restore_options options = {
+        .file = backup, .data_dir = work, .node_id = 1, .raft_address = "a:1", .hold = true};
     struct restore_summary summary;
     int rc = restore_backup(&options, &summary, error);
     /* It was done: only the last word was missing. */

@@ -41,19 +41,16 @@ static X509 *make(const char *name, EVP_PKEY *key, int days)
     ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++serial);
     X509_gmtime_adj(X509_getm_notBefore(certificate), -30L * DAY);
     X509_gmtime_adj(X509_getm_notAfter(certificate), (long)days * DAY);
-    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
-                               (const unsigned char *)name, -1, -1, 0);
+    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
     X509_set_pubkey(certificate, key);
     return certificate;
 }
 
-static const char *open_file(struct authority *authority, const char *name,
-                             FILE **ret)
+static const char *open_file(struct authority *authority, const char *name, FILE **ret)
 {
     char path[128];
     assert_true(authority->count < FILES);
-    snprintf(path, sizeof path, "%s/%u-%s", authority->folder, authority->count,
-             name);
+    snprintf(path, sizeof path, "%s/%u-%s", authority->folder, authority->count, name);
     authority->names[authority->count++] = memory_text(path);
     *ret = fopen(path, "w");
     assert_non_null(*ret);
@@ -72,17 +69,13 @@ static const char *write_certificate(struct authority *authority, X509 *what)
 struct authority *authority_new(void)
 {
     struct authority *authority = memory_new_zeroed(1, sizeof *authority);
-    snprintf(authority->folder, sizeof authority->folder,
-             "/tmp/postoffice-authority-XXXXXX");
+    snprintf(authority->folder, sizeof authority->folder, "/tmp/postoffice-authority-XXXXXX");
     assert_non_null(mkdtemp(authority->folder));
     authority->key = EVP_EC_gen("P-256");
     authority->certificate = make("authority", authority->key, 365);
-    X509_set_issuer_name(authority->certificate,
-                         X509_get_subject_name(authority->certificate));
-    add_extension(authority->certificate, NID_basic_constraints,
-                  "critical,CA:TRUE");
-    assert_true(
-        X509_sign(authority->certificate, authority->key, EVP_sha256()) > 0);
+    X509_set_issuer_name(authority->certificate, X509_get_subject_name(authority->certificate));
+    add_extension(authority->certificate, NID_basic_constraints, "critical,CA:TRUE");
+    assert_true(X509_sign(authority->certificate, authority->key, EVP_sha256()) > 0);
     write_certificate(authority, authority->certificate);
     return authority;
 }
@@ -99,8 +92,7 @@ void authority_free(struct authority *authority)
     free(authority);
 }
 
-struct secure_files authority_files(struct authority *authority,
-                                    const char *host, int days)
+struct secure_files authority_files(struct authority *authority, const char *host, int days)
 {
     char names[300];
     FILE *file;
@@ -109,8 +101,7 @@ struct secure_files authority_files(struct authority *authority,
     X509 *certificate = make(host, key, days);
     bool is_address = ip_address_parse(host, &address);
     snprintf(names, sizeof names, "%s:%s", is_address ? "IP" : "DNS", host);
-    X509_set_issuer_name(certificate,
-                         X509_get_subject_name(authority->certificate));
+    X509_set_issuer_name(certificate, X509_get_subject_name(authority->certificate));
     add_extension(certificate, NID_subject_alt_name, names);
     assert_true(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
     struct secure_files files = {
@@ -118,16 +109,14 @@ struct secure_files authority_files(struct authority *authority,
         .key = open_file(authority, "key", &file),
         .authorities = authority->names[0],
     };
-    assert_int_equal(PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL),
-                     1);
+    assert_int_equal(PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL), 1);
     fclose(file);
     X509_free(certificate);
     EVP_PKEY_free(key);
     return files;
 }
 
-struct ssl_ctx_st *authority_issue(struct authority *authority,
-                                   const char *host, int days)
+struct ssl_ctx_st *authority_issue(struct authority *authority, const char *host, int days)
 {
     struct ssl_ctx_st *credentials = NULL;
     struct error error = {0};

@@ -9,8 +9,7 @@
 
 #include <cmocka.h>
 
-void image_init(struct image *image, uint64_t number, uint64_t seed,
-                size_t bytes)
+void image_init(struct image *image, uint64_t number, uint64_t seed, size_t bytes)
 {
     *image = (struct image){.bytes = bytes};
     image->data = calloc(1, bytes);
@@ -31,8 +30,8 @@ void image_close(struct image *image)
     free(image->data);
 }
 
-void image_put(struct image *image, enum record_type type, uint64_t index,
-               struct slice payload, bool ends_batch)
+void image_put(struct image *image, enum record_type type, uint64_t index, struct slice payload,
+               bool ends_batch)
 {
     uint8_t *at = image->data + image->cursor.offset;
     struct record record = {
@@ -65,14 +64,12 @@ static void make_payload(uint64_t index, size_t length, uint8_t *bytes)
         bytes[i] = (uint8_t)(index * 31 + i);
 }
 
-void image_put_command(struct image *image, uint64_t index, size_t length,
-                       bool ends_batch)
+void image_put_command(struct image *image, uint64_t index, size_t length, bool ends_batch)
 {
     uint8_t *bytes = malloc(length + 1);
     assert_non_null(bytes);
     make_payload(index, length, bytes);
-    image_put(image, RECORD_COMMAND, index, slice_of(bytes, length),
-              ends_batch);
+    image_put(image, RECORD_COMMAND, index, slice_of(bytes, length), ends_batch);
     free(bytes);
 }
 
@@ -93,8 +90,7 @@ struct image_walk image_walk(const struct image *image)
     struct segment_cursor cursor = segment_begin(&header);
     struct record record;
     struct slice payload;
-    while ((walk.verdict = segment_next(&cursor, bytes, &record, &payload)) ==
-           SEGMENT_RECORD) {
+    while ((walk.verdict = segment_next(&cursor, bytes, &record, &payload)) == SEGMENT_RECORD) {
         walk.records++;
         if (record.type != RECORD_COMMAND)
             continue;

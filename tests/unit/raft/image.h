@@ -1,5 +1,5 @@
-/* image.h - a segment in memory, written record by record as the log writer
- * does, and walked as recovery does. */
+/* image.h - a segment in memory, written record by record as the log writer does, and walked as
+ * recovery does. */
 #ifndef POSTOFFICE_TESTS_RAFT_IMAGE_H
 #define POSTOFFICE_TESTS_RAFT_IMAGE_H
 
@@ -12,18 +12,16 @@ struct image {
     uint8_t *data; /* The test may change it. */
 };
 
-void image_init(struct image *image, uint64_t number, uint64_t seed,
-                size_t bytes);
+void image_init(struct image *image, uint64_t number, uint64_t seed, size_t bytes);
 /* Goes on over what is there, with a new header: a recycled segment. */
 void image_recycle(struct image *image, uint64_t number, uint64_t seed);
 void image_close(struct image *image);
 
-void image_put(struct image *image, enum record_type type, uint64_t index,
-               struct slice payload, bool ends_batch);
+void image_put(struct image *image, enum record_type type, uint64_t index, struct slice payload,
+               bool ends_batch);
 void image_put_base(struct image *image, uint64_t index);
 /* A command whose payload of this length is made from its index. */
-void image_put_command(struct image *image, uint64_t index, size_t length,
-                       bool ends_batch);
+void image_put_command(struct image *image, uint64_t index, size_t length, bool ends_batch);
 void image_put_mark(struct image *image, uint64_t index);
 
 struct image_walk {

@@ -77,15 +77,13 @@ static void on_read(void *context, struct log_read *read)
     book->read = read;
 }
 
-int logbook_open(struct logbook *book, const char *path,
-                 struct vote_file *vote_file)
+int logbook_open(struct logbook *book, const char *path, struct vote_file *vote_file)
 {
     return logbook_open_behind(book, path, vote_file, 0, 0);
 }
 
-int logbook_open_behind(struct logbook *book, const char *path,
-                        struct vote_file *vote_file, uint64_t applied_index,
-                        size_t entries_max)
+int logbook_open_behind(struct logbook *book, const char *path, struct vote_file *vote_file,
+                        uint64_t applied_index, size_t entries_max)
 {
     *book = (struct logbook){.vote_file = vote_file};
     book->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -112,8 +110,7 @@ int logbook_open_behind(struct logbook *book, const char *path,
         return rc;
     }
     book->last_index = positions_last(log_positions(book->log));
-    book->last_term =
-        positions_term(log_positions(book->log), book->last_index);
+    book->last_term = positions_term(log_positions(book->log), book->last_index);
     return 0;
 }
 
@@ -125,18 +122,17 @@ void logbook_close(struct logbook *book)
     close(book->directory);
 }
 
-void logbook_push(struct logbook *book, uint64_t first_index, uint64_t term,
-                  size_t count, size_t length)
+void logbook_push(struct logbook *book, uint64_t first_index, uint64_t term, size_t count,
+                  size_t length)
 {
     struct log_write *write = memory_new_zeroed(1, sizeof *write);
     write->count = count;
     write->entries = memory_new_zeroed(count, sizeof *write->entries);
     write->places = memory_new_zeroed(count, sizeof *write->places);
     write->base.index = first_index - 1;
-    write->base.term =
-        first_index - 1 == book->last_index
-            ? book->last_term
-            : positions_term(log_positions(book->log), first_index - 1);
+    write->base.term = first_index - 1 == book->last_index
+                           ? book->last_term
+                           : positions_term(log_positions(book->log), first_index - 1);
     for (size_t i = 0; i < count; i++)
         write->entries[i] = make_entry(first_index + i, term, length);
     book->last_index = first_index + count - 1;
@@ -168,8 +164,7 @@ void logbook_wait(struct logbook *book)
         wait_once(book);
 }
 
-void logbook_append(struct logbook *book, uint64_t index, uint64_t term,
-                    size_t length)
+void logbook_append(struct logbook *book, uint64_t index, uint64_t term, size_t length)
 {
     logbook_push(book, index, term, 1, length);
     logbook_wait(book);
@@ -183,11 +178,9 @@ static void check_read(struct logbook *book, uint64_t *index)
         fail_msg("%s", read->error.text);
     for (size_t i = 0; i < read->count; i++, ++*index) {
         const struct entry *got = &read->entries[i];
-        struct entry expected =
-            make_entry(*index, got->term, got->payload.length);
+        struct entry expected = make_entry(*index, got->term, got->payload.length);
         assert_int_equal(got->index, *index);
-        assert_int_equal(got->term,
-                         positions_term(log_positions(book->log), *index));
+        assert_int_equal(got->term, positions_term(log_positions(book->log), *index));
         assert_true(slice_equal(got->payload, expected.payload));
         entry_unref(&expected);
     }

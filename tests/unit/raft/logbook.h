@@ -1,6 +1,5 @@
-/* logbook.h - a log on real files for tests, driven without a loop: requests
- * are made, waited for, and read back. Payloads follow from index and term, so
- * that what comes back can be checked. */
+/* logbook.h - a log on real files for tests, driven without a loop: requests are made, waited for,
+ * and read back. Payloads follow from index and term, so that what comes back can be checked. */
 #ifndef POSTOFFICE_TESTS_RAFT_LOGBOOK_H
 #define POSTOFFICE_TESTS_RAFT_LOGBOOK_H
 
@@ -28,23 +27,20 @@ struct logbook {
 /* A new log in the directory whose first entry has index and term 1. */
 void logbook_create(const char *path);
 /* 0 or what log_open() said, with the words in book->error. */
-int logbook_open(struct logbook *book, const char *path,
-                 struct vote_file *vote_file);
+int logbook_open(struct logbook *book, const char *path, struct vote_file *vote_file);
 /* The same beside a store that holds entries up to there; log_options. */
-int logbook_open_behind(struct logbook *book, const char *path,
-                        struct vote_file *vote_file, uint64_t applied_index,
-                        size_t entries_max);
+int logbook_open_behind(struct logbook *book, const char *path, struct vote_file *vote_file,
+                        uint64_t applied_index, size_t entries_max);
 void logbook_close(struct logbook *book);
 
 /* Entries first_index .. first_index + count - 1 as one request. */
-void logbook_push(struct logbook *book, uint64_t first_index, uint64_t term,
-                  size_t count, size_t length);
+void logbook_push(struct logbook *book, uint64_t first_index, uint64_t term, size_t count,
+                  size_t length);
 void logbook_push_vote(struct logbook *book, const struct vote *vote);
 /* Until nothing is under way. */
 void logbook_wait(struct logbook *book);
 /* One entry, pushed and waited for. */
-void logbook_append(struct logbook *book, uint64_t index, uint64_t term,
-                    size_t length);
+void logbook_append(struct logbook *book, uint64_t index, uint64_t term, size_t length);
 
 /* Reads everything back and checks it; fails the test otherwise. */
 void logbook_check(struct logbook *book);

@@ -30,8 +30,7 @@ void take_tls(struct station *station, enum secure_mode mode, const char *host)
         authority = authority_new();
     secure_unload(station->options.credentials);
     station->options.tls = mode;
-    station->options.credentials =
-        mode == SECURE_OFF ? NULL : authority_issue(authority, host, 9);
+    station->options.credentials = mode == SECURE_OFF ? NULL : authority_issue(authority, host, 9);
 }
 
 int pair_set_up_with_tls(void **state)
@@ -90,17 +89,15 @@ struct handshake_options credentials(enum handshake_role role, uint64_t raft_id,
         .wanted_id = role == HANDSHAKE_DIALER ? ONE : 0,
         .purpose = purpose,
     };
-    memcpy(options.cluster_id, one.options.cluster_id,
-           sizeof options.cluster_id);
+    memcpy(options.cluster_id, one.options.cluster_id, sizeof options.cluster_id);
     return options;
 }
 
 int come_in(enum frame_channel purpose)
 {
-    struct handshake_options options =
-        credentials(HANDSHAKE_DIALER, THREE, purpose);
-    return stranger_shake(&loop, stranger_dial(transport_port(one.transport)),
-                          &options, one.options.credentials);
+    struct handshake_options options = credentials(HANDSHAKE_DIALER, THREE, purpose);
+    return stranger_shake(&loop, stranger_dial(transport_port(one.transport)), &options,
+                          one.options.credentials);
 }
 
 void send_some(struct station *from, uint64_t to, size_t length)

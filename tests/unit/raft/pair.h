@@ -1,6 +1,5 @@
-/* pair.h - two stations on one loop, for tests of what goes between them and
- * of who comes in besides. Each test begins and ends with pair_set_up() and
- * pair_tear_down(). */
+/* pair.h - two stations on one loop, for tests of what goes between them and of who comes in
+ * besides. Each test begins and ends with pair_set_up() and pair_tear_down(). */
 #ifndef POSTOFFICE_TESTS_RAFT_PAIR_H
 #define POSTOFFICE_TESTS_RAFT_PAIR_H
 

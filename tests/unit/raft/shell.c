@@ -86,8 +86,8 @@ int shell_open(struct shell *shell)
     };
     shell->last_index = shell->options.applied_index;
     shell->closed = false;
-    int rc = cluster_open(&shell->loop, &shell->options, &callbacks,
-                          &shell->cluster, &shell->error);
+    int rc =
+        cluster_open(&shell->loop, &shell->options, &callbacks, &shell->cluster, &shell->error);
     if (rc != 0) {
         shell->cluster = NULL;
         uv_run(&shell->loop, UV_RUN_NOWAIT);

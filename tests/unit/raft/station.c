@@ -23,8 +23,7 @@ static void on_tick(uv_timer_t *timer)
     (void)timer;
 }
 
-void station_run_until(uv_loop_t *loop, bool (*holds)(void *context),
-                       void *context)
+void station_run_until(uv_loop_t *loop, bool (*holds)(void *context), void *context)
 {
     uv_timer_t patience;
     uv_timer_t tick;
@@ -78,8 +77,7 @@ static void check_fill(struct slice bytes, uint64_t number)
         assert_int_equal(bytes.data[bytes.length - 1], expected);
 }
 
-static void note(struct station *station, enum frame_channel channel,
-                 uint64_t number)
+static void note(struct station *station, enum frame_channel channel, uint64_t number)
 {
     if (station->gaps)
         assert_true(number > station->received[channel]);
@@ -118,13 +116,12 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
         station->on_frame(station, frame);
 }
 
-int station_send_buffer(struct station *station, uint64_t to,
-                        enum frame_channel channel, struct buffer *buffer)
+int station_send_buffer(struct station *station, uint64_t to, enum frame_channel channel,
+                        struct buffer *buffer)
 {
     uint64_t number = station->sent[channel] + 1;
     struct entry entry = {.term = 1, .type = ENTRY_COMMAND, .buffer = buffer};
-    struct frame frame = {
-        .stamp = {number, 1000 + number}, .entries = &entry, .buffer = buffer};
+    struct frame frame = {.stamp = {number, 1000 + number}, .entries = &entry, .buffer = buffer};
     if (channel == CHANNEL_CALLS) {
         frame.type = FRAME_REQUEST;
         frame.call.id = number;
@@ -145,8 +142,7 @@ int station_send_buffer(struct station *station, uint64_t to,
     return rc;
 }
 
-int station_send(struct station *station, uint64_t to,
-                 enum frame_channel channel, size_t length)
+int station_send(struct station *station, uint64_t to, enum frame_channel channel, size_t length)
 {
     struct buffer *buffer = buffer_new(length);
     assert_non_null(buffer);
@@ -158,8 +154,7 @@ int station_send(struct station *station, uint64_t to,
 
 /* --- Life --------------------------------------------------------------- */
 
-static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
-                         enum frame_channel channel)
+static void on_connected(void *context, uint64_t peer, uint64_t raft_id, enum frame_channel channel)
 {
     struct station *station = context;
     assert_true(transport_connected(station->transport, peer, channel));
@@ -167,8 +162,7 @@ static void on_connected(void *context, uint64_t peer, uint64_t raft_id,
     station->connects++;
 }
 
-static void on_disconnected(void *context, uint64_t peer,
-                            enum frame_channel channel)
+static void on_disconnected(void *context, uint64_t peer, enum frame_channel channel)
 {
     struct station *station = context;
     assert_false(transport_connected(station->transport, peer, channel));
@@ -205,8 +199,8 @@ int station_open(struct station *station)
         .disconnected = on_disconnected,
     };
     station->closed = false;
-    return transport_open(station->loop, &station->options, &callbacks,
-                          &station->transport, &station->error);
+    return transport_open(station->loop, &station->options, &callbacks, &station->transport,
+                          &station->error);
 }
 
 static void on_closed(void *context)
@@ -232,12 +226,10 @@ void station_close(struct station *station)
 void station_add(struct station *station, struct station *other)
 {
     char address[32];
-    snprintf(address, sizeof address, "127.0.0.1:%u",
-             transport_port(other->transport));
-    assert_int_equal(transport_set_peer(station->transport,
-                                        other->options.raft_id, address,
-                                        &station->error),
-                     0);
+    snprintf(address, sizeof address, "127.0.0.1:%u", transport_port(other->transport));
+    assert_int_equal(
+        transport_set_peer(station->transport, other->options.raft_id, address, &station->error),
+        0);
 }
 
 static bool sees(const struct station *station, const struct station *other)

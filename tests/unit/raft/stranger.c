@@ -29,8 +29,7 @@ int stranger_dial(uint16_t port)
     struct sockaddr_in address = on_loopback(port);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(fd >= 0);
-    assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof address),
-                     0);
+    assert_int_equal(connect(fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
     return fd;
 }
@@ -120,8 +119,7 @@ static void hear(struct shaking *shaking, const uint8_t *bytes, size_t length)
     size_t used = 0;
     if (length == 0)
         return;
-    assert_int_equal(handshake_receive(&shaking->handshake,
-                                       slice_of(bytes, length), &used, &error),
+    assert_int_equal(handshake_receive(&shaking->handshake, slice_of(bytes, length), &used, &error),
                      0);
     assert_int_equal(used, length);
 }
@@ -133,9 +131,7 @@ static void hear_sealed(struct shaking *shaking, struct slice bytes)
     size_t length;
     secure_feed(shaking->secure, bytes);
     do {
-        assert_int_equal(
-            secure_read(shaking->secure, plain, sizeof plain, &length, &error),
-            0);
+        assert_int_equal(secure_read(shaking->secure, plain, sizeof plain, &length, &error), 0);
         hear(shaking, plain, length);
     } while (length > 0);
 }
@@ -155,8 +151,7 @@ static bool has_shaken(void *context)
     return false;
 }
 
-int stranger_shake(uv_loop_t *loop, int fd,
-                   const struct handshake_options *options,
+int stranger_shake(uv_loop_t *loop, int fd, const struct handshake_options *options,
                    struct ssl_ctx_st *credentials)
 {
     struct shaking shaking = {.fd = fd};
@@ -166,8 +161,7 @@ int stranger_shake(uv_loop_t *loop, int fd,
         station_run_until(loop, has_come, &shaking);
     if (credentials != NULL)
         shaking.secure =
-            secure_new(credentials,
-                       options->role == HANDSHAKE_DIALER ? "127.0.0.1" : NULL);
+            secure_new(credentials, options->role == HANDSHAKE_DIALER ? "127.0.0.1" : NULL);
     station_run_until(loop, has_shaken, &shaking);
     secure_free(shaking.secure);
     return shaking.fd;

@@ -1,6 +1,6 @@
-/* stranger.h - the other end of a connection as a bare socket, which does what
- * no transport would: be silent, send garbage, take nothing; for tests. It may
- * go through the handshake first, as somebody who knows the secret. */
+/* stranger.h - the other end of a connection as a bare socket, which does what no transport would:
+ * be silent, send garbage, take nothing; for tests. It may go through the handshake first, as
+ * somebody who knows the secret. */
 #ifndef POSTOFFICE_TESTS_RAFT_STRANGER_H
 #define POSTOFFICE_TESTS_RAFT_STRANGER_H
 
@@ -22,11 +22,9 @@ size_t stranger_read(int fd, size_t length);
 bool stranger_is_cut(void *fd);
 void stranger_run_until_cut(uv_loop_t *loop, int fd);
 
-/* Goes through the handshake as this dialer or listener, running the loop, with
- * TLS unless the credentials are NULL. A listener accepts first: the new socket
- * is returned. */
-int stranger_shake(uv_loop_t *loop, int fd,
-                   const struct handshake_options *options,
+/* Goes through the handshake as this dialer or listener, running the loop, with TLS unless the
+ * credentials are NULL. A listener accepts first: the new socket is returned. */
+int stranger_shake(uv_loop_t *loop, int fd, const struct handshake_options *options,
                    struct ssl_ctx_st *credentials);
 
 #endif

@@ -1,5 +1,5 @@
-/* Members whom another one's log does not know, or not there: what they say of
- * themselves must do until it does. */
+/* Members whom another one's log does not know, or not there: what they say of themselves must do
+ * until it does. */
 #include "trio.h"
 
 #include "base/logger.h"
@@ -33,8 +33,8 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* By the log of the other one it is elsewhere, and the third is down: nobody can
- * change that log before the two have met. */
+/* By the log of the other one it is elsewhere, and the third is down: nobody can change that log
+ * before the two have met. */
 static void test_a_member_that_has_moved_is_answered(void **state)
 {
     (void)state;
@@ -56,10 +56,8 @@ static struct entry members_at(uint64_t index, uint64_t life)
     struct raft_configuration configuration;
     struct raft_buffer bytes;
     raft_configuration_init(&configuration);
-    raft_configuration_add(&configuration, 1 << 16 | 1, trio.members[0].address,
-                           RAFT_VOTER);
-    raft_configuration_add(&configuration, life << 16 | 2,
-                           trio.members[1].address, RAFT_VOTER);
+    raft_configuration_add(&configuration, 1 << 16 | 1, trio.members[0].address, RAFT_VOTER);
+    raft_configuration_add(&configuration, life << 16 | 2, trio.members[1].address, RAFT_VOTER);
     raft_configuration_encode(&configuration, &bytes);
     raft_configuration_close(&configuration);
     struct buffer *buffer = entry_copy(slice_of(bytes.base, bytes.len));
@@ -85,13 +83,11 @@ static void write_node(unsigned number, uint32_t life, unsigned count)
     struct vote_file *file = NULL;
     struct error error = {0};
     int log = -1;
-    int home = open(trio.members[number].directory,
-                    O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int home = open(trio.members[number].directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     assert_true(home >= 0);
     assert_int_equal(disk_open_directory(home, "log", true, &log, &error), 0);
-    assert_int_equal(log_create(log, vote.log_id, trio.options.segment_bytes,
-                                entries, count, &error),
-                     0);
+    assert_int_equal(
+        log_create(log, vote.log_id, trio.options.segment_bytes, entries, count, &error), 0);
     assert_int_equal(vote_create(home, &vote, &file, &error), 0);
     vote_close(file);
     close(log);
@@ -100,9 +96,9 @@ static void write_node(unsigned number, uint32_t life, unsigned count)
     entry_unref(&entries[1]);
 }
 
-/* Node 2 has lost its volume once; node 1 was down when its new life became a
- * voter. Only node 2 has the whole log, so that it must lead, and node 1 must
- * answer somebody whom it does not know. */
+/* Node 2 has lost its volume once; node 1 was down when its new life became a voter. Only node 2
+ * has the whole log, so that it must lead, and node 1 must answer somebody whom it does not
+ * know. */
 static void test_a_leader_of_a_newer_log_is_answered(void **state)
 {
     (void)state;
@@ -149,13 +145,12 @@ static void test_an_old_list_leads_to_members_that_have_moved(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            test_a_member_that_has_moved_is_answered, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_leader_of_a_newer_log_is_answered, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_an_old_list_leads_to_members_that_have_moved, set_up,
-            tear_down),
+        cmocka_unit_test_setup_teardown(test_a_member_that_has_moved_is_answered, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_leader_of_a_newer_log_is_answered, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_an_old_list_leads_to_members_that_have_moved, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,14 +8,11 @@
 
 #include <cmocka.h>
 
-static const struct cluster_address members[3] = {
-    {2, "b:1"}, {1, "a:1"}, {3, "c:1"}};
-static const struct cluster_address others[3] = {
-    {1, "a:1"}, {2, "b:2"}, {3, "c:1"}};
+static const struct cluster_address members[3] = {{2, "b:1"}, {1, "a:1"}, {3, "c:1"}};
+static const struct cluster_address others[3] = {{1, "a:1"}, {2, "b:2"}, {3, "c:1"}};
 
 /* What `from` says, heard by `to`, which can dial it, when `from` has reached all. */
-static int tell(const struct bootstrap *from, struct bootstrap *to,
-                uint64_t *ret_log_id)
+static int tell(const struct bootstrap *from, struct bootstrap *to, uint64_t *ret_log_id)
 {
     uint8_t statement[BOOTSTRAP_MESSAGE_BYTES];
     struct error error = {0};
@@ -24,9 +21,8 @@ static int tell(const struct bootstrap *from, struct bootstrap *to,
     for (uint32_t id = 1; id <= 3; id++)
         bootstrap_set_peer(&teller, id, true, false);
     bootstrap_encode(&teller, statement);
-    int rc = bootstrap_receive(to, from->node_id,
-                               slice_of(statement, sizeof statement),
-                               ret_log_id, &error);
+    int rc = bootstrap_receive(to, from->node_id, slice_of(statement, sizeof statement), ret_log_id,
+                               &error);
     assert_true((rc == 0) == (error.text[0] == '\0'));
     return rc;
 }
@@ -48,8 +44,8 @@ static void test_all_come_to_the_same_id(void **state)
     assert_true(ids[0] == ids[1] && ids[1] == ids[2]);
 }
 
-/* Node 3 was slower: the others have begun, with what it had said. After a
- * loss of its volume it would say something else. */
+/* Node 3 was slower: the others have begun, with what it had said. After a loss of its volume it
+ * would say something else. */
 static void hear_late(uint64_t nonce, int expected)
 {
     struct bootstrap first;
@@ -88,8 +84,8 @@ static void test_a_lost_one_does_not(void **state)
     hear_late(103, ERR_STALE);
 }
 
-/* Node 3 is heard, but nobody gets to it under its address: nothing begins, and
- * the words say whom it is about. Once one has begun, that is no hindrance. */
+/* Node 3 is heard, but nobody gets to it under its address: nothing begins, and the words say whom
+ * it is about. Once one has begun, that is no hindrance. */
 static void test_all_must_be_reached(void **state)
 {
     (void)state;
@@ -113,8 +109,8 @@ static void test_all_must_be_reached(void **state)
     assert_true(id == founded);
 }
 
-/* Nodes 1 and 3 do not reach each other yet. If node 2 founded the cluster, neither could
- * follow: both would ask to join, and nobody could lead. */
+/* Nodes 1 and 3 do not reach each other yet. If node 2 founded the cluster, neither could follow:
+ * both would ask to join, and nobody could lead. */
 static void test_nobody_founds_while_two_others_are_apart(void **state)
 {
     (void)state;
@@ -130,18 +126,16 @@ static void test_nobody_founds_while_two_others_are_apart(void **state)
             bootstrap_set_peer(&three[other - 1], 2, true, false);
             bootstrap_set_peer(&three[other - 1], 4 - other, together, false);
             bootstrap_encode(&three[other - 1], statement);
-            assert_int_equal(
-                bootstrap_receive(&three[1], other,
-                                  slice_of(statement, sizeof statement), &id,
-                                  &error),
-                0);
+            assert_int_equal(bootstrap_receive(&three[1], other,
+                                               slice_of(statement, sizeof statement), &id, &error),
+                             0);
         }
         assert_int_equal(id != 0, together);
     }
 }
 
-/* Who hears nothing is told where to look: at its own address in the list, or
- * at a node that has begun without the others. */
+/* Who hears nothing is told where to look: at its own address in the list, or at a node that has
+ * begun without the others. */
 static void test_what_is_lacking_is_named(void **state)
 {
     (void)state;
@@ -186,21 +180,16 @@ static void test_strangers_are_refused(void **state)
     assert_int_equal(tell(&other, &own, &id), ERR_CONFLICT);
     bootstrap_encode(&other, statement);
     assert_false(bootstrap_sender_waits(slice_of(statement, sizeof statement)));
-    assert_int_equal(
-        bootstrap_receive(&own, 2, slice_of(statement, 7), &id, &error),
-        ERR_CORRUPT);
+    assert_int_equal(bootstrap_receive(&own, 2, slice_of(statement, 7), &id, &error), ERR_CORRUPT);
     statement[0] = 9;
-    assert_int_equal(bootstrap_receive(&own, 2,
-                                       slice_of(statement, sizeof statement),
-                                       &id, &error),
+    assert_int_equal(bootstrap_receive(&own, 2, slice_of(statement, sizeof statement), &id, &error),
                      ERR_VERSION);
     assert_false(bootstrap_sender_waits(slice_of(statement, 7)));
 }
 
 static void test_golden_message(void **state)
 {
-    const uint8_t golden[BOOTSTRAP_MESSAGE_BYTES] = {
-        [0] = 1, [1] = 4, [9] = 5, [17] = 6};
+    const uint8_t golden[BOOTSTRAP_MESSAGE_BYTES] = {[0] = 1, [1] = 4, [9] = 5, [17] = 6};
     uint8_t message[BOOTSTRAP_MESSAGE_BYTES];
     struct bootstrap node;
     (void)state;

@@ -1,5 +1,5 @@
-/* Members that come and go, event by event: what the leader, node 1 and alone
- * at first, submits when it is asked. Its disk is done at once. */
+/* Members that come and go, event by event: what the leader, node 1 and alone at first, submits
+ * when it is asked. Its disk is done at once. */
 #include "raft/replica.h"
 
 #include <setjmp.h>
@@ -79,8 +79,7 @@ static int set_up(void **state)
                           .type = ENTRY_CHANGE,
                           .payload = buffer_slice(buffer),
                           .buffer = buffer};
-    const struct replica_start start = {
-        .now_ms = 5000, .term = 1, .entries = &entry, .count = 1};
+    const struct replica_start start = {.now_ms = 5000, .term = 1, .entries = &entry, .count = 1};
     begin(LIFE(1, 1), &start);
     entry_unref(&entry);
     settle();
@@ -108,8 +107,7 @@ static int admit(uint64_t id, const char *address, bool empty)
 static void answer(uint64_t id, uint64_t index)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
-    const struct frame_stamp stamp = {.promise_ms = ELECTION_MS,
-                                      .time_ms = now_ms};
+    const struct frame_stamp stamp = {.promise_ms = ELECTION_MS, .time_ms = now_ms};
     message.append_entries_result.version = 2;
     message.append_entries_result.term = replica_status(replica).term;
     message.append_entries_result.last_log_index = index;
@@ -125,9 +123,7 @@ static uint64_t last(void)
 static void submit(void)
 {
     uint64_t index;
-    assert_int_equal(
-        replica_submit(replica, now_ms, entry_copy(slice_text("x")), &index),
-        0);
+    assert_int_equal(replica_submit(replica, now_ms, entry_copy(slice_text("x")), &index), 0);
     settle();
 }
 
@@ -196,8 +192,7 @@ static void test_changes_must_be_allowed(void **state)
     assert_int_equal(replica_members(replica), 1);
 }
 
-/* A voter that lacks what no log has needs a copy before the leader can commit
- * its first entry. */
+/* A voter that lacks what no log has needs a copy before the leader can commit its first entry. */
 static void test_a_member_is_known_before_a_commit(void **state)
 {
     (void)state;
@@ -309,8 +304,7 @@ static void begin_with_copy(uint64_t learner, uint64_t term)
 static void hear_leader(uint64_t prev_index, struct entry *entry)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
-    const struct frame_stamp stamp = {.promise_ms = ELECTION_MS,
-                                      .time_ms = now_ms};
+    const struct frame_stamp stamp = {.promise_ms = ELECTION_MS, .time_ms = now_ms};
     message.append_entries.term = 3;
     message.append_entries.prev_log_index = prev_index;
     message.append_entries.prev_log_term = 3;
@@ -377,8 +371,7 @@ static bool gives_vote(uint64_t term)
     return voted;
 }
 
-/* The entry that makes it a voter may still be on its way when the leader
- * dies. */
+/* The entry that makes it a voter may still be on its way when the leader dies. */
 static void test_b10_a_learner_gives_its_vote(void **state)
 {
     (void)state;
@@ -419,28 +412,20 @@ static void test_b4_who_is_deposed_alone_leads_in_a_new_term(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_learner_becomes_a_voter, set_up,
+        cmocka_unit_test_setup_teardown(test_a_learner_becomes_a_voter, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_commands_wait_for_a_learner, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_changes_must_be_allowed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_member_is_known_before_a_commit, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_one_change_at_a_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_who_is_removed_is_gone, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_new_life_begins_with_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_copy_begins_behind_what_is_committed, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_commands_wait_for_a_learner,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_changes_must_be_allowed, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_a_member_is_known_before_a_commit,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_one_change_at_a_time, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_who_is_removed_is_gone, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_a_new_life_begins_with_nothing,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_a_copy_begins_behind_what_is_committed, set_up, tear_down),
         cmocka_unit_test_teardown(test_a_copy_goes_on_as_a_learner, tear_down),
         cmocka_unit_test_teardown(test_a_copy_brings_its_term, tear_down),
         cmocka_unit_test_teardown(test_b10_a_learner_gives_its_vote, tear_down),
-        cmocka_unit_test_setup_teardown(
-            test_b4_who_is_deposed_alone_leads_in_a_new_term, set_up,
-            tear_down),
+        cmocka_unit_test_setup_teardown(test_b4_who_is_deposed_alone_leads_in_a_new_term, set_up,
+                                        tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

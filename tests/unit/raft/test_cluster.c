@@ -1,6 +1,5 @@
-/* The cluster on a real loop, disk and threads: submit, restart, recycle,
- * back-pressure, and the refusals to start. Shells are static: their threads
- * outlive a test that fails. */
+/* The cluster on a real loop, disk and threads: submit, restart, recycle, back-pressure, and the
+ * refusals to start. Shells are static: their threads outlive a test that fails. */
 #include "shell.h"
 
 #include "base/clock.h"
@@ -46,8 +45,7 @@ static size_t make_payload(uint64_t number, uint8_t *bytes)
     return length;
 }
 
-static void check_payload(struct shell *shell,
-                          const struct cluster_entry *entry)
+static void check_payload(struct shell *shell, const struct cluster_entry *entry)
 {
     uint64_t *next = shell->context;
     uint8_t expected[1024];
@@ -89,8 +87,7 @@ static void test_the_promise_to_leaders_is_noted(void **state)
 {
     (void)state;
     static struct shell shell;
-    static const uint32_t timeouts[][2] = {
-        {1000, 1000}, {600000, 600000}, {1000, 600000}};
+    static const uint32_t timeouts[][2] = {{1000, 1000}, {600000, 600000}, {1000, 600000}};
     for (size_t i = 0; i < sizeof timeouts / sizeof *timeouts; i++) {
         shell_init(&shell, directory);
         shell.options.election_timeout_ms = timeouts[i][0];
@@ -101,8 +98,7 @@ static void test_the_promise_to_leaders_is_noted(void **state)
     }
 }
 
-/* A thousand entries come back in order, from the start or from where the
- * store stands. */
+/* A thousand entries come back in order, from the start or from where the store stands. */
 static void test_restart_hands_over_what_the_store_lacks(void **state)
 {
     (void)state;
@@ -151,8 +147,7 @@ static void test_one_entry_is_in_flight(void **state)
     shell_init(&shell, directory);
     assert_int_equal(shell_open(&shell), 0);
     struct buffer *early = buffer_new(8);
-    assert_int_equal(cluster_submit(shell.cluster, early, &index),
-                     ERR_NOT_LEADER);
+    assert_int_equal(cluster_submit(shell.cluster, early, &index), ERR_NOT_LEADER);
     shell_lead(&shell);
     early->length = 8;
     memset(early->data, 1, 8);
@@ -165,15 +160,14 @@ static void test_one_entry_is_in_flight(void **state)
     buffer_unref(second);
     struct buffer *large = buffer_new(64 * 1024);
     large->length = 64 * 1024;
-    assert_int_equal(cluster_submit(shell.cluster, large, &index),
-                     ERR_TOO_LARGE);
+    assert_int_equal(cluster_submit(shell.cluster, large, &index), ERR_TOO_LARGE);
     buffer_unref(large);
     assert_true(cluster_lease_until_ms(shell.cluster) == UINT64_MAX);
     shell_close(&shell);
 }
 
-/* A consumer that is full gets nothing, and then everything, in order, though
- * memory held only a part of it meanwhile. */
+/* A consumer that is full gets nothing, and then everything, in order, though memory held only a
+ * part of it meanwhile. */
 static void test_a_full_consumer_is_waited_for(void **state)
 {
     (void)state;
@@ -205,15 +199,14 @@ static unsigned count_files(void)
     snprintf(path, sizeof path, "%s/log", directory);
     DIR *stream = opendir(path);
     assert_non_null(stream);
-    for (struct dirent *found = readdir(stream); found != NULL;
-         found = readdir(stream))
+    for (struct dirent *found = readdir(stream); found != NULL; found = readdir(stream))
         count += found->d_name[0] != '.';
     closedir(stream);
     return count;
 }
 
-/* As the store becomes durable old segments are used again: the disk stays
- * bounded, and a restart needs nothing that is gone. */
+/* As the store becomes durable old segments are used again: the disk stays bounded, and a restart
+ * needs nothing that is gone. */
 static void test_recycling_bounds_the_disk(void **state)
 {
     (void)state;
@@ -263,8 +256,7 @@ static void fill_and_close(uint64_t count)
     shell_close(&shell);
 }
 
-static void expect_refusal(uint64_t applied, uint32_t node, int code,
-                           const char *words)
+static void expect_refusal(uint64_t applied, uint32_t node, int code, const char *words)
 {
     static struct shell shell;
     shell_init(&shell, directory);
@@ -355,8 +347,8 @@ static unsigned submit_until_full(struct shell *shell)
     return taken;
 }
 
-/* What does not fit is refused, what was taken stays, and once the store has
- * caught up the log goes on by itself; also after a restart on a full disk. */
+/* What does not fit is refused, what was taken stays, and once the store has caught up the log goes
+ * on by itself; also after a restart on a full disk. */
 static void test_a_full_disk_is_survived(void **state)
 {
     (void)state;
@@ -382,8 +374,7 @@ static void test_a_full_disk_is_survived(void **state)
     assert_non_null(entry);
     entry->length = 8192;
     memset(entry->data, 7, entry->length);
-    assert_int_equal(cluster_submit(shell.cluster, entry, &index),
-                     ERR_NO_SPACE);
+    assert_int_equal(cluster_submit(shell.cluster, entry, &index), ERR_NO_SPACE);
     refused = entry;
     cluster_durable(shell.cluster, shell.last_index);
     shell_run_until(&shell, is_taken_now);
@@ -401,8 +392,8 @@ static bool has_files_wanted(struct shell *shell)
     return count_files() == files_wanted;
 }
 
-/* The store needs the room that old segments take up to be used again: only the
- * next one is kept. */
+/* The store needs the room that old segments take up to be used again: only the next one is
+ * kept. */
 static void test_a_short_disk_gets_old_segments_back(void **state)
 {
     (void)state;
@@ -421,8 +412,8 @@ static void test_a_short_disk_gets_old_segments_back(void **state)
     shell_close(&shell);
 }
 
-/* Where there is no room for an entry the store comes no further, and nobody
- * would tell what it holds. */
+/* Where there is no room for an entry the store comes no further, and nobody would tell what it
+ * holds. */
 static void test_a_start_makes_room_on_a_full_disk(void **state)
 {
     (void)state;
@@ -472,28 +463,26 @@ static void test_founding_on_a_full_disk_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_promise_to_leaders_is_noted,
+        cmocka_unit_test_setup_teardown(test_the_promise_to_leaders_is_noted, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_restart_hands_over_what_the_store_lacks,
                                         make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(
-            test_restart_hands_over_what_the_store_lacks, make_directory,
-            remove_directory),
-        cmocka_unit_test_setup_teardown(test_one_entry_is_in_flight,
-                                        make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_a_full_consumer_is_waited_for,
-                                        make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_recycling_bounds_the_disk,
-                                        make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_what_is_missing_is_named,
-                                        make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_a_full_disk_is_survived,
-                                        mount_small_disk, unmount_small_disk),
-        cmocka_unit_test_setup_teardown(
-            test_a_short_disk_gets_old_segments_back, mount_small_disk,
-            unmount_small_disk),
-        cmocka_unit_test_setup_teardown(test_a_start_makes_room_on_a_full_disk,
-                                        mount_small_disk, unmount_small_disk),
-        cmocka_unit_test_setup_teardown(test_founding_on_a_full_disk_is_refused,
-                                        mount_small_disk, unmount_small_disk),
+        cmocka_unit_test_setup_teardown(test_one_entry_is_in_flight, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_a_full_consumer_is_waited_for, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_recycling_bounds_the_disk, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_what_is_missing_is_named, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_a_full_disk_is_survived, mount_small_disk,
+                                        unmount_small_disk),
+        cmocka_unit_test_setup_teardown(test_a_short_disk_gets_old_segments_back, mount_small_disk,
+                                        unmount_small_disk),
+        cmocka_unit_test_setup_teardown(test_a_start_makes_room_on_a_full_disk, mount_small_disk,
+                                        unmount_small_disk),
+        cmocka_unit_test_setup_teardown(test_founding_on_a_full_disk_is_refused, mount_small_disk,
+                                        unmount_small_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

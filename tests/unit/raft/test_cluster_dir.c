@@ -1,5 +1,5 @@
-/* A node that goes on from a state that it was given: its log begins behind
- * entries that it never had. */
+/* A node that goes on from a state that it was given: its log begins behind entries that it never
+ * had. */
 #include "raft/cluster_dir.h"
 
 #include "shell.h"
@@ -34,15 +34,12 @@ static void make_home(const char *path)
 {
     struct error error = {0};
     struct cluster_dir_seed seed = {
-        .vote = {.term = TERM + 3,
-                 .log_id = 99,
-                 .node_id = 1,
-                 .incarnation = 5},
+        .vote = {.term = TERM + 3, .log_id = 99, .node_id = 1, .incarnation = 5},
         .base = {.index = BEHIND, .term = TERM, .configuration_index = BEHIND},
         .segment_bytes = 64 * 1024,
     };
-    seed.base.configuration = cluster_single_configuration(
-        vote_raft_id(&seed.vote), "127.0.0.1:4001");
+    seed.base.configuration =
+        cluster_single_configuration(vote_raft_id(&seed.vote), "127.0.0.1:4001");
     assert_non_null(seed.base.configuration);
     int rc = cluster_dir_create(path, &seed, &error);
     buffer_unref(seed.base.configuration);
@@ -85,10 +82,10 @@ static void test_a_missing_state_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_log_goes_on_behind_a_given_state,
-                                        make_directory, remove_directory),
-        cmocka_unit_test_setup_teardown(test_a_missing_state_is_named,
-                                        make_directory, remove_directory),
+        cmocka_unit_test_setup_teardown(test_a_log_goes_on_behind_a_given_state, make_directory,
+                                        remove_directory),
+        cmocka_unit_test_setup_teardown(test_a_missing_state_is_named, make_directory,
+                                        remove_directory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

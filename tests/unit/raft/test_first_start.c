@@ -1,5 +1,5 @@
-/* Mistakes in the first start of a cluster: each is refused with words, or done
- * with once the settings are corrected. On real loops, sockets and disks. */
+/* Mistakes in the first start of a cluster: each is refused with words, or done with once the
+ * settings are corrected. On real loops, sockets and disks. */
 #include "trio.h"
 
 #include <setjmp.h>
@@ -33,8 +33,7 @@ static void expect_words(const char *text, const char *words)
 }
 
 /* Opens member 0 with other options than the trio's; what came of it. */
-static int open_first(const struct cluster_address *members, size_t count,
-                      bool needs_members)
+static int open_first(const struct cluster_address *members, size_t count, bool needs_members)
 {
     static const struct cluster_callbacks none;
     struct trio_member *first = &trio.members[0];
@@ -46,8 +45,7 @@ static int open_first(const struct cluster_address *members, size_t count,
     options.members_count = count;
     options.start = needs_members ? CLUSTER_START_LISTED : CLUSTER_START_ANY;
     first->cluster = NULL;
-    return cluster_open(&trio.loop, &options, &none, &first->cluster,
-                        &first->error);
+    return cluster_open(&trio.loop, &options, &none, &first->cluster, &first->error);
 }
 
 /* It has a cluster of its own from then on. */
@@ -63,8 +61,7 @@ static bool knows_why(struct trio *three)
     return words != NULL && strstr(words, "node 1 has a cluster of its own");
 }
 
-/* Everybody says so, and without its old directory it is a first member like
- * the others. */
+/* Everybody says so, and without its old directory it is a first member like the others. */
 static void refuse_and_begin_anew(void)
 {
     struct trio_member *first = &trio.members[0];
@@ -97,13 +94,12 @@ static void test_a_list_of_one_does_not_grow(void **state)
     refuse_and_begin_anew();
 }
 
-/* Members of before, members that have gone, an address of before: a list that
- * is older than its cluster is no error. */
+/* Members of before, members that have gone, an address of before: a list that is older than its
+ * cluster is no error. */
 static void test_an_older_list_is_no_error(void **state)
 {
     (void)state;
-    const struct cluster_address older[2] = {trio.addresses[0],
-                                             {9, "127.0.0.1:9"}};
+    const struct cluster_address older[2] = {trio.addresses[0], {9, "127.0.0.1:9"}};
     trio_open_all(&trio);
     trio_submit(&trio, 3, 100);
     trio_agree(&trio);
@@ -121,8 +117,8 @@ static void test_an_older_list_is_no_error(void **state)
     trio_agree(&trio);
 }
 
-/* The address that a member is listed under is nobody's: the others hear it all
- * the same, and must not begin without being able to answer. */
+/* The address that a member is listed under is nobody's: the others hear it all the same, and must
+ * not begin without being able to answer. */
 static void test_a_wrong_address_can_be_corrected(void **state)
 {
     (void)state;
@@ -131,8 +127,7 @@ static void test_a_wrong_address_can_be_corrected(void **state)
     trio_open_all(&trio);
     trio_run_for(&trio, 1000);
     for (unsigned i = 0; i < TRIO; i++) {
-        assert_int_equal(cluster_status(trio.members[i].cluster).state,
-                         MEMBER_BOOTSTRAPPING);
+        assert_int_equal(cluster_status(trio.members[i].cluster).state, MEMBER_BOOTSTRAPPING);
         trio_stop(&trio, i);
     }
     trio.addresses[2].address = right;
@@ -141,8 +136,7 @@ static void test_a_wrong_address_can_be_corrected(void **state)
     trio_agree(&trio);
 }
 
-/* Two machines have each other's node id: their directories hold nothing yet
- * that would keep it. */
+/* Two machines have each other's node id: their directories hold nothing yet that would keep it. */
 static void test_swapped_ids_can_be_corrected(void **state)
 {
     (void)state;
@@ -153,8 +147,7 @@ static void test_swapped_ids_can_be_corrected(void **state)
     trio_stop(&trio, 1);
     trio_stop(&trio, 2);
     memcpy(directory, trio.members[1].directory, sizeof directory);
-    memcpy(trio.members[1].directory, trio.members[2].directory,
-           sizeof directory);
+    memcpy(trio.members[1].directory, trio.members[2].directory, sizeof directory);
     memcpy(trio.members[2].directory, directory, sizeof directory);
     trio_open_all(&trio);
     trio_submit(&trio, 3, 100);
@@ -173,8 +166,8 @@ static void test_nobody_begins_alone_unasked(void **state)
     assert_int_equal(open_first(NULL, 0, true), 0);
 }
 
-/* Who waits for others does not forget them because a list is missing; a list
- * of one is a decision. */
+/* Who waits for others does not forget them because a list is missing; a list of one is a
+ * decision. */
 static void test_who_waits_is_not_alone_by_accident(void **state)
 {
     (void)state;
@@ -191,12 +184,9 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
-        TEST(test_who_was_started_alone_is_refused),
-        TEST(test_a_list_of_one_does_not_grow),
-        TEST(test_an_older_list_is_no_error),
-        TEST(test_a_wrong_address_can_be_corrected),
-        TEST(test_swapped_ids_can_be_corrected),
-        TEST(test_nobody_begins_alone_unasked),
+        TEST(test_who_was_started_alone_is_refused),   TEST(test_a_list_of_one_does_not_grow),
+        TEST(test_an_older_list_is_no_error),          TEST(test_a_wrong_address_can_be_corrected),
+        TEST(test_swapped_ids_can_be_corrected),       TEST(test_nobody_begins_alone_unasked),
         TEST(test_who_waits_is_not_alone_by_accident),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -49,8 +49,8 @@ static struct wire wire_of(const struct frame *frame)
     return wire;
 }
 
-/* A header whose checksums are right, as a member with a defect, or whoever
- * knows the secret, could make it. */
+/* A header whose checksums are right, as a member with a defect, or whoever knows the secret, could
+ * make it. */
 static void sign(struct wire *wire, size_t fields, size_t payload)
 {
     put_u64(wire->bytes + 8, XXH3_64bits(wire->bytes + FRAME_HEADER, fields));
@@ -60,8 +60,8 @@ static void sign(struct wire *wire, size_t fields, size_t payload)
 }
 
 /* 0 or the error. The caller drops *ret_body. */
-static int decode(const struct wire *wire, struct frame *ret,
-                  struct buffer **ret_body, struct error *error)
+static int decode(const struct wire *wire, struct frame *ret, struct buffer **ret_body,
+                  struct error *error)
 {
     struct frame_header header;
     *ret_body = NULL;
@@ -96,8 +96,7 @@ static struct entry entries[3];
 static struct frame append_of(unsigned count)
 {
     static const char *const texts[] = {"", "one", "the second entry"};
-    static const enum entry_type types[] = {ENTRY_BARRIER, ENTRY_COMMAND,
-                                            ENTRY_CHANGE};
+    static const enum entry_type types[] = {ENTRY_BARRIER, ENTRY_COMMAND, ENTRY_CHANGE};
     struct frame frame = {.type = FRAME_APPEND_ENTRIES,
                           .stamp = {0x1122334455667788, 0x99aabbccddeeff00},
                           .entries = entries};
@@ -125,16 +124,13 @@ static struct frame frame_of(enum frame_type type)
     case FRAME_APPEND_ENTRIES:
         return append_of(3);
     case FRAME_APPEND_ENTRIES_RESULT:
-        message->append_entries_result =
-            (struct raft_append_entries_result){2, 7, 44, 43, 6, 9};
+        message->append_entries_result = (struct raft_append_entries_result){2, 7, 44, 43, 6, 9};
         break;
     case FRAME_REQUEST_VOTE:
-        message->request_vote =
-            (struct raft_request_vote){2, 8, SENDER, 44, 7, true, false};
+        message->request_vote = (struct raft_request_vote){2, 8, SENDER, 44, 7, true, false};
         break;
     case FRAME_REQUEST_VOTE_RESULT:
-        message->request_vote_result =
-            (struct raft_request_vote_result){2, 8, true, true, 6, 9};
+        message->request_vote_result = (struct raft_request_vote_result){2, 8, true, true, 6, 9};
         break;
     case FRAME_INSTALL_SNAPSHOT:
         message->install_snapshot = (struct raft_install_snapshot){
@@ -170,8 +166,7 @@ static void to_hex(const struct wire *wire, char *text)
 
 /* --- Tests -------------------------------------------------------------- */
 
-/* The format is what other versions of the program speak: it must not change
- * by accident. */
+/* The format is what other versions of the program speak: it must not change by accident. */
 static void test_golden_bytes(void **state)
 {
     (void)state;
@@ -179,44 +174,37 @@ static void test_golden_bytes(void **state)
         enum frame_type type;
         const char *hex;
     } golden[] = {
-        {FRAME_APPEND_ENTRIES,
-         "22dae9a727ce6426b5f7e56179095ef5887766554433221100ffeeddccbbaa99"
-         "504f534660000000130000000101000007000000000000002900000000000000"
-         "05000000000000002800000000000000010500000000000000c294d338058006"
-         "2d00000000020500000000000000a0e11f32a7ab1f9103000000010600000000"
-         "0000008722c31750bf6e4110000000036f6e65746865207365636f6e6420656e"
-         "747279"},
+        {FRAME_APPEND_ENTRIES, "22dae9a727ce6426b5f7e56179095ef5887766554433221100ffeeddccbbaa99"
+                               "504f534660000000130000000101000007000000000000002900000000000000"
+                               "05000000000000002800000000000000010500000000000000c294d338058006"
+                               "2d00000000020500000000000000a0e11f32a7ab1f9103000000010600000000"
+                               "0000008722c31750bf6e4110000000036f6e65746865207365636f6e6420656e"
+                               "747279"},
         {FRAME_APPEND_ENTRIES_RESULT,
          "b47b807175add3ba5222a3ef1089ea5e0c000000000000002200000000000000"
          "504f53461d000000000000000102000007000000000000002c00000000000000"
          "2b000000000000000600090002"},
-        {FRAME_REQUEST_VOTE,
-         "d82861f25a8dd9e23f8b3f90e185195c0c000000000000002200000000000000"
-         "504f534622000000000000000103000008000000000000000300010000000000"
-         "2c0000000000000007000000000000000201"},
+        {FRAME_REQUEST_VOTE, "d82861f25a8dd9e23f8b3f90e185195c0c000000000000002200000000000000"
+                             "504f534622000000000000000103000008000000000000000300010000000000"
+                             "2c0000000000000007000000000000000201"},
         {FRAME_REQUEST_VOTE_RESULT,
          "cfced1ba8668d1f3ab3d8025ac4cb3160c000000000000002200000000000000"
          "504f53460e00000000000000010400000800000000000000060009000203"},
-        {FRAME_INSTALL_SNAPSHOT,
-         "b78bbd1f6ab200ce6692f01218091d840c000000000000002200000000000000"
-         "504f53463d000000000000000105000008000000000000006400000000000000"
-         "07000000000000000300000000000000010b000000746865206d656d62657273"
-         "09000000746865207374617465"},
-        {FRAME_TIMEOUT_NOW,
-         "26c69058f448f1159bfc897635682b7e0c000000000000002200000000000000"
-         "504f534619000000000000000106000008000000000000002c00000000000000"
-         "070000000000000001"},
-        {FRAME_REQUEST,
-         "fea286bcccd2df2c79fe5fba157b439b0c000000000000002200000000000000"
-         "504f5346140000000c000000010700004d000000000000003fc66426d6e7677c"
-         "050000007b2268656c6c6f223a20317d"},
-        {FRAME_ANSWER,
-         "a08f52c428ae425a79fe5fba157b439b0c000000000000002200000000000000"
-         "504f5346140000000c000000010800004d000000000000003fc66426d6e7677c"
-         "050000007b2268656c6c6f223a20317d"},
-        {FRAME_PING,
-         "1cccbe59f64cf5d9c294d3380580062d0c000000000000002200000000000000"
-         "504f5346000000000000000001090000"},
+        {FRAME_INSTALL_SNAPSHOT, "b78bbd1f6ab200ce6692f01218091d840c000000000000002200000000000000"
+                                 "504f53463d000000000000000105000008000000000000006400000000000000"
+                                 "07000000000000000300000000000000010b000000746865206d656d62657273"
+                                 "09000000746865207374617465"},
+        {FRAME_TIMEOUT_NOW, "26c69058f448f1159bfc897635682b7e0c000000000000002200000000000000"
+                            "504f534619000000000000000106000008000000000000002c00000000000000"
+                            "070000000000000001"},
+        {FRAME_REQUEST, "fea286bcccd2df2c79fe5fba157b439b0c000000000000002200000000000000"
+                        "504f5346140000000c000000010700004d000000000000003fc66426d6e7677c"
+                        "050000007b2268656c6c6f223a20317d"},
+        {FRAME_ANSWER, "a08f52c428ae425a79fe5fba157b439b0c000000000000002200000000000000"
+                       "504f5346140000000c000000010800004d000000000000003fc66426d6e7677c"
+                       "050000007b2268656c6c6f223a20317d"},
+        {FRAME_PING, "1cccbe59f64cf5d9c294d3380580062d0c000000000000002200000000000000"
+                     "504f5346000000000000000001090000"},
     };
     char text[1024];
     for (size_t i = 0; i < sizeof golden / sizeof *golden; i++) {
@@ -332,24 +320,20 @@ static void test_lengths_are_bounded_by_type(void **state)
     assert_int_equal(frame_header_decode(wire.bytes, &header, &error), 0);
     put_u32(wire.bytes + 40, BOUND_ENTRY_BYTES_MAX + 1);
     put_u64(wire.bytes, XXH3_64bits(wire.bytes + 8, FRAME_HEADER - 8));
-    assert_int_equal(frame_header_decode(wire.bytes, &header, &error),
-                     ERR_TOO_LARGE);
+    assert_int_equal(frame_header_decode(wire.bytes, &header, &error), ERR_TOO_LARGE);
     put_u32(wire.bytes + 40, 0);
     put_u32(wire.bytes + 36, UINT32_MAX);
     put_u64(wire.bytes, XXH3_64bits(wire.bytes + 8, FRAME_HEADER - 8));
-    assert_int_equal(frame_header_decode(wire.bytes, &header, &error),
-                     ERR_TOO_LARGE);
+    assert_int_equal(frame_header_decode(wire.bytes, &header, &error), ERR_TOO_LARGE);
     sign(&wire, fields, 0);
     put_u32(wire.bytes + 36, 10); /* Too few to be any. */
     put_u64(wire.bytes, XXH3_64bits(wire.bytes + 8, FRAME_HEADER - 8));
-    assert_int_equal(frame_header_decode(wire.bytes, &header, &error),
-                     ERR_CORRUPT);
+    assert_int_equal(frame_header_decode(wire.bytes, &header, &error), ERR_CORRUPT);
     /* A vote carries no payload at all. */
     frame = frame_of(FRAME_REQUEST_VOTE);
     wire = wire_of(&frame);
     sign(&wire, wire.head - FRAME_HEADER, 1);
-    assert_int_equal(frame_header_decode(wire.bytes, &header, &error),
-                     ERR_TOO_LARGE);
+    assert_int_equal(frame_header_decode(wire.bytes, &header, &error), ERR_TOO_LARGE);
 }
 
 static void test_unknown_versions_and_types_are_refused(void **state)
@@ -361,8 +345,7 @@ static void test_unknown_versions_and_types_are_refused(void **state)
         struct wire wire = right;
         wire.bytes[44] = (uint8_t)version;
         sign(&wire, 0, 0);
-        assert_int_equal(try_decode(&wire),
-                         version == FRAME_VERSION ? 0 : ERR_VERSION);
+        assert_int_equal(try_decode(&wire), version == FRAME_VERSION ? 0 : ERR_VERSION);
     }
     for (unsigned type = 0; type < 256; type++) {
         struct wire wire = right;
@@ -440,8 +423,7 @@ static void test_only_heartbeats_of_appends_are_small(void **state)
         frame = append_of(count);
         struct wire wire = wire_of(&frame);
         assert_int_equal(frame_header_decode(wire.bytes, &header, &error), 0);
-        assert_int_equal(header.channel,
-                         count == 0 ? CHANNEL_CONTROL : CHANNEL_ENTRIES);
+        assert_int_equal(header.channel, count == 0 ? CHANNEL_CONTROL : CHANNEL_ENTRIES);
     }
 }
 
@@ -478,8 +460,7 @@ static void test_entries_are_split(void **state)
     assert_int_equal(frame_fit(many, 0), 0);
     for (unsigned i = 0; i < 2 * BOUND_APPEND_ENTRIES; i++)
         many[i].type = ENTRY_COMMAND;
-    assert_int_equal(frame_fit(many, 2 * BOUND_APPEND_ENTRIES),
-                     BOUND_APPEND_ENTRIES);
+    assert_int_equal(frame_fit(many, 2 * BOUND_APPEND_ENTRIES), BOUND_APPEND_ENTRIES);
     for (unsigned i = 0; i < 10; i++)
         many[i].payload.length = 256 * 1024;
     assert_int_equal(frame_fit(many, 10), 4);
@@ -513,20 +494,18 @@ static void test_garbage_is_refused(void **state)
     }
 }
 
-/* Fields of garbage under a right header: whatever is taken is within its
- * bounds (the sanitizers watch), and says the same when it is sent on. */
+/* Fields of garbage under a right header: whatever is taken is within its bounds (the sanitizers
+ * watch), and says the same when it is sent on. */
 static void test_signed_garbage_is_harmless(void **state)
 {
     (void)state;
     unsigned taken = 0;
     for (int round = 0; round < 50000; round++) {
-        struct frame frame =
-            frame_of((enum frame_type)(1 + rand_r(&seed) % (FRAME_TYPES - 1)));
+        struct frame frame = frame_of((enum frame_type)(1 + rand_r(&seed) % (FRAME_TYPES - 1)));
         struct wire wire = wire_of(&frame);
         size_t fields = wire.head - FRAME_HEADER;
         for (int i = rand_r(&seed) % 4; i >= 0 && fields > 0; i--)
-            wire.bytes[FRAME_HEADER + (size_t)rand_r(&seed) % fields] =
-                random_byte();
+            wire.bytes[FRAME_HEADER + (size_t)rand_r(&seed) % fields] = random_byte();
         sign(&wire, fields, wire.length - wire.head);
         struct frame got;
         struct buffer *body;

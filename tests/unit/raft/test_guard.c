@@ -129,8 +129,7 @@ static void test_b10_only_who_has_all_and_answers_is_promoted(void **state)
 static void test_b12_stale_rejections_are_clamped(void **state)
 {
     (void)state;
-    struct raft_append_entries_result result = {
-        .term = 3, .rejected = 10, .last_log_index = 4};
+    struct raft_append_entries_result result = {.term = 3, .rejected = 10, .last_log_index = 4};
     assert_false(guard_takes_rejection(3, 10, &result));
     assert_true(guard_takes_rejection(3, 9, &result));
     assert_int_equal(result.last_log_index, 9);

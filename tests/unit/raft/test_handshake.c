@@ -18,8 +18,7 @@ static const char *const secret = "correct horse battery staple";
 
 static uint8_t next_nonce;
 
-static struct handshake_options options_of(enum handshake_role role,
-                                           uint64_t raft_id)
+static struct handshake_options options_of(enum handshake_role role, uint64_t raft_id)
 {
     struct handshake_options options = {
         .role = role,
@@ -59,15 +58,13 @@ static struct pair pair_of(void)
 static void pair_begin(struct pair *pair)
 {
     struct error error = {0};
-    assert_int_equal(
-        handshake_init(&pair->dialer, &pair->dialer_options, &error), 0);
-    assert_int_equal(
-        handshake_init(&pair->listener, &pair->listener_options, &error), 0);
+    assert_int_equal(handshake_init(&pair->dialer, &pair->dialer_options, &error), 0);
+    assert_int_equal(handshake_init(&pair->listener, &pair->listener_options, &error), 0);
 }
 
 /* Carries what `from` has to say to `to`; false: nothing was said. */
-static bool carry(struct pair *pair, struct handshake *from,
-                  struct handshake *to, int *rc, struct error *error)
+static bool carry(struct pair *pair, struct handshake *from, struct handshake *to, int *rc,
+                  struct error *error)
 {
     uint8_t bytes[HANDSHAKE_HELLO];
     struct slice output = handshake_output(from);
@@ -80,8 +77,7 @@ static bool carry(struct pair *pair, struct handshake *from,
         pair->said_length += output.length;
     }
     if (*rc == 0) {
-        *rc =
-            handshake_receive(to, slice_of(bytes, output.length), &used, error);
+        *rc = handshake_receive(to, slice_of(bytes, output.length), &used, error);
         assert_true(*rc != 0 || used == output.length);
         assert_true(*rc == 0 || error->text[0] != '\0');
     }
@@ -93,10 +89,9 @@ static void pair_run(struct pair *pair)
     bool busy = true;
     pair_begin(pair);
     while (busy) {
-        busy = carry(pair, &pair->dialer, &pair->listener, &pair->listener_rc,
-                     &pair->listener_error);
-        busy |= carry(pair, &pair->listener, &pair->dialer, &pair->dialer_rc,
-                      &pair->dialer_error);
+        busy =
+            carry(pair, &pair->dialer, &pair->listener, &pair->listener_rc, &pair->listener_error);
+        busy |= carry(pair, &pair->listener, &pair->dialer, &pair->dialer_rc, &pair->dialer_error);
     }
 }
 
@@ -110,8 +105,7 @@ static void expect_through(struct pair pair)
 }
 
 /* Neither gets through, and each side that has something to say says it. */
-static void expect_refused(struct pair pair, const char *dialer_words,
-                           const char *listener_words)
+static void expect_refused(struct pair pair, const char *dialer_words, const char *listener_words)
 {
     pair_run(&pair);
     assert_false(handshake_done(&pair.dialer));
@@ -165,12 +159,9 @@ static void test_loopback_may_go_without_a_secret(void **state)
     struct error error = {0};
     pair.dialer_options.secret = slice_of(NULL, 0);
     pair.listener_options.secret = slice_of(NULL, 0);
-    assert_int_equal(handshake_init(&pair.dialer, &pair.dialer_options, &error),
-                     ERR_INVALID);
+    assert_int_equal(handshake_init(&pair.dialer, &pair.dialer_options, &error), ERR_INVALID);
     assert_non_null(strstr(error.text, "--cluster-secret-file"));
-    assert_int_equal(
-        handshake_init(&pair.listener, &pair.listener_options, &error),
-        ERR_INVALID);
+    assert_int_equal(handshake_init(&pair.listener, &pair.listener_options, &error), ERR_INVALID);
     pair.dialer_options.is_safe = true;
     pair.listener_options.is_safe = true;
     expect_through(pair);
@@ -189,9 +180,8 @@ static void test_bytes_may_come_one_by_one(void **state)
         for (size_t i = 0; i < output.length; i++) {
             size_t used = 0;
             assert_false(handshake_done(to));
-            assert_int_equal(handshake_receive(to, slice_of(output.data + i, 1),
-                                               &used, &pair.dialer_error),
-                             0);
+            assert_int_equal(
+                handshake_receive(to, slice_of(output.data + i, 1), &used, &pair.dialer_error), 0);
             assert_int_equal(used, 1);
         }
     }
@@ -212,10 +202,8 @@ static void test_nothing_behind_the_proof_is_taken(void **state)
     carry(&pair, &pair.listener, &pair.dialer, &pair.dialer_rc, &error);
     struct slice proof = handshake_output(&pair.dialer);
     memcpy(bytes, proof.data, proof.length);
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(bytes, sizeof bytes), &used,
-                                       &error),
-                     0);
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(bytes, sizeof bytes), &used, &error), 0);
     assert_int_equal(used, HANDSHAKE_PROOF);
     assert_true(handshake_done(&pair.listener));
 }
@@ -231,18 +219,15 @@ static void test_a_newer_version_speaks_the_older(void **state)
     memcpy(hello, handshake_output(&pair.dialer).data, sizeof hello);
     hello[4] = HANDSHAKE_VERSION + 1;
     put_u64(hello + 72, XXH3_64bits(hello, 72));
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(hello, sizeof hello), &used,
-                                       &error),
-                     0);
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(hello, sizeof hello), &used, &error), 0);
     assert_int_equal(pair.listener.peer.version, HANDSHAKE_VERSION);
     pair_begin(&pair);
     hello[4] = HANDSHAKE_VERSION_OLDEST - 1;
     put_u64(hello + 72, XXH3_64bits(hello, 72));
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(hello, sizeof hello), &used,
-                                       &error),
-                     ERR_VERSION);
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(hello, sizeof hello), &used, &error),
+        ERR_VERSION);
 }
 
 /* The hello of all versions: it must not change by accident. */
@@ -293,16 +278,12 @@ static void test_golden_proofs(void **state)
     carry(&pair, &pair.dialer, &pair.listener, &pair.listener_rc, &error);
     carry(&pair, &pair.listener, &pair.dialer, &pair.dialer_rc, &error);
     memcpy(proof, handshake_output(&pair.dialer).data, sizeof proof);
-    expect_hex(
-        slice_of(proof, sizeof proof),
-        "72114f5dbbd509d662b8d6d4563ce23eaf22d58d9ee8761e6a5aa7e525069fdc");
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(proof, sizeof proof), &used,
-                                       &error),
-                     0);
-    expect_hex(
-        handshake_output(&pair.listener),
-        "25bb9df9c6ed0715dc43b8b91b5fac8f0428743f75b26ded16f6ace6fc30bf38");
+    expect_hex(slice_of(proof, sizeof proof),
+               "72114f5dbbd509d662b8d6d4563ce23eaf22d58d9ee8761e6a5aa7e525069fdc");
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(proof, sizeof proof), &used, &error), 0);
+    expect_hex(handshake_output(&pair.listener),
+               "25bb9df9c6ed0715dc43b8b91b5fac8f0428743f75b26ded16f6ace6fc30bf38");
 }
 
 static uint64_t holder;
@@ -317,8 +298,8 @@ static uint64_t find_holder(void *context, uint64_t raft_id, uint64_t instance)
     return holder;
 }
 
-/* One of them has the new secret already. Neither accepts what only a third one
- * would have, and the dialer nothing but what it has itself. */
+/* One of them has the new secret already. Neither accepts what only a third one would have, and the
+ * dialer nothing but what it has itself. */
 static void test_two_secrets_are_accepted(void **state)
 {
     (void)state;
@@ -371,10 +352,8 @@ static void test_an_older_program_has_no_instance(void **state)
     memcpy(hello, handshake_output(&pair.dialer).data, sizeof hello);
     hello[4] = 1;
     put_u64(hello + 72, XXH3_64bits(hello, 72));
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(hello, sizeof hello), &used,
-                                       &error),
-                     0);
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(hello, sizeof hello), &used, &error), 0);
     assert_int_equal(asked, 0);
     assert_int_equal(pair.listener.peer.instance, 0);
     assert_int_equal(pair.listener.peer.version, 1);
@@ -434,8 +413,7 @@ static void test_oneself_is_refused(void **state)
     expect_refused(pair, "have the same --node-id", "have the same --node-id");
 }
 
-/* What a dialer once said, said again to the same listener by somebody who
- * heard it. */
+/* What a dialer once said, said again to the same listener by somebody who heard it. */
 static void test_replays_are_refused(void **state)
 {
     (void)state;
@@ -447,10 +425,9 @@ static void test_replays_are_refused(void **state)
     struct error error = {0};
     size_t used = 0;
     assert_int_equal(handshake_init(&listener, &again, &error), 0);
-    assert_int_equal(handshake_receive(&listener,
-                                       slice_of(pair.said, pair.said_length),
-                                       &used, &error),
-                     ERR_CONFLICT);
+    assert_int_equal(
+        handshake_receive(&listener, slice_of(pair.said, pair.said_length), &used, &error),
+        ERR_CONFLICT);
     assert_non_null(strstr(error.text, "secret"));
     assert_false(handshake_done(&listener));
 }
@@ -465,9 +442,7 @@ static void test_reflections_are_refused(void **state)
     size_t used = 0;
     pair_begin(&pair);
     memcpy(bytes, handshake_output(&pair.dialer).data, sizeof bytes);
-    assert_int_equal(handshake_receive(&pair.dialer,
-                                       slice_of(bytes, sizeof bytes), &used,
-                                       &error),
+    assert_int_equal(handshake_receive(&pair.dialer, slice_of(bytes, sizeof bytes), &used, &error),
                      ERR_INVALID);
     assert_non_null(strstr(error.text, "reflection"));
     /* A real hello, but the dialer's own proof comes back. */
@@ -476,14 +451,13 @@ static void test_reflections_are_refused(void **state)
     carry(&pair, &pair.dialer, &pair.listener, &pair.listener_rc, &error);
     carry(&pair, &pair.listener, &pair.dialer, &pair.dialer_rc, &error);
     memcpy(bytes, handshake_output(&pair.dialer).data, HANDSHAKE_PROOF);
-    assert_int_equal(handshake_receive(&pair.dialer,
-                                       slice_of(bytes, HANDSHAKE_PROOF), &used,
-                                       &error),
-                     ERR_CONFLICT);
+    assert_int_equal(
+        handshake_receive(&pair.dialer, slice_of(bytes, HANDSHAKE_PROOF), &used, &error),
+        ERR_CONFLICT);
 }
 
-/* A stranger learns nothing from a listener that could be tried secrets on:
- * the listener proves itself only to who has proved himself. */
+/* A stranger learns nothing from a listener that could be tried secrets on: the listener proves
+ * itself only to who has proved himself. */
 static void test_the_listener_proves_last(void **state)
 {
     (void)state;
@@ -494,10 +468,9 @@ static void test_the_listener_proves_last(void **state)
     pair_begin(&pair);
     carry(&pair, &pair.dialer, &pair.listener, &pair.listener_rc, &error);
     assert_int_equal(handshake_output(&pair.listener).length, HANDSHAKE_HELLO);
-    assert_int_equal(handshake_receive(&pair.listener,
-                                       slice_of(wrong, sizeof wrong), &used,
-                                       &error),
-                     ERR_CONFLICT);
+    assert_int_equal(
+        handshake_receive(&pair.listener, slice_of(wrong, sizeof wrong), &used, &error),
+        ERR_CONFLICT);
     assert_int_equal(handshake_output(&pair.listener).length, 0);
 }
 
@@ -511,18 +484,16 @@ static void test_each_flipped_bit_is_refused(void **state)
             int rc = 0;
             pair_begin(&pair);
             for (int t = 0; t <= turn; t++) {
-                struct handshake *from =
-                    t % 2 == 0 ? &pair.dialer : &pair.listener;
-                struct handshake *to =
-                    t % 2 == 0 ? &pair.listener : &pair.dialer;
+                struct handshake *from = t % 2 == 0 ? &pair.dialer : &pair.listener;
+                struct handshake *to = t % 2 == 0 ? &pair.listener : &pair.dialer;
                 uint8_t bytes[HANDSHAKE_HELLO];
                 struct slice output = handshake_output(from);
                 size_t used = 0;
                 memcpy(bytes, output.data, output.length);
                 if (t == turn)
                     bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
-                rc = handshake_receive(to, slice_of(bytes, output.length),
-                                       &used, &pair.dialer_error);
+                rc = handshake_receive(to, slice_of(bytes, output.length), &used,
+                                       &pair.dialer_error);
                 assert_true(t == turn || rc == 0);
             }
             assert_int_not_equal(rc, 0);
@@ -541,9 +512,8 @@ static void test_garbage_is_refused_at_its_first_byte(void **state)
         struct error error = {0};
         size_t used = 0;
         assert_int_equal(handshake_init(&listener, &options, &error), 0);
-        assert_int_equal(
-            handshake_receive(&listener, slice_text(texts[i]), &used, &error),
-            ERR_INVALID);
+        assert_int_equal(handshake_receive(&listener, slice_text(texts[i]), &used, &error),
+                         ERR_INVALID);
         assert_int_equal(handshake_output(&listener).length, 0);
     }
 }

@@ -1,5 +1,5 @@
-/* Two processes with one identity: who is the member, and that none is locked
- * out by what is left of its own past. */
+/* Two processes with one identity: who is the member, and that none is locked out by what is left
+ * of its own past. */
 #include "raft/identity.h"
 
 #include <setjmp.h>
@@ -59,8 +59,7 @@ static void test_silent_lines_lock_nobody_out(void **state)
     assert_int_equal(identity_holder(&member, NEW, 5900, ALIVE), OLD);
     assert_int_equal(identity_holder(&member, NEW, 6000, ALIVE), 0);
     identity_connected(&member, NEW, 6000);
-    assert_true(
-        identity_needs_redial(&member)); /* Who is at the address now? */
+    assert_true(identity_needs_redial(&member)); /* Who is at the address now? */
     assert_true(identity_found(&member, NEW, 6001, ALIVE));
     assert_false(identity_needs_redial(&member));
     /* The old lines end one by one, and change nothing. */

@@ -1,5 +1,5 @@
-/* Who comes in on the transport: members that misbehave, and strangers. None of
- * them harms those who do not. */
+/* Who comes in on the transport: members that misbehave, and strangers. None of them harms those
+ * who do not. */
 #include "pair.h"
 
 #include "base/bounds.h"
@@ -39,8 +39,7 @@ static bool no_strangers(void *context)
 static void test_half_a_handshake_is_cut(void **state)
 {
     (void)state;
-    struct handshake_options options =
-        credentials(HANDSHAKE_DIALER, THREE, CHANNEL_CONTROL);
+    struct handshake_options options = credentials(HANDSHAKE_DIALER, THREE, CHANNEL_CONTROL);
     struct handshake handshake;
     struct error error = {0};
     one.options.times.handshake_ms = SHORT_MS;
@@ -66,8 +65,7 @@ static size_t frame_bytes(const struct frame *frame, uint8_t *bytes)
 
 static struct frame heartbeat_of(uint64_t number)
 {
-    struct frame frame = {.type = FRAME_APPEND_ENTRIES,
-                          .stamp = {number, number}};
+    struct frame frame = {.type = FRAME_APPEND_ENTRIES, .stamp = {number, number}};
     frame.message.append_entries.term = 1;
     return frame;
 }
@@ -102,10 +100,9 @@ static void test_frames_come_in_any_pieces(void **state)
     close(fd);
 }
 
-/* Bytes from somebody who is through the handshake: the connection ends, and
- * nothing of it is handed on. */
-static void expect_cut(enum frame_channel channel, const void *bytes,
-                       size_t length)
+/* Bytes from somebody who is through the handshake: the connection ends, and nothing of it is
+ * handed on. */
+static void expect_cut(enum frame_channel channel, const void *bytes, size_t length)
 {
     uint64_t refused = figures_of(&one).frames_refused;
     int fd = come_in(channel);
@@ -223,8 +220,7 @@ static void test_a_wrong_secret_keeps_out(void **state)
     station_run_until(&loop, has_refused_five, &one);
     assert_int_equal(two.connects, 0);
     assert_int_equal(figures_of(&one).inbounds, 0);
-    assert_int_equal(station_send(&two, ONE, CHANNEL_CONTROL, 0),
-                     ERR_UNAVAILABLE);
+    assert_int_equal(station_send(&two, ONE, CHANNEL_CONTROL, 0), ERR_UNAVAILABLE);
     assert_int_equal(figures_of(&one).warnings, 1);
     assert_int_equal(figures_of(&two).warnings, 1);
 }
@@ -285,8 +281,7 @@ static void test_an_address_in_use_is_said(void **state)
     (void)state;
     char address[32];
     assert_int_equal(station_open(&one), 0);
-    snprintf(address, sizeof address, "127.0.0.1:%u",
-             transport_port(one.transport));
+    snprintf(address, sizeof address, "127.0.0.1:%u", transport_port(one.transport));
     two.options.listen = address;
     assert_int_equal(station_open(&two), ERR_IO);
     assert_non_null(strstr(two.error.text, address));
@@ -294,8 +289,7 @@ static void test_an_address_in_use_is_said(void **state)
     assert_int_equal(station_open(&two), ERR_INVALID);
 }
 
-#define ON_LOOP(test)                                                          \
-    cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
+#define ON_LOOP(test) cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
 
 int main(void)
 {

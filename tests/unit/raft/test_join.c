@@ -1,5 +1,5 @@
-/* A joining node of the cluster port: a thread that waits for its answers, against the
- * transport on a loop. */
+/* A joining node of the cluster port: a thread that waits for its answers, against the transport on
+ * a loop. */
 #include "authority.h"
 
 #include "raft/join.h"
@@ -52,8 +52,7 @@ static void *give_state(void *argument)
     return NULL;
 }
 
-static void on_join_requested(void *context, uint64_t from,
-                              struct slice request, struct wire *wire)
+static void on_join_requested(void *context, uint64_t from, struct slice request, struct wire *wire)
 {
     (void)context;
     house.from = from;
@@ -81,8 +80,8 @@ static void *visit(void *argument)
     uint8_t bytes[65536];
     size_t length = 1;
     (void)argument;
-    house.rc = join_ask(&house.client, house.address, &house.request, &wire,
-                        &house.answer, &house.error);
+    house.rc =
+        join_ask(&house.client, house.address, &house.request, &wire, &house.answer, &house.error);
     while (wire.file != 0 && length > 0 &&
            wire_read_some(&wire, bytes, sizeof bytes, &length, NULL) == 0)
         house.state_bytes += length;
@@ -104,15 +103,14 @@ static struct {
     const char *name;
 } tls;
 
-static struct ssl_ctx_st *issue(struct authority *authority,
-                                enum secure_mode mode, const char *host)
+static struct ssl_ctx_st *issue(struct authority *authority, enum secure_mode mode,
+                                const char *host)
 {
     return mode == SECURE_OFF ? NULL : authority_issue(authority, host, 9);
 }
 
 /* One join request, with the secrets that both sides have. */
-static void play(enum join_verdict verdict, const char *secret,
-                 const char *known)
+static void play(enum join_verdict verdict, const char *secret, const char *known)
 {
     struct authority *authority = authority_new();
     struct ssl_ctx_st *own = issue(authority, tls.member, "127.0.0.1");
@@ -125,19 +123,16 @@ static void play(enum join_verdict verdict, const char *secret,
         .tls = tls.member,
         .credentials = own,
     };
-    const struct transport_callbacks callbacks = {
-        .received = on_received, .join_requested = on_join_requested};
+    const struct transport_callbacks callbacks = {.received = on_received,
+                                                  .join_requested = on_join_requested};
     pthread_t thread;
     house = (struct house){.verdict = verdict};
     uv_loop_init(&house.loop);
     uv_async_init(&house.loop, &house.left, on_left);
-    assert_int_equal(transport_open(&house.loop, &options, &callbacks,
-                                    &house.transport, &house.error),
-                     0);
-    snprintf(house.address, sizeof house.address, "127.0.0.1:%u",
-             transport_port(house.transport));
-    house.client =
-        (struct join_client){.level = 3, .tls = tls.client, .credentials = its};
+    assert_int_equal(
+        transport_open(&house.loop, &options, &callbacks, &house.transport, &house.error), 0);
+    snprintf(house.address, sizeof house.address, "127.0.0.1:%u", transport_port(house.transport));
+    house.client = (struct join_client){.level = 3, .tls = tls.client, .credentials = its};
     handshake_key_set(&house.client.key, slice_text(known));
     house.request = (struct join_request){.type = JOIN_ADMIT,
                                           .raft_id = 7 << 16 | 3,

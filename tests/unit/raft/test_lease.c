@@ -1,5 +1,5 @@
-/* What a leader knows of the others, event by event: the lease, and what the
- * log is kept for. What no random run meets in time. Member 9 of
+/* What a leader knows of the others, event by event: the lease, and what the log is kept for. What
+ * no random run meets in time. Member 9 of
  * three (9, 10, 11), whose disk is done at once. */
 #include "raft/lease.h"
 #include "raft/replica.h"
@@ -96,16 +96,14 @@ static void settle(struct replica *replica, uint64_t now_ms)
 static void hear(struct replica *replica, uint64_t now_ms, uint64_t from,
                  const struct raft_message *message, uint64_t stamp_ms)
 {
-    const struct frame_stamp stamp = {.promise_ms = promise_ms,
-                                      .time_ms = stamp_ms};
+    const struct frame_stamp stamp = {.promise_ms = promise_ms, .time_ms = stamp_ms};
     replica_receive(replica, now_ms, from, message, &stamp, NULL);
     settle(replica, now_ms);
 }
 
 /* --- As a voter --------------------------------------------------------- */
 
-static bool votes(struct replica *replica, uint64_t now_ms, uint64_t term,
-                  bool disrupts)
+static bool votes(struct replica *replica, uint64_t now_ms, uint64_t term, bool disrupts)
 {
     struct raft_message message = {.type = RAFT_REQUEST_VOTE};
     message.request_vote.term = term;
@@ -116,8 +114,7 @@ static bool votes(struct replica *replica, uint64_t now_ms, uint64_t term,
     unsigned before = sent[RAFT_REQUEST_VOTE_RESULT].count;
     hear(replica, now_ms, 10, &message, 0);
     return sent[RAFT_REQUEST_VOTE_RESULT].count > before &&
-           sent[RAFT_REQUEST_VOTE_RESULT]
-               .message.request_vote_result.vote_granted;
+           sent[RAFT_REQUEST_VOTE_RESULT].message.request_vote_result.vote_granted;
 }
 
 /* Before the restart it may have followed somebody whose lease still runs. */
@@ -133,8 +130,8 @@ static void test_a_restarted_voter_waits(void **state)
     replica_free(replica);
 }
 
-/* With a shorter election timeout than it had when it followed: it votes for
- * nobody as long as it promised then, itself included. */
+/* With a shorter election timeout than it had when it followed: it votes for nobody as long as it
+ * promised then, itself included. */
 static void test_a_longer_promise_outlives_a_restart(void **state)
 {
     (void)state;
@@ -155,8 +152,7 @@ static void test_a_longer_promise_outlives_a_restart(void **state)
 
 static void grant(struct replica *replica, uint64_t now_ms)
 {
-    const struct raft_request_vote *asked =
-        &sent[RAFT_REQUEST_VOTE].message.request_vote;
+    const struct raft_request_vote *asked = &sent[RAFT_REQUEST_VOTE].message.request_vote;
     struct raft_message message = {.type = RAFT_REQUEST_VOTE_RESULT};
     message.request_vote_result.version = 2;
     message.request_vote_result.term = asked->term;
@@ -166,8 +162,7 @@ static void grant(struct replica *replica, uint64_t now_ms)
 }
 
 /* Member 10 has the log up to here, and answers a request of then. */
-static void follow(struct replica *replica, uint64_t now_ms, uint64_t index,
-                   uint64_t stamp_ms)
+static void follow(struct replica *replica, uint64_t now_ms, uint64_t index, uint64_t stamp_ms)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
     message.append_entries_result.term = replica_status(replica).term;
@@ -193,8 +188,8 @@ static uint64_t lead(struct replica *replica)
     return now;
 }
 
-/* It runs from when the request was sent, not from when it was answered; a
- * time to come, or the term before, says nothing. */
+/* It runs from when the request was sent, not from when it was answered; a time to come, or the
+ * term before, says nothing. */
 static void test_the_lease_counts_from_the_request(void **state)
 {
     (void)state;
@@ -203,20 +198,16 @@ static void test_the_lease_counts_from_the_request(void **state)
     uint64_t lease = ELECTION_MS - ELECTION_MS / 10;
     assert_int_equal(replica_lease_until_ms(replica, now + 5), now + lease);
     follow(replica, now + 200, 2, now + 150);
-    assert_int_equal(replica_lease_until_ms(replica, now + 200),
-                     now + 150 + lease);
+    assert_int_equal(replica_lease_until_ms(replica, now + 200), now + 150 + lease);
     follow(replica, now + 210, 2, now + 100);
-    assert_int_equal(replica_lease_until_ms(replica, now + 210),
-                     now + 150 + lease);
+    assert_int_equal(replica_lease_until_ms(replica, now + 210), now + 150 + lease);
     follow(replica, now + 220, 2, now + 100000);
-    assert_int_equal(replica_lease_until_ms(replica, now + 220),
-                     now + 150 + lease);
+    assert_int_equal(replica_lease_until_ms(replica, now + 220), now + 150 + lease);
     replica_free(replica);
 }
 
-/* Members may have different timeouts, if only while they are restarted with
- * another one. Whoever votes again sooner than this leader would counts for
- * less. */
+/* Members may have different timeouts, if only while they are restarted with another one. Whoever
+ * votes again sooner than this leader would counts for less. */
 static void test_the_lease_is_no_longer_than_what_was_promised(void **state)
 {
     (void)state;
@@ -240,8 +231,8 @@ static void test_the_lease_is_no_longer_than_what_was_promised(void **state)
     replica_free(leader);
 }
 
-/* While members are brought to this program one after the other, those that
- * still run the one before send a request's stamp back as it came. */
+/* While members are brought to this program one after the other, those that still run the one
+ * before send a request's stamp back as it came. */
 static void test_members_of_before_are_followed_too(void **state)
 {
     (void)state;
@@ -259,8 +250,8 @@ static void test_members_of_before_are_followed_too(void **state)
     replica_free(replica);
 }
 
-/* The other one may be elected with the log as it was, until more than that
- * is committed: no lease before, whoever answers. */
+/* The other one may be elected with the log as it was, until more than that is committed: no lease
+ * before, whoever answers. */
 static void test_no_lease_after_a_transfer_until_a_commit(void **state)
 {
     (void)state;
@@ -290,8 +281,7 @@ static void test_no_lease_after_a_transfer_until_a_commit(void **state)
 
 /* --- What the log is kept for ------------------------------------------- */
 
-static void have(struct replica *replica, uint64_t now_ms, uint64_t from,
-                 uint64_t index)
+static void have(struct replica *replica, uint64_t now_ms, uint64_t from, uint64_t index)
 {
     const struct frame_stamp stamp = {0};
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES_RESULT};
@@ -300,9 +290,8 @@ static void have(struct replica *replica, uint64_t now_ms, uint64_t from,
     replica_receive(replica, now_ms, from, &message, &stamp, NULL);
 }
 
-/* The entry that somebody has last is kept, for only behind it can more be
- * sent. The leader is one of them: what others have and it has not on its own
- * disk it must find with them after a crash. */
+/* The entry that somebody has last is kept, for only behind it can more be sent. The leader is one
+ * of them: what others have and it has not on its own disk it must find with them after a crash. */
 static void test_the_log_is_kept_for_the_slowest_disk(void **state)
 {
     (void)state;
@@ -314,9 +303,7 @@ static void test_the_log_is_kept_for_the_slowest_disk(void **state)
     have(replica, now + 6, 11, 2);
     assert_int_equal(replica_keep_index(replica), 1);
     for (unsigned i = 0; i < 3; i++) {
-        assert_int_equal(replica_submit(replica, now + 7,
-                                        entry_copy(slice_text("x")), &index),
-                         0);
+        assert_int_equal(replica_submit(replica, now + 7, entry_copy(slice_text("x")), &index), 0);
         while (replica_next_effect(replica, &effect))
             replica_effect_close(&effect); /* Never ends on the own disk. */
     }
@@ -346,8 +333,7 @@ static void test_a_leave_to_disturb_is_for_one_term(void **state)
     now.timeout_now.last_log_index = 1;
     now.timeout_now.last_log_term = 1;
     hear(replica, BEGIN_MS + 1, 10, &now, 0);
-    const struct raft_request_vote *asked =
-        &sent[RAFT_REQUEST_VOTE].message.request_vote;
+    const struct raft_request_vote *asked = &sent[RAFT_REQUEST_VOTE].message.request_vote;
     assert_int_equal(sent[RAFT_REQUEST_VOTE].count, 2);
     assert_int_equal(asked->term, 8);
     assert_true(asked->disrupt_leader);

@@ -1,5 +1,5 @@
-/* The log on real files: reopening, cutting, damage, kill -9. Once where the
- * page cache can be passed by, once on a tmpfs. */
+/* The log on real files: reopening, cutting, damage, kill -9. Once where the page cache can be
+ * passed by, once on a tmpfs. */
 #include "logbook.h"
 #include "shell.h"
 
@@ -91,8 +91,8 @@ static void test_entries_survive_reopening(void **state)
     logbook_close(&book);
 }
 
-/* An entry of the size of several staging buffers' worth of blocks and odd
- * lengths: writes that begin and end anywhere in a block. */
+/* An entry of the size of several staging buffers' worth of blocks and odd lengths: writes that
+ * begin and end anywhere in a block. */
 static void test_odd_lengths_and_many_at_once(void **state)
 {
     (void)state;
@@ -139,8 +139,7 @@ static void test_a_lower_index_cuts(void **state)
     /* No segment whose base was cut off may become the first one. */
     const struct position_segment *first = log_plan(book.log, 399);
     assert_non_null(first);
-    assert_int_equal(positions_term(log_positions(book.log), first->base.index),
-                     first->base.term);
+    assert_int_equal(positions_term(log_positions(book.log), first->base.index), first->base.term);
     log_trim(book.log, first->number);
     logbook_check(&book);
     logbook_close(&book);
@@ -166,12 +165,10 @@ static void change(uint64_t segment, uint64_t offset, size_t length)
 {
     uint8_t bytes[SEGMENT_BLOCK];
     int file = open_segment(segment);
-    assert_int_equal(pread(file, bytes, length, (off_t)offset),
-                     (ssize_t)length);
+    assert_int_equal(pread(file, bytes, length, (off_t)offset), (ssize_t)length);
     for (size_t i = 0; i < length; i++)
         bytes[i] ^= 0x10;
-    assert_int_equal(pwrite(file, bytes, length, (off_t)offset),
-                     (ssize_t)length);
+    assert_int_equal(pwrite(file, bytes, length, (off_t)offset), (ssize_t)length);
     close(file);
 }
 
@@ -190,8 +187,7 @@ static struct position place_of(uint64_t index)
     return position;
 }
 
-/* Zeros are not kept when a segment is read: a payload of zeros must come back
- * all the same. */
+/* Zeros are not kept when a segment is read: a payload of zeros must come back all the same. */
 static void test_a_payload_of_zeros_is_whole(void **state)
 {
     (void)state;
@@ -212,25 +208,22 @@ static void test_a_payload_of_zeros_is_whole(void **state)
                             .ends_batch = true};
     record_encode(&cursor, &record, bytes);
     int file = open_segment(9);
-    assert_int_equal(pwrite(file, bytes, sizeof bytes, SEGMENT_BLOCK),
-                     sizeof bytes);
+    assert_int_equal(pwrite(file, bytes, sizeof bytes, SEGMENT_BLOCK), sizeof bytes);
     close(file);
     assert_int_equal(segment_file_read(place, 9, 5, &content, &error), 0);
     assert_true(content.written < SEGMENT_BLOCK + LENGTH);
     cursor = segment_begin(&content.header);
     cursor.written = content.written;
     struct slice whole = slice_of(content.bytes, BYTES);
-    assert_int_equal(segment_next(&cursor, whole, &record, &payload),
-                     SEGMENT_RECORD);
+    assert_int_equal(segment_next(&cursor, whole, &record, &payload), SEGMENT_RECORD);
     assert_int_equal(payload.length, LENGTH);
-    assert_int_equal(segment_next(&cursor, whole, &record, &payload),
-                     SEGMENT_END);
+    assert_int_equal(segment_next(&cursor, whole, &record, &payload), SEGMENT_END);
     free(content.bytes);
     close(place);
 }
 
-/* Damage in the middle, at the end of an older segment, in the last batch
- * after a clean close, and in a header: each is refused by name. */
+/* Damage in the middle, at the end of an older segment, in the last batch after a clean close, and
+ * in a header: each is refused by name. */
 static void test_damage_is_named(void **state)
 {
     (void)state;
@@ -266,8 +259,7 @@ static void erase(uint64_t segment, uint64_t offset, size_t length)
 {
     uint8_t zeros[4096] = {0};
     int file = open_segment(segment);
-    assert_int_equal(pwrite(file, zeros, length, (off_t)offset),
-                     (ssize_t)length);
+    assert_int_equal(pwrite(file, zeros, length, (off_t)offset), (ssize_t)length);
     close(file);
 }
 
@@ -283,8 +275,7 @@ static void test_a_single_wrong_byte_is_put_right(void **state)
     const uint64_t indexes[] = {1, 9, 20};
     for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++) {
         struct position place = place_of(indexes[i]);
-        for (uint64_t byte = 0; byte < RECORD_HEADER + place.length;
-             byte += 7) {
+        for (uint64_t byte = 0; byte < RECORD_HEADER + place.length; byte += 7) {
             change(place.segment, place.offset + byte, 1);
             open_book(&book);
             assert_int_equal(book.last_index, 20);
@@ -299,16 +290,14 @@ static void test_a_single_wrong_byte_is_put_right(void **state)
     logbook_close(&book);
 }
 
-static void open_beside(struct logbook *book, uint64_t applied_index,
-                        size_t entries_max)
+static void open_beside(struct logbook *book, uint64_t applied_index, size_t entries_max)
 {
-    if (logbook_open_behind(book, directory, NULL, applied_index,
-                            entries_max) != 0)
+    if (logbook_open_behind(book, directory, NULL, applied_index, entries_max) != 0)
         fail_msg("%s", book->error.text);
 }
 
-/* What the store holds may be damaged in the log, in the newest segment too; the
- * terms are still known, and the rest can be read. */
+/* What the store holds may be damaged in the log, in the newest segment too; the terms are still
+ * known, and the rest can be read. */
 static void test_what_the_store_holds_may_be_damaged(void **state)
 {
     (void)state;
@@ -320,8 +309,7 @@ static void test_what_the_store_holds_may_be_damaged(void **state)
     struct position place = place_of(9);
     change(place.segment, place.offset + RECORD_HEADER, 1000);
     expect_refusal("this record is damaged");
-    assert_int_equal(logbook_open_behind(&book, directory, NULL, 8, 0),
-                     ERR_CORRUPT);
+    assert_int_equal(logbook_open_behind(&book, directory, NULL, 8, 0), ERR_CORRUPT);
     open_beside(&book, 9, 0);
     assert_int_equal(book.last_index, 20);
     assert_int_equal(positions_term(log_positions(book.log), 9), 2);
@@ -332,8 +320,8 @@ static void test_what_the_store_holds_may_be_damaged(void **state)
     logbook_close(&book);
 }
 
-/* A segment of which nothing can be made out, or that is missing, is left behind when
- * the store reaches as far as the next one. */
+/* A segment of which nothing can be made out, or that is missing, is left behind when the store
+ * reaches as far as the next one. */
 static void test_the_log_begins_behind_a_lost_segment(void **state)
 {
     (void)state;
@@ -346,8 +334,7 @@ static void test_the_log_begins_behind_a_lost_segment(void **state)
     struct position place = place_of(base - 5);
     assert_int_equal(place.segment, 2);
     erase(2, place.offset, 3000);
-    assert_int_equal(logbook_open_behind(&book, directory, NULL, base - 1, 0),
-                     ERR_CORRUPT);
+    assert_int_equal(logbook_open_behind(&book, directory, NULL, base - 1, 0), ERR_CORRUPT);
     assert_non_null(strstr(book.error.text, "segment-0000000002"));
     open_beside(&book, base, 0);
     assert_int_equal(book.found.base.index, base);
@@ -410,8 +397,8 @@ static void test_a_torn_end_is_cut(void **state)
     }
 }
 
-/* What is left of a first write to this segment whose beginning did not get to
- * the disk: power went, and the disk had begun with the end. */
+/* What is left of a first write to this segment whose beginning did not get to the disk: power
+ * went, and the disk had begun with the end. */
 static void leave_an_end(uint64_t segment)
 {
     uint8_t block[SEGMENT_BLOCK];
@@ -424,8 +411,7 @@ static void leave_an_end(uint64_t segment)
     struct segment_cursor cursor = segment_begin(&header);
     struct record record = {.index = 21, .term = 1, .type = RECORD_COMMAND};
     record_encode(&cursor, &record, bytes);
-    assert_int_equal(pwrite(file, bytes, sizeof bytes, 3 * SEGMENT_BLOCK),
-                     sizeof bytes);
+    assert_int_equal(pwrite(file, bytes, sizeof bytes, 3 * SEGMENT_BLOCK), sizeof bytes);
     close(file);
 }
 
@@ -457,8 +443,8 @@ static void test_two_crashes_at_a_change_of_segments(void **state)
     logbook_close(&book);
 }
 
-/* What is left of the torn write lies at the end of its segment for good, and
- * must not be taken for damage when the log has gone on in the next one. */
+/* What is left of the torn write lies at the end of its segment for good, and must not be taken for
+ * damage when the log has gone on in the next one. */
 static void test_a_torn_end_before_a_change_of_segments(void **state)
 {
     (void)state;
@@ -521,11 +507,10 @@ static void write_until_killed(int reports, uint64_t seed)
     for (;;) {
         uint64_t pushes = 1 + random_below(3);
         for (uint64_t i = 0; i < pushes; i++)
-            logbook_push(&book, book.last_index + 1, book.last_term + i,
-                         1 + random_below(4), random_below(4000));
+            logbook_push(&book, book.last_index + 1, book.last_term + i, 1 + random_below(4),
+                         random_below(4000));
         logbook_wait(&book);
-        const struct position_segment *first =
-            log_plan(book.log, book.written_index);
+        const struct position_segment *first = log_plan(book.log, book.written_index);
         if (first != NULL && random_below(4) == 0) {
             report.trimmed_to = first->base.index;
             log_trim(book.log, first->number);
@@ -540,8 +525,7 @@ static void write_until_killed(int reports, uint64_t seed)
 }
 
 /* Kills the child a moment after it has reported so many times. */
-static struct report run_and_kill(uint64_t seed, uint64_t reports,
-                                  useconds_t microseconds)
+static struct report run_and_kill(uint64_t seed, uint64_t reports, useconds_t microseconds)
 {
     int pipes[2];
     struct report report = {0};
@@ -594,17 +578,16 @@ static void test_kill_9_loses_nothing_reported(void **state)
         durable.index = book.last_index;
         logbook_close(&book);
     }
-    print_message("%lu entries, %u torn ends\n", (unsigned long)durable.index,
-                  torn);
+    print_message("%lu entries, %u torn ends\n", (unsigned long)durable.index, torn);
     assert_true(durable.index > 100);
 }
 
 int main(void)
 {
-#define BOTH(test)                                                             \
-    {"on a disk: " #test, test, make_on_disk, remove_all, NULL},               \
-    {                                                                          \
-        "on a tmpfs: " #test, test, make_in_memory, remove_all, NULL           \
+#define BOTH(test)                                                                                 \
+    {"on a disk: " #test, test, make_on_disk, remove_all, NULL},                                   \
+    {                                                                                              \
+        "on a tmpfs: " #test, test, make_in_memory, remove_all, NULL                               \
     }
     const struct CMUnitTest tests[] = {
         BOTH(test_entries_survive_reopening),

@@ -1,5 +1,5 @@
-/* The states of member_state.h, and additions that an operator waits for, on real loops,
- * sockets and disks. */
+/* The states of member_state.h, and additions that an operator waits for, on real loops, sockets
+ * and disks. */
 #include "trio.h"
 
 #include "base/clock.h"
@@ -117,15 +117,13 @@ static void test_an_addition_ends_when_it_is_committed(void **state)
     trio_run_until(&trio, is_done, "node 3 is removed");
     assert_int_equal(outcome.code, 0);
 
-    assert_int_equal(
-        cluster_dir_mark_removed(trio.members[2].directory, &error), 0);
+    assert_int_equal(cluster_dir_mark_removed(trio.members[2].directory, &error), 0);
     trio_open(&trio, 2);
     assert_int_equal(cluster_status(third()).state, MEMBER_REMOVED);
     assert_false(third_asks(&trio));
     third()->callbacks.invited = on_invited;
     done_count = 0;
-    assert_int_equal(
-        cluster_add_member(leader, trio.members[2].address, on_done, NULL), 0);
+    assert_int_equal(cluster_add_member(leader, trio.members[2].address, on_done, NULL), 0);
     trio_run_until(&trio, is_invited, "node 3 is invited");
     trio_run_for(&trio, 100);
     assert_int_equal(done_count, 0); /* An invitation is only a hint. */
@@ -137,9 +135,8 @@ static void test_an_addition_ends_when_it_is_committed(void **state)
 static void test_a_member_refuses_an_invitation(void **state)
 {
     (void)state;
-    assert_int_equal(cluster_add_member(trio.members[0].cluster,
-                                        trio.members[2].address, on_done, NULL),
-                     0);
+    assert_int_equal(
+        cluster_add_member(trio.members[0].cluster, trio.members[2].address, on_done, NULL), 0);
     trio_run_until(&trio, is_done, "the addition has ended");
     assert_int_equal(outcome.code, ERR_CONFLICT);
     assert_non_null(strstr(outcome.text, "cluster of its own"));
@@ -148,9 +145,8 @@ static void test_a_member_refuses_an_invitation(void **state)
 static void test_closing_cancels_an_invitation(void **state)
 {
     (void)state;
-    assert_int_equal(cluster_add_member(trio.members[0].cluster,
-                                        trio.members[2].address, on_done, NULL),
-                     0);
+    assert_int_equal(
+        cluster_add_member(trio.members[0].cluster, trio.members[2].address, on_done, NULL), 0);
     trio_stop(&trio, 0);
     trio_run_for(&trio, 100);
     assert_int_equal(done_count, 1);

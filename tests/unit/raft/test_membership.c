@@ -43,8 +43,7 @@ static int set_up(void **state)
 
 static int admit(uint64_t id, const char *address, bool empty)
 {
-    const struct replica_newcomer newcomer = {
-        .id = id, .address = address, .empty = empty};
+    const struct replica_newcomer newcomer = {.id = id, .address = address, .empty = empty};
     return membership_admit(&known, &newcomer, &change, &error);
 }
 
@@ -69,8 +68,7 @@ static void test_an_unknown_empty_node_learns(void **state)
     assert_int_equal(admit(4, "d:1", true), ERR_INVALID);
     known.count = BOUND_MEMBERS;
     for (unsigned i = 3; i < BOUND_MEMBERS; i++)
-        members[i] =
-            (struct replica_member){.id = LIFE(1, i + 1), .address = "z:1"};
+        members[i] = (struct replica_member){.id = LIFE(1, i + 1), .address = "z:1"};
     assert_int_equal(admit(LIFE(77, 40), "d:1", true), ERR_CONFLICT);
 }
 
@@ -163,8 +161,8 @@ static void test_who_stays_can_decide(void **state)
     assert_int_equal(leave(2), ERR_BUSY);
 }
 
-/* Node 3 gets a copy of the state, which may take hours: until then nothing could be
- * committed without node 2. */
+/* Node 3 gets a copy of the state, which may take hours: until then nothing could be committed
+ * without node 2. */
 static void test_who_lacks_the_log_cannot_decide(void **state)
 {
     (void)state;
@@ -178,13 +176,12 @@ static void test_who_lacks_the_log_cannot_decide(void **state)
 
 static int release(uint64_t raft_id)
 {
-    const struct replica_newcomer damaged = {
-        .id = raft_id, .address = "b:1", .damaged = true};
+    const struct replica_newcomer damaged = {.id = raft_id, .address = "b:1", .damaged = true};
     return membership_admit(&known, &damaged, &change, &error);
 }
 
-/* Damaged members leave one at a time: the next one is needed until the first is a
- * voter again, whenever they ask. */
+/* Damaged members leave one at a time: the next one is needed until the first is a voter again,
+ * whenever they ask. */
 static void test_damaged_members_leave_one_at_a_time(void **state)
 {
     (void)state;
@@ -195,10 +192,8 @@ static void test_damaged_members_leave_one_at_a_time(void **state)
     known.count = 2; /* It was removed. */
     assert_int_equal(release(LIFE(1, 2)), ERR_NOT_FOUND);
     assert_int_equal(release(LIFE(1, 3)), ERR_BUSY);
-    members[2] = (struct replica_member){.id = LIFE(9, 2),
-                                         .address = "b:1",
-                                         .match_index = 5,
-                                         .heard_ms = NOW_MS};
+    members[2] = (struct replica_member){
+        .id = LIFE(9, 2), .address = "b:1", .match_index = 5, .heard_ms = NOW_MS};
     known.count = 3; /* It learns. */
     assert_int_equal(release(LIFE(1, 3)), ERR_BUSY);
     members[2].voter = true;
@@ -217,26 +212,22 @@ static struct raft_configuration three(void)
     struct raft_configuration configuration;
     raft_configuration_init(&configuration);
     for (unsigned i = 0; i < 3; i++)
-        raft_configuration_add(&configuration, members[i].id,
-                               members[i].address,
+        raft_configuration_add(&configuration, members[i].id, members[i].address,
                                i == 1 ? RAFT_STANDBY : RAFT_VOTER);
     return configuration;
 }
 
-static void apply(enum membership_kind kind, uint64_t id, const char *address,
-                  const char *expected)
+static void apply(enum membership_kind kind, uint64_t id, const char *address, const char *expected)
 {
     struct raft_configuration before = three();
     struct raft_configuration after;
     char words[200] = "";
-    const struct membership_change one = {
-        .kind = kind, .id = id, .address = address};
+    const struct membership_change one = {.kind = kind, .id = id, .address = address};
     assert_int_equal(membership_apply(&before, &one, &after), 0);
     for (unsigned i = 0; i < after.n; i++) {
         size_t length = strlen(words);
         snprintf(words + length, sizeof words - length, "%u@%s%s ",
-                 (unsigned)(after.servers[i].id & 0xffff),
-                 after.servers[i].address,
+                 (unsigned)(after.servers[i].id & 0xffff), after.servers[i].address,
                  after.servers[i].role == RAFT_VOTER ? "" : "-");
     }
     assert_string_equal(words, expected);
@@ -259,17 +250,14 @@ int main(void)
         cmocka_unit_test_setup(test_an_unknown_empty_node_learns, set_up),
         cmocka_unit_test_setup(test_a_member_is_found_where_it_says, set_up),
         cmocka_unit_test_setup(test_a_removed_life_does_not_come_back, set_up),
-        cmocka_unit_test_setup(test_a_lost_volume_is_replaced_once_it_is_silent,
-                               set_up),
+        cmocka_unit_test_setup(test_a_lost_volume_is_replaced_once_it_is_silent, set_up),
         cmocka_unit_test_setup(test_a_mistyped_id_evicts_nobody, set_up),
         cmocka_unit_test_setup(test_a_member_is_removed, set_up),
         cmocka_unit_test_setup(test_the_last_voter_stays, set_up),
         cmocka_unit_test_setup(test_who_stays_can_decide, set_up),
         cmocka_unit_test_setup(test_who_lacks_the_log_cannot_decide, set_up),
-        cmocka_unit_test_setup(test_damaged_members_leave_one_at_a_time,
-                               set_up),
-        cmocka_unit_test_setup(
-            test_one_member_changes_and_all_keep_their_places, set_up),
+        cmocka_unit_test_setup(test_damaged_members_leave_one_at_a_time, set_up),
+        cmocka_unit_test_setup(test_one_member_changes_and_all_keep_their_places, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* How the next segment is filled while the log goes on: a sync of the log waits for the write
- * under way, so large ones are only for a log that would soon wait for the segment. The log is
- * played here: it moves on between two writes, never beside them. */
+/* How the next segment is filled while the log goes on: a sync of the log waits for the write under
+ * way, so large ones are only for a log that would soon wait for the segment. The log is played
+ * here: it moves on between two writes, never beside them. */
 #include "raft/disk.h"
 #include "raft/preparer.h"
 #include "tests/temporary.h"
@@ -31,12 +31,12 @@ static struct {
     uint64_t filled_large; /* By writes that are not small. */
 } world;
 
-int __real_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error);
-int __wrap_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error);
-int __wrap_disk_write(int file, const void *bytes, size_t length,
-                      uint64_t offset, const char *name, struct error *error)
+int __real_disk_write(int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+                      struct error *error);
+int __wrap_disk_write(int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+                      struct error *error);
+int __wrap_disk_write(int file, const void *bytes, size_t length, uint64_t offset, const char *name,
+                      struct error *error)
 {
     int rc = __real_disk_write(file, bytes, length, offset, name, error);
     if (offset != world.filled)
@@ -56,8 +56,7 @@ static void wake(void *context)
     sem_post(&world.woken);
 }
 
-/* Takes a segment, so that the next one is made. Returns how much of that large writes
- * filled. */
+/* Takes a segment, so that the next one is made. Returns how much of that large writes filled. */
 static uint64_t fill_beside(uint64_t (*log)(uint64_t filled))
 {
     char path[64];
@@ -121,16 +120,14 @@ static void test_writes_are_large_for_a_log_that_needs_the_segment(void **state)
 {
     (void)state;
     assert_int_equal(fill_beside(keeps_up), SEGMENT);
-    assert_in_range(fill_beside(waits_from_half_on), SEGMENT / 2,
-                    SEGMENT / 2 + FIRST);
+    assert_in_range(fill_beside(waits_from_half_on), SEGMENT / 2, SEGMENT / 2 + FIRST);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_writes_are_small_while_the_log_has_time),
-        cmocka_unit_test(
-            test_writes_are_large_for_a_log_that_needs_the_segment),
+        cmocka_unit_test(test_writes_are_large_for_a_log_that_needs_the_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -101,8 +101,8 @@ static void test_an_idle_leader_does_not_spin(void **state)
     replica_free(replica);
 }
 
-static struct raft_message append_of(uint64_t term, uint64_t prev_index,
-                                     uint64_t prev_term, unsigned count)
+static struct raft_message append_of(uint64_t term, uint64_t prev_index, uint64_t prev_term,
+                                     unsigned count)
 {
     struct raft_message message = {.type = RAFT_APPEND_ENTRIES};
     message.append_entries.version = 0;
@@ -124,12 +124,11 @@ static struct entry command(uint64_t index, uint64_t term)
                           .buffer = buffer};
 }
 
-/* Performs everything; what was written is left to the caller. Returns the
- * generation of the last append, and the last result that was sent. */
+/* Performs everything; what was written is left to the caller. Returns the generation of the last
+ * append, and the last result that was sent. */
 static const struct frame_stamp stamp;
 
-static uint64_t drain(struct replica *replica,
-                      struct raft_append_entries_result *ret_result)
+static uint64_t drain(struct replica *replica, struct raft_append_entries_result *ret_result)
 {
     struct replica_effect effect;
     uint64_t generation = 0;
@@ -182,8 +181,8 @@ static void test_a_vote_holds_back_no_more_than_it_must(void **state)
     replica_free(replica);
 }
 
-/* B14: entries that a newer leader cut off are durable too late: the leader
- * hears only of its own. */
+/* B14: entries that a newer leader cut off are durable too late: the leader hears only of its
+ * own. */
 static void test_what_was_cut_is_never_acknowledged(void **state)
 {
     (void)state;
@@ -212,9 +211,8 @@ static void test_what_was_cut_is_never_acknowledged(void **state)
     replica_free(replica);
 }
 
-/* The first CHANGE takes the place of the configuration in which the sender's
- * address stands; what is stepped after it needs that still. Seen by
- * AddressSanitizer alone. */
+/* The first CHANGE takes the place of the configuration in which the sender's address stands; what
+ * is stepped after it needs that still. Seen by AddressSanitizer alone. */
 static void test_two_changes_come_in_one_message(void **state)
 {
     (void)state;

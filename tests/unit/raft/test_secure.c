@@ -27,8 +27,7 @@ struct ends {
     char heard[2][64]; /* By the dialer, by the listener. */
 };
 
-static size_t pass(struct secure *from, struct secure *to, char *heard,
-                   struct error *error)
+static size_t pass(struct secure *from, struct secure *to, char *heard, struct error *error)
 {
     struct slice bytes = secure_output(from);
     char room[64];
@@ -49,16 +48,13 @@ static void run(struct ends *ends)
 {
     size_t moved;
     do {
-        moved = pass(ends->dialer, ends->listener, ends->heard[1],
-                     &ends->listener_error);
-        moved += pass(ends->listener, ends->dialer, ends->heard[0],
-                      &ends->dialer_error);
+        moved = pass(ends->dialer, ends->listener, ends->heard[1], &ends->listener_error);
+        moved += pass(ends->listener, ends->dialer, ends->heard[0], &ends->dialer_error);
     } while (moved > 0 && ends->dialer_error.code == 0);
 }
 
 /* Takes the credentials. */
-static struct ends meet(struct ssl_ctx_st *dialer, struct ssl_ctx_st *listener,
-                        const char *host)
+static struct ends meet(struct ssl_ctx_st *dialer, struct ssl_ctx_st *listener, const char *host)
 {
     struct ends ends = {
         .dialer = secure_new(dialer, host),
@@ -82,14 +78,12 @@ static void test_what_is_said_early_arrives(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct ends ends =
-        meet(authority_issue(ours, "one.example", 9),
-             authority_issue(ours, "two.example", 9), "two.example");
+    struct ends ends = meet(authority_issue(ours, "one.example", 9),
+                            authority_issue(ours, "two.example", 9), "two.example");
     assert_int_equal(ends.dialer_error.code, 0);
     assert_int_equal(ends.listener_error.code, 0);
     assert_string_equal(ends.heard[1], "hello");
-    assert_int_equal(secure_write(ends.listener, slice_text("well"), &error),
-                     0);
+    assert_int_equal(secure_write(ends.listener, slice_text("well"), &error), 0);
     run(&ends);
     assert_string_equal(ends.heard[0], "well");
     part(&ends);
@@ -104,9 +98,8 @@ static void test_hosts_that_fit(void **state)
         {"fd00::7", "fd00:0::7"},        {"*.po-nodes", "po-0.PO-nodes"},
     };
     for (unsigned i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        struct ends ends =
-            meet(authority_issue(ours, "one.example", 9),
-                 authority_issue(ours, pairs[i][0], 9), pairs[i][1]);
+        struct ends ends = meet(authority_issue(ours, "one.example", 9),
+                                authority_issue(ours, pairs[i][0], 9), pairs[i][1]);
         assert_string_equal(ends.heard[1], "hello");
         part(&ends);
     }
@@ -115,18 +108,15 @@ static void test_hosts_that_fit(void **state)
 static void test_a_wrong_name_is_refused_by_who_dials(void **state)
 {
     (void)state;
-    struct ends ends =
-        meet(authority_issue(ours, "one.example", 9),
-             authority_issue(ours, "three.example", 9), "two.example");
+    struct ends ends = meet(authority_issue(ours, "one.example", 9),
+                            authority_issue(ours, "three.example", 9), "two.example");
     assert_int_equal(ends.dialer_error.code, ERR_CONFLICT);
-    assert_string_equal(
-        ends.dialer_error.text,
-        "its certificate is for three.example, not for two.example");
+    assert_string_equal(ends.dialer_error.text,
+                        "its certificate is for three.example, not for two.example");
     assert_string_equal(ends.heard[1], "");
     /* The other side is told. */
     run(&ends);
-    assert_non_null(strstr(ends.listener_error.text,
-                           "does not accept this node's certificate"));
+    assert_non_null(strstr(ends.listener_error.text, "does not accept this node's certificate"));
     part(&ends);
 }
 
@@ -142,8 +132,7 @@ static void test_hosts_that_do_not_fit(void **state)
     for (unsigned i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
         struct error error = {0};
         struct ssl_ctx_st *credentials = authority_issue(ours, pairs[i][0], 9);
-        assert_int_equal(secure_try(credentials, pairs[i][1], &error),
-                         ERR_CONFLICT);
+        assert_int_equal(secure_try(credentials, pairs[i][1], &error), ERR_CONFLICT);
         secure_unload(credentials);
     }
 }
@@ -152,24 +141,19 @@ static void test_who_listens_may_ask_for_a_name(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct ends ends =
-        meet(authority_issue(ours, "10.0.0.1", 9),
-             authority_issue(ours, "two.example", 9), "two.example");
+    struct ends ends = meet(authority_issue(ours, "10.0.0.1", 9),
+                            authority_issue(ours, "two.example", 9), "two.example");
     assert_int_equal(secure_check_host(ends.listener, "10.0.0.1", &error), 0);
-    assert_int_equal(secure_check_host(ends.listener, "10.0.0.3", &error),
-                     ERR_CONFLICT);
-    assert_string_equal(error.text,
-                        "its certificate is for 10.0.0.1, not for 10.0.0.3");
+    assert_int_equal(secure_check_host(ends.listener, "10.0.0.3", &error), ERR_CONFLICT);
+    assert_string_equal(error.text, "its certificate is for 10.0.0.1, not for 10.0.0.3");
     part(&ends);
 }
 
-static void expect_refusal(struct ssl_ctx_st *dialer,
-                           struct ssl_ctx_st *listener, bool by_dialer,
+static void expect_refusal(struct ssl_ctx_st *dialer, struct ssl_ctx_st *listener, bool by_dialer,
                            const char *words)
 {
     struct ends ends = meet(dialer, listener, "two.example");
-    const struct error *error =
-        by_dialer ? &ends.dialer_error : &ends.listener_error;
+    const struct error *error = by_dialer ? &ends.dialer_error : &ends.listener_error;
     assert_int_equal(error->code, ERR_CONFLICT);
     if (strstr(error->text, words) == NULL)
         fail_msg("'%s' lacks '%s'", error->text, words);
@@ -251,8 +235,8 @@ static void test_nonsense_is_refused(void **state)
 
 static unsigned key_updates;
 
-static void on_message(int written, int version, int type, const void *bytes,
-                       size_t length, SSL *ssl, void *context)
+static void on_message(int written, int version, int type, const void *bytes, size_t length,
+                       SSL *ssl, void *context)
 {
     (void)version;
     (void)ssl;
@@ -267,20 +251,17 @@ static void test_a_long_connection_changes_its_key(void **state)
     (void)state;
     struct ssl_ctx_st *credentials = authority_issue(ours, "one.example", 9);
     SSL_CTX_set_msg_callback(credentials, on_message);
-    struct ends ends = meet(
-        credentials, authority_issue(ours, "two.example", 9), "two.example");
+    struct ends ends = meet(credentials, authority_issue(ours, "two.example", 9), "two.example");
     struct error error = {0};
     char room[8];
     size_t length;
     for (uint32_t i = 0; i < 300 * 1000; i++) {
         assert_int_equal(secure_write(ends.dialer, slice_of(&i, 4), &error), 0);
         secure_feed(ends.listener, secure_output(ends.dialer));
-        assert_int_equal(secure_read(ends.listener, room, 4, &length, &error),
-                         0);
+        assert_int_equal(secure_read(ends.listener, room, 4, &length, &error), 0);
         assert_int_equal(length, 4);
         assert_memory_equal(room, &i, 4);
-        assert_int_equal(secure_read(ends.listener, room, 4, &length, &error),
-                         0);
+        assert_int_equal(secure_read(ends.listener, room, 4, &length, &error), 0);
         assert_int_equal(length, 0);
     }
     assert_int_equal(key_updates, 1);
@@ -322,15 +303,13 @@ static void test_own_mistakes_are_found(void **state)
     assert_non_null(strstr(error.text, "for one.example, not for 10.0.0.1"));
     secure_unload(credentials);
     credentials = authority_issue(ours, "one.example", -1);
-    assert_int_equal(secure_try(credentials, "one.example", &error),
-                     ERR_CONFLICT);
+    assert_int_equal(secure_try(credentials, "one.example", &error), ERR_CONFLICT);
     assert_non_null(strstr(error.text, "expired"));
     secure_unload(credentials);
     struct secure_files files = authority_files(ours, "one.example", 9);
     files.authorities = authority_files(foreign, "x", 9).authorities;
     assert_int_equal(secure_load(&files, &credentials, &error), 0);
-    assert_int_equal(secure_try(credentials, "one.example", &error),
-                     ERR_CONFLICT);
+    assert_int_equal(secure_try(credentials, "one.example", &error), ERR_CONFLICT);
     secure_unload(credentials);
 }
 

@@ -37,19 +37,17 @@ static void test_the_bytes_are_golden(void **state)
                "4d00000000000000" /* log id */
                "0040000000000000" /* bytes */);
     expect_hex(image.data + SEGMENT_BLOCK - 8, 8, "3136a00f3a987bd1");
-    expect_hex(
-        image.data + SEGMENT_BLOCK, record_size(8),
-        "e055f4aca24ae35c3136a00f3a987bd1d9ac876fbb3a7bc70000000000000000010000"
-        "0000000000080000000100000010000000504f53520000000000000000");
-    expect_hex(
-        image.data + SEGMENT_BLOCK + record_size(8), record_size(5),
-        "a3d57ee59650c466e055f4aca24ae35c7a7a3d7bcf08f7790100000000000000010000"
-        "0000000000050000000100000001010000504f53521f20212223000000");
+    expect_hex(image.data + SEGMENT_BLOCK, record_size(8),
+               "e055f4aca24ae35c3136a00f3a987bd1d9ac876fbb3a7bc70000000000000000010000"
+               "0000000000080000000100000010000000504f53520000000000000000");
+    expect_hex(image.data + SEGMENT_BLOCK + record_size(8), record_size(5),
+               "a3d57ee59650c466e055f4aca24ae35c7a7a3d7bcf08f7790100000000000000010000"
+               "0000000000050000000100000001010000504f53521f20212223000000");
     image_close(&image);
 }
 
-/* Batches of one, two and three commands; the last is not followed by
- * anything. Returns where the last batch begins. */
+/* Batches of one, two and three commands; the last is not followed by anything. Returns where the
+ * last batch begins. */
 static uint64_t fill(struct image *image)
 {
     image_init(image, 1, 99, BYTES);
@@ -78,8 +76,8 @@ static void test_a_whole_segment_is_read(void **state)
     image_close(&image);
 }
 
-/* The last batch reaches the disk only up to some byte; or only from some
- * byte on, since sectors are written in any order. */
+/* The last batch reaches the disk only up to some byte; or only from some byte on, since sectors
+ * are written in any order. */
 static void test_a_torn_end_is_cut_at_every_byte(void **state)
 {
     (void)state;
@@ -92,15 +90,13 @@ static void test_a_torn_end_is_cut_at_every_byte(void **state)
     for (uint64_t cut = begin; cut < end; cut++) {
         memset(image.data + cut, 0, end - cut);
         struct image_walk walk = image_walk(&image);
-        assert_true(walk.verdict == SEGMENT_END ||
-                    walk.verdict == SEGMENT_TORN);
+        assert_true(walk.verdict == SEGMENT_END || walk.verdict == SEGMENT_TORN);
         assert_in_range(walk.last_index, 3, 6);
         assert_false(walk.wrong);
         memcpy(image.data, whole, BYTES);
         memset(image.data + begin, 0, cut + 1 - begin);
         walk = image_walk(&image);
-        assert_true(walk.verdict == SEGMENT_END ||
-                    walk.verdict == SEGMENT_TORN);
+        assert_true(walk.verdict == SEGMENT_END || walk.verdict == SEGMENT_TORN);
         assert_int_equal(walk.last_index, 3);
         assert_int_equal(walk.offset, begin);
         assert_false(walk.wrong);
@@ -111,8 +107,7 @@ static void test_a_torn_end_is_cut_at_every_byte(void **state)
 }
 
 /* Every bit, with and without a MARK behind the last batch. */
-static void flip_all(struct image *image, uint64_t begin, uint64_t end,
-                     bool marked)
+static void flip_all(struct image *image, uint64_t begin, uint64_t end, bool marked)
 {
     for (uint64_t bit = 0; bit < 8 * (end + 64); bit++) {
         image->data[bit / 8] ^= (uint8_t)(1u << (bit % 8));
@@ -122,14 +117,11 @@ static void flip_all(struct image *image, uint64_t begin, uint64_t end,
         if (byte < SEGMENT_BLOCK)
             assert_true(walk.header_bad);
         else if (byte < begin)
-            assert_true(walk.verdict == SEGMENT_DAMAGED ||
-                        walk.last_index == 6);
+            assert_true(walk.verdict == SEGMENT_DAMAGED || walk.last_index == 6);
         else if (!marked)
-            assert_true(walk.verdict != SEGMENT_DAMAGED &&
-                        walk.last_index >= 3);
+            assert_true(walk.verdict != SEGMENT_DAMAGED && walk.last_index >= 3);
         else
-            assert_true(walk.verdict == SEGMENT_DAMAGED ||
-                        walk.last_index == 6);
+            assert_true(walk.verdict == SEGMENT_DAMAGED || walk.last_index == 6);
         image->data[bit / 8] ^= (uint8_t)(1u << (bit % 8));
     }
 }
@@ -166,8 +158,8 @@ static void test_stale_records_never_follow(void **state)
     }
 }
 
-/* After a torn batch was cut, another is written over it: what is left of the
- * torn one neither follows nor looks like damage. */
+/* After a torn batch was cut, another is written over it: what is left of the torn one neither
+ * follows nor looks like damage. */
 static void test_the_rest_of_a_cut_batch_is_harmless(void **state)
 {
     (void)state;
@@ -182,14 +174,12 @@ static void test_the_rest_of_a_cut_batch_is_harmless(void **state)
         struct slice payload;
         struct slice bytes = slice_of(image.data, BYTES);
         uint64_t last = 0;
-        while (segment_next(&cursor, bytes, &record, &payload) ==
-               SEGMENT_RECORD)
+        while (segment_next(&cursor, bytes, &record, &payload) == SEGMENT_RECORD)
             last = record.type == RECORD_COMMAND ? record.index : last;
         image.cursor = cursor;
         image_put_command(&image, last + 1, length, true);
         struct image_walk walk = image_walk(&image);
-        assert_true(walk.verdict == SEGMENT_END ||
-                    walk.verdict == SEGMENT_TORN);
+        assert_true(walk.verdict == SEGMENT_END || walk.verdict == SEGMENT_TORN);
         assert_int_equal(walk.last_index, last + 1);
         assert_false(walk.wrong);
         image_close(&image);
@@ -205,19 +195,15 @@ static void test_newer_formats_are_refused_with_words(void **state)
     image_init(&image, 1, 5, BYTES);
     assert_int_equal(segment_header_decode(image.data, &header, &error), 0);
     image.data[8] = 2;
-    assert_int_equal(segment_header_decode(image.data, &header, &error),
-                     ERR_CORRUPT);
+    assert_int_equal(segment_header_decode(image.data, &header, &error), ERR_CORRUPT);
     uint8_t *checksum = image.data + SEGMENT_BLOCK - 8;
     put_u64(checksum, entry_checksum(slice_of(image.data, SEGMENT_BLOCK - 8)));
-    assert_int_equal(segment_header_decode(image.data, &header, &error),
-                     ERR_VERSION);
-    assert_string_equal(error.text,
-                        "format 2, but this program knows format 1 only");
+    assert_int_equal(segment_header_decode(image.data, &header, &error), ERR_VERSION);
+    assert_string_equal(error.text, "format 2, but this program knows format 1 only");
     image_close(&image);
 }
 
-/* An entry always leaves room for a MARK, and a full segment is walked to its
- * last byte. */
+/* An entry always leaves room for a MARK, and a full segment is walked to its last byte. */
 static void test_a_mark_always_fits(void **state)
 {
     (void)state;

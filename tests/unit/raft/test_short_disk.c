@@ -1,5 +1,5 @@
-/* A follower whose disk is nearly full, with a log that has just begun: there is little
- * to recycle. It must go on, for the others may need its vote. */
+/* A follower whose disk is nearly full, with a log that has just begun: there is little to recycle.
+ * It must go on, for the others may need its vote. */
 #include "trio.h"
 
 #include "raft/cluster_internal.h"
@@ -24,8 +24,7 @@ int __wrap_fstatvfs(int file, struct statvfs *ret)
 {
     struct stat status;
     int rc = __real_fstatvfs(file, ret);
-    if (short_directory != 0 && fstat(file, &status) == 0 &&
-        status.st_ino == short_directory)
+    if (short_directory != 0 && fstat(file, &status) == 0 && status.st_ino == short_directory)
         ret->f_bavail = SEGMENT / ret->f_frsize;
     return rc;
 }
@@ -35,8 +34,7 @@ static void store(void)
 {
     for (unsigned i = 0; i < TRIO; i++)
         if (trio.members[i].cluster != NULL)
-            cluster_durable(trio.members[i].cluster,
-                            trio.members[i].last_index);
+            cluster_durable(trio.members[i].cluster, trio.members[i].last_index);
 }
 
 static void submit(unsigned count)

@@ -17,26 +17,19 @@
 enum pass { ALL, NONE, VOTES, NO_ENTRIES };
 static enum pass pass[4][4];
 
-void __real_replica_receive(struct replica *, uint64_t, uint64_t,
-                            const struct raft_message *,
+void __real_replica_receive(struct replica *, uint64_t, uint64_t, const struct raft_message *,
                             const struct frame_stamp *, struct entry *);
-void __wrap_replica_receive(struct replica *replica, uint64_t now_ms,
-                            uint64_t from, const struct raft_message *message,
-                            const struct frame_stamp *stamp,
+void __wrap_replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
+                            const struct raft_message *message, const struct frame_stamp *stamp,
                             struct entry *entries);
-void __wrap_replica_receive(struct replica *replica, uint64_t now_ms,
-                            uint64_t from, const struct raft_message *message,
-                            const struct frame_stamp *stamp,
+void __wrap_replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
+                            const struct raft_message *message, const struct frame_stamp *stamp,
                             struct entry *entries)
 {
     enum pass how = pass[from & 0xffff][replica->options.id & 0xffff];
-    bool votes = message->type == RAFT_REQUEST_VOTE ||
-                 message->type == RAFT_REQUEST_VOTE_RESULT;
-    unsigned count = message->type == RAFT_APPEND_ENTRIES
-                         ? message->append_entries.n_entries
-                         : 0;
-    if (how == ALL || (how == VOTES && votes) ||
-        (how == NO_ENTRIES && count == 0)) {
+    bool votes = message->type == RAFT_REQUEST_VOTE || message->type == RAFT_REQUEST_VOTE_RESULT;
+    unsigned count = message->type == RAFT_APPEND_ENTRIES ? message->append_entries.n_entries : 0;
+    if (how == ALL || (how == VOTES && votes) || (how == NO_ENTRIES && count == 0)) {
         __real_replica_receive(replica, now_ms, from, message, stamp, entries);
         return;
     }
@@ -73,16 +66,13 @@ static uint64_t x_index;
 static bool a_is_elected(struct trio *t)
 {
     (void)t;
-    return status_of(a).state == RAFT_LEADER &&
-           status_of(a).persisted_index > x_index &&
-           positions_last(log_positions(trio.members[a].cluster->log)) >
-               x_index;
+    return status_of(a).state == RAFT_LEADER && status_of(a).persisted_index > x_index &&
+           positions_last(log_positions(trio.members[a].cluster->log)) > x_index;
 }
 static bool a_has_read(struct trio *t)
 {
     (void)t;
-    return its_member(a, c)->sender.fetched != NULL &&
-           its_member(a, c)->sender.sends_count == 0;
+    return its_member(a, c)->sender.fetched != NULL && its_member(a, c)->sender.sends_count == 0;
 }
 static bool b_is_elected(struct trio *t)
 {
@@ -110,8 +100,7 @@ static void test_what_was_read_in_an_earlier_leadership(void **state)
     entry->length = 1000;
     while (!cluster_can_submit(trio.members[a].cluster))
         uv_run(&trio.loop, UV_RUN_ONCE);
-    assert_int_equal(cluster_submit(trio.members[a].cluster, entry, &x_index),
-                     0);
+    assert_int_equal(cluster_submit(trio.members[a].cluster, entry, &x_index), 0);
     trio_run_until(&trio, a_leads_no_more, "A steps down");
     /* A is elected by C, and begins to bring it up to date. */
     between(b, c, NONE);
@@ -137,8 +126,7 @@ static void test_what_was_read_in_an_earlier_leadership(void **state)
     trio_run_for(&trio, 1000);
     for (uint64_t i = 1; i <= trio.acknowledged; i++)
         if (trio.members[a].hashes[i] != trio.members[c].hashes[i])
-            fail_msg("entry %u is another one on the third member",
-                     (unsigned)i);
+            fail_msg("entry %u is another one on the third member", (unsigned)i);
     trio_close(&trio);
 }
 

@@ -17,26 +17,21 @@
 static bool cut_a;
 static unsigned a;
 
-void __real_replica_receive(struct replica *, uint64_t, uint64_t,
-                            const struct raft_message *,
+void __real_replica_receive(struct replica *, uint64_t, uint64_t, const struct raft_message *,
                             const struct frame_stamp *, struct entry *);
-void __wrap_replica_receive(struct replica *replica, uint64_t now_ms,
-                            uint64_t from, const struct raft_message *message,
-                            const struct frame_stamp *stamp,
+void __wrap_replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
+                            const struct raft_message *message, const struct frame_stamp *stamp,
                             struct entry *entries);
-void __wrap_replica_receive(struct replica *replica, uint64_t now_ms,
-                            uint64_t from, const struct raft_message *message,
-                            const struct frame_stamp *stamp,
+void __wrap_replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
+                            const struct raft_message *message, const struct frame_stamp *stamp,
                             struct entry *entries)
 {
-    if (!cut_a ||
-        ((from & 0xffff) != a + 1 && (replica->options.id & 0xffff) != a + 1)) {
+    if (!cut_a || ((from & 0xffff) != a + 1 && (replica->options.id & 0xffff) != a + 1)) {
         __real_replica_receive(replica, now_ms, from, message, stamp, entries);
         return;
     }
-    for (unsigned i = 0; message->type == RAFT_APPEND_ENTRIES &&
-                         i < message->append_entries.n_entries;
-         i++)
+    for (unsigned i = 0;
+         message->type == RAFT_APPEND_ENTRIES && i < message->append_entries.n_entries; i++)
         entry_unref(&entries[i]);
 }
 
@@ -51,15 +46,13 @@ static void *visit(void *argument)
     struct wire wire = {0};
     struct error error = {0};
     (void)argument;
-    int rc = join_ask(&client, trio.members[a].address, &request, &wire, &said,
-                      &error);
+    int rc = join_ask(&client, trio.members[a].address, &request, &wire, &said, &error);
     assert_int_equal(rc, 0);
     over = true;
     return NULL;
 }
 
-static void on_snapshot_requested(void *context, uint32_t node_id,
-                                  struct wire *wire)
+static void on_snapshot_requested(void *context, uint32_t node_id, struct wire *wire)
 {
     (void)context;
     (void)node_id;
@@ -128,7 +121,6 @@ static void test_it_does_not_evict_it(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_does_not_evict_it)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_it_does_not_evict_it)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

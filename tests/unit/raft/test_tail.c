@@ -78,16 +78,13 @@ static void test_the_tail_equals_its_model(void **state)
         model.terms[++model.last] = 1;
         tail_skip(&tail, 1);
     }
-    for (unsigned step = 0; step < STEPS && model.last + 2 < MODEL_MAX;
-         step++) {
+    for (unsigned step = 0; step < STEPS && model.last + 2 < MODEL_MAX; step++) {
         uint64_t choice = random_below(20);
         if (choice < 14) {
             uint64_t index = ++model.last;
-            model.terms[index] =
-                model.terms[index - 1] + (random_below(10) == 0);
+            model.terms[index] = model.terms[index - 1] + (random_below(10) == 0);
             model.lengths[index] = (size_t)random_below(500);
-            struct entry entry =
-                make_entry(index, model.terms[index], model.lengths[index]);
+            struct entry entry = make_entry(index, model.terms[index], model.lengths[index]);
             tail_append(&tail, &entry);
         } else if (choice < 16) {
             uint64_t back = random_below(8);
@@ -126,19 +123,16 @@ static void test_only_durable_payloads_are_let_go(void **state)
 
 static struct position place(uint64_t segment, uint64_t term)
 {
-    return (struct position){
-        .segment = segment, .term = term, .type = ENTRY_COMMAND};
+    return (struct position){.segment = segment, .term = term, .type = ENTRY_COMMAND};
 }
 
-static void add_segment(struct positions *positions, uint64_t number,
-                        uint64_t base, uint64_t term)
+static void add_segment(struct positions *positions, uint64_t number, uint64_t base, uint64_t term)
 {
-    positions_add_segment(positions, number,
-                          (struct log_base){.index = base, .term = term});
+    positions_add_segment(positions, number, (struct log_base){.index = base, .term = term});
 }
 
-static void put_range(struct positions *positions, uint64_t segment,
-                      uint64_t from, uint64_t to, uint64_t term)
+static void put_range(struct positions *positions, uint64_t segment, uint64_t from, uint64_t to,
+                      uint64_t term)
 {
     struct position position = place(segment, term);
     for (uint64_t index = from; index <= to; index++)

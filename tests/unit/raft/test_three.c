@@ -1,5 +1,5 @@
-/* Three members on real loops, sockets, disks and threads: they found a
- * cluster together, elect, replicate, lose and take back members. */
+/* Three members on real loops, sockets, disks and threads: they found a cluster together, elect,
+ * replicate, lose and take back members. */
 #include "trio.h"
 
 #include "base/clock.h"
@@ -64,10 +64,8 @@ static void test_nothing_begins_before_all_are_there(void **state)
     trio_open(&trio, 0);
     trio_open(&trio, 2);
     trio_run_for(&trio, 1500);
-    assert_int_equal(cluster_status(trio.members[0].cluster).state,
-                     MEMBER_BOOTSTRAPPING);
-    assert_int_equal(cluster_status(trio.members[2].cluster).state,
-                     MEMBER_BOOTSTRAPPING);
+    assert_int_equal(cluster_status(trio.members[0].cluster).state, MEMBER_BOOTSTRAPPING);
+    assert_int_equal(cluster_status(trio.members[2].cluster).state, MEMBER_BOOTSTRAPPING);
     /* Who waits may go and come. */
     trio_stop(&trio, 2);
     trio_open(&trio, 2);
@@ -89,8 +87,7 @@ static void test_a_lost_volume_does_not_come_back(void **state)
     trio_open(&trio, lost);
     trio_submit(&trio, 3, 100);
     trio_run_for(&trio, 1500);
-    assert_int_equal(cluster_status(trio.members[lost].cluster).state,
-                     MEMBER_JOINING);
+    assert_int_equal(cluster_status(trio.members[lost].cluster).state, MEMBER_JOINING);
     assert_int_equal(trio.members[lost].entries, 0);
 }
 
@@ -123,14 +120,12 @@ static void test_founding_may_be_interrupted(void **state)
     trio_agree(&trio);
 }
 
-static void expect_refusal(const struct cluster_options *options,
-                           const char *words)
+static void expect_refusal(const struct cluster_options *options, const char *words)
 {
     struct cluster *cluster = NULL;
     struct error error = {0};
     const struct cluster_callbacks none = {.context = NULL};
-    assert_int_equal(cluster_open(&trio.loop, options, &none, &cluster, &error),
-                     ERR_INVALID);
+    assert_int_equal(cluster_open(&trio.loop, options, &none, &cluster, &error), ERR_INVALID);
     if (strstr(error.text, words) == NULL)
         fail_msg("\"%s\" does not say \"%s\"", error.text, words);
 }
@@ -173,8 +168,7 @@ static void test_a_leader_goes_and_comes_back(void **state)
         trio_stop(&trio, old);
         uint64_t began = clock_ms();
         struct trio_member *leader = trio_lead(&trio);
-        print_message("another leads after %lu ms\n",
-                      (unsigned long)(clock_ms() - began));
+        print_message("another leads after %lu ms\n", (unsigned long)(clock_ms() - began));
         assert_int_not_equal(leader->number, old);
         trio_submit(&trio, 50, 200);
         uint64_t term = leader->leading_term;
@@ -230,8 +224,7 @@ static void save_stores(void)
 {
     for (unsigned i = 0; i < TRIO; i++)
         if (trio.members[i].cluster != NULL)
-            cluster_durable(trio.members[i].cluster,
-                            trio.members[i].last_index);
+            cluster_durable(trio.members[i].cluster, trio.members[i].last_index);
 }
 
 static bool is_too_far(struct trio *three)
@@ -245,8 +238,8 @@ static uint64_t first_index_of(const struct trio_member *member)
     return cluster_status(member->cluster).first_index;
 }
 
-/* The log is kept for an absent member, on all who may have to feed it; beyond
- * the bound it is not, and then it is said plainly that it must be rebuilt. */
+/* The log is kept for an absent member, on all who may have to feed it; beyond the bound it is not,
+ * and then it is said plainly that it must be rebuilt. */
 static void test_the_log_is_kept_up_to_a_bound(void **state)
 {
     (void)state;
@@ -309,19 +302,17 @@ static void damage(const struct cluster *cluster, uint64_t index)
 {
     static const uint8_t noise[64] = {1, 2, 3};
     char name[SEGMENT_NAME_SIZE];
-    const struct position *at =
-        positions_find(log_positions(cluster->log), index);
+    const struct position *at = positions_find(log_positions(cluster->log), index);
     segment_name(at->segment, name);
     int file = openat(cluster->dir.log_directory, name, O_WRONLY | O_CLOEXEC);
     assert_true(file >= 0);
-    assert_int_equal(pwrite(file, noise, sizeof noise,
-                            (off_t)(at->offset + RECORD_HEADER + 5000)),
+    assert_int_equal(pwrite(file, noise, sizeof noise, (off_t)(at->offset + RECORD_HEADER + 5000)),
                      sizeof noise);
     close(file);
 }
 
-/* The store has what an old entry said: a member that lacks the entry gets a copy of
- * that, and this node goes on. */
+/* The store has what an old entry said: a member that lacks the entry gets a copy of that, and this
+ * node goes on. */
 static void test_an_unreadable_entry_costs_no_more_than_a_copy(void **state)
 {
     (void)state;
@@ -357,8 +348,8 @@ static bool have_short_logs(struct trio *three)
     return true;
 }
 
-/* Not only with the next entry: where the disk is full there is none before
- * the log has given its room back. */
+/* Not only with the next entry: where the disk is full there is none before the log has given its
+ * room back. */
 static void test_the_log_is_let_go_when_a_member_has_caught_up(void **state)
 {
     (void)state;
@@ -385,8 +376,8 @@ static bool has_no_leader(struct trio *three)
     return trio_leader(three) == NULL;
 }
 
-/* Alone it commits nothing, its lease ends, and it steps down; its entry is
- * lost to what the others go on with. */
+/* Alone it commits nothing, its lease ends, and it steps down; its entry is lost to what the others
+ * go on with. */
 static void test_a_minority_commits_nothing(void **state)
 {
     (void)state;
@@ -405,8 +396,7 @@ static void test_a_minority_commits_nothing(void **state)
     if (cluster_submit(leader->cluster, entry, &index) != 0)
         buffer_unref(entry);
     uint64_t before = leader->last_index;
-    trio_run_until(&trio, has_no_leader,
-                   "the end of the leader without voters");
+    trio_run_until(&trio, has_no_leader, "the end of the leader without voters");
     assert_true(cluster_lease_until_ms(leader->cluster) <= clock_ms());
     trio_run_for(&trio, 500);
     assert_int_equal(leader->last_index, before);
@@ -437,8 +427,7 @@ static bool is_transferred(struct trio *three)
 static bool is_led_by_another(struct trio *three)
 {
     struct trio_member *leader = trio_leader(three);
-    return transferred > 0 && leader != NULL &&
-           cluster_status(leader->cluster).leading;
+    return transferred > 0 && leader != NULL && cluster_status(leader->cluster).leading;
 }
 
 /* To whom it is asked for, back and forth, while entries go through. */
@@ -453,13 +442,11 @@ static void test_leadership_is_given_away(void **state)
         uint32_t to = round % 2 == 0 ? other_than(old->number) + 1 : 0;
         transferred = 0;
         uint64_t began = clock_ms();
-        assert_int_equal(
-            cluster_transfer(old->cluster, to, on_transferred, NULL), 0);
+        assert_int_equal(cluster_transfer(old->cluster, to, on_transferred, NULL), 0);
         assert_int_equal(transferred, 0); /* Never within the call. */
         assert_false(cluster_can_submit(old->cluster));
         trio_run_until(&trio, is_led_by_another, "another leader");
-        print_message("another leads after %lu ms\n",
-                      (unsigned long)(clock_ms() - began));
+        print_message("another leads after %lu ms\n", (unsigned long)(clock_ms() - began));
         assert_int_equal(transfer_error.code, 0);
         struct trio_member *leader = trio_leader(&trio);
         assert_ptr_not_equal(leader, old);
@@ -474,12 +461,10 @@ static void test_leadership_is_given_away(void **state)
 static bool has_lease(struct trio *three)
 {
     struct trio_member *leader = trio_leader(three);
-    return leader != NULL &&
-           cluster_lease_until_ms(leader->cluster) > clock_ms();
+    return leader != NULL && cluster_lease_until_ms(leader->cluster) > clock_ms();
 }
 
-/* A member that is not there takes nothing: the leader goes on, and its lease
- * comes back. */
+/* A member that is not there takes nothing: the leader goes on, and its lease comes back. */
 static void test_a_transfer_to_nobody_fails_with_words(void **state)
 {
     (void)state;
@@ -491,24 +476,17 @@ static void test_a_transfer_to_nobody_fails_with_words(void **state)
     uint64_t term = leader->leading_term;
     trio_stop(&trio, away);
     transferred = 0;
-    assert_int_equal(cluster_transfer(leader->cluster, 9, on_transferred, NULL),
+    assert_int_equal(cluster_transfer(leader->cluster, 9, on_transferred, NULL), ERR_NOT_FOUND);
+    assert_int_equal(cluster_transfer(leader->cluster, leader->number + 1, on_transferred, NULL),
                      ERR_NOT_FOUND);
-    assert_int_equal(cluster_transfer(leader->cluster, leader->number + 1,
-                                      on_transferred, NULL),
-                     ERR_NOT_FOUND);
-    assert_int_equal(
-        cluster_transfer(
-            trio.members[other_than(away)].cluster == leader->cluster
-                ? trio.members[other_than(other_than(away))].cluster
-                : trio.members[other_than(away)].cluster,
-            0, on_transferred, NULL),
-        ERR_NOT_LEADER);
+    assert_int_equal(cluster_transfer(trio.members[other_than(away)].cluster == leader->cluster
+                                          ? trio.members[other_than(other_than(away))].cluster
+                                          : trio.members[other_than(away)].cluster,
+                                      0, on_transferred, NULL),
+                     ERR_NOT_LEADER);
     trio_submit(&trio, 1, 100);
-    assert_int_equal(
-        cluster_transfer(leader->cluster, away + 1, on_transferred, NULL), 0);
-    assert_int_equal(
-        cluster_transfer(leader->cluster, away + 1, on_transferred, NULL),
-        ERR_BUSY);
+    assert_int_equal(cluster_transfer(leader->cluster, away + 1, on_transferred, NULL), 0);
+    assert_int_equal(cluster_transfer(leader->cluster, away + 1, on_transferred, NULL), ERR_BUSY);
     trio_run_until(&trio, is_transferred, "the end of a transfer");
     assert_int_equal(transferred, 1);
     assert_int_equal(transfer_error.code, ERR_UNAVAILABLE);
@@ -545,8 +523,8 @@ static void test_a_leader_with_a_stalled_disk_gives_way(void **state)
     trio_agree(&trio);
 }
 
-/* Elected, and then its disk hangs: its first entry is never durable there, so
- * that it does not lead, and nobody else does. */
+/* Elected, and then its disk hangs: its first entry is never durable there, so that it does not
+ * lead, and nobody else does. */
 static void test_a_disk_that_stalls_after_the_election_gives_way(void **state)
 {
     (void)state;
@@ -565,8 +543,7 @@ static void test_a_disk_that_stalls_after_the_election_gives_way(void **state)
     trio_agree(&trio);
 }
 
-/* As if the disks of all had hung for some seconds: whoever ends then helps
- * nobody. */
+/* As if the disks of all had hung for some seconds: whoever ends then helps nobody. */
 static void test_a_short_timeout_ends_no_leader_whose_disk_hangs(void **state)
 {
     (void)state;
@@ -575,8 +552,7 @@ static void test_a_short_timeout_ends_no_leader_whose_disk_hangs(void **state)
     trio_agree(&trio);
     struct trio_member *leader = trio_leader(&trio);
     leader->cluster->appends.pending++;
-    leader->cluster->appends.since_ms =
-        clock_ms() - 10 * trio.options.election_timeout_ms;
+    leader->cluster->appends.since_ms = clock_ms() - 10 * trio.options.election_timeout_ms;
     transfer_run(leader->cluster);
     assert_int_equal(leader->failed, 0);
     leader->cluster->appends.since_ms = clock_ms() - 60000;
@@ -587,8 +563,8 @@ static void test_a_short_timeout_ends_no_leader_whose_disk_hangs(void **state)
     leader->cluster->appends.pending--;
 }
 
-/* The process stood still with a write under way: when it wakes up, its timer
- * may come before the news that the write has long ended. */
+/* The process stood still with a write under way: when it wakes up, its timer may come before the
+ * news that the write has long ended. */
 static void test_a_leader_that_stood_still_does_not_blame_its_disk(void **state)
 {
     (void)state;
@@ -610,16 +586,15 @@ static void test_a_leader_that_stood_still_does_not_blame_its_disk(void **state)
 
 static int answer_code;
 
-static void on_no_answer(void *context, int rc,
-                         const struct cluster_answer *answer)
+static void on_no_answer(void *context, int rc, const struct cluster_answer *answer)
 {
     (void)context;
     assert_null(answer);
     answer_code = rc;
 }
 
-/* Its connections stay, and it says nothing more: as long as that has lasted
- * for one look alone, it is this node that may have stood still. */
+/* Its connections stay, and it says nothing more: as long as that has lasted for one look alone, it
+ * is this node that may have stood still. */
 static void test_who_asks_a_member_that_stands_still_is_told(void **state)
 {
     (void)state;
@@ -633,9 +608,8 @@ static void test_who_asks_a_member_that_stands_still_is_told(void **state)
     body->length = 1;
     leader->keeps_requests = true;
     answer_code = 1;
-    assert_int_equal(cluster_request(caller->cluster, leader->number + 1, body,
-                                     60000, on_no_answer, NULL),
-                     0);
+    assert_int_equal(
+        cluster_request(caller->cluster, leader->number + 1, body, 60000, on_no_answer, NULL), 0);
     buffer_unref(body);
     uint64_t now = clock_ms();
     asked->contact_ms = now - 60000;
@@ -660,8 +634,7 @@ static unsigned state_of(unsigned node_id)
     for (unsigned i = 0; i < count; i++)
         if (members[i].node_id == node_id) {
             assert_true(members[i].voter);
-            assert_string_equal(members[i].address,
-                                trio.members[node_id - 1].address);
+            assert_string_equal(members[i].address, trio.members[node_id - 1].address);
             return members[i].state;
         }
     fail_msg("node %u is not among the members", node_id);
@@ -696,8 +669,7 @@ static void test_the_leader_knows_its_members(void **state)
     trio_submit(&trio, 10, 100);
     assert_int_equal(cluster_members(leader->cluster, members, TRIO), TRIO);
     for (unsigned i = 0; i < TRIO; i++)
-        assert_true(members[i].lag >=
-                    (members[i].node_id == away_node ? 10 : 0));
+        assert_true(members[i].lag >= (members[i].node_id == away_node ? 10 : 0));
     trio_open(&trio, away_node - 1);
     trio_run_until(&trio, is_follower, "a follower again");
 }
@@ -711,8 +683,7 @@ struct answer {
     char start[12];
 };
 
-static void on_answered(void *context, int rc,
-                        const struct cluster_answer *answer)
+static void on_answered(void *context, int rc, const struct cluster_answer *answer)
 {
     struct answer *noted = context;
     noted->count++;
@@ -731,8 +702,8 @@ static int ask(unsigned from, uint32_t node, size_t length, uint32_t timeout_ms,
     *answer = (struct answer){.rc = 1};
     body->length = length;
     memset(body->data, 'q', length);
-    int rc = cluster_request(trio.members[from].cluster, node, body, timeout_ms,
-                             on_answered, answer);
+    int rc =
+        cluster_request(trio.members[from].cluster, node, body, timeout_ms, on_answered, answer);
     assert_int_equal(answer->count, 0); /* Never before the call returns. */
     buffer_unref(body);
     return rc;
@@ -771,8 +742,7 @@ static void test_requests_are_answered(void **state)
     /* A large body has not cost the leader its office. */
     assert_int_equal(trio_leader(&trio)->leadings, 1);
     assert_int_equal(ask(0, 9, 100, 1000, &answers[0]), ERR_UNAVAILABLE);
-    assert_int_equal(ask(0, 2, 50 * 1024 * 1024, 1000, &answers[0]),
-                     ERR_TOO_LARGE);
+    assert_int_equal(ask(0, 2, 50 * 1024 * 1024, 1000, &answers[0]), ERR_TOO_LARGE);
 }
 
 /* No answer in time, or none ever since the other one is gone. */
@@ -812,9 +782,8 @@ static struct cluster_caller asker_of(unsigned asked, struct answer *answer)
     return trio.members[asked].caller;
 }
 
-/* Large answers wait for one another. Where more waits for a member than may,
- * or an answer is larger than any may be, whoever asked hears of that, and does
- * not wait until its time is over. */
+/* Large answers wait for one another. Where more waits for a member than may, or an answer is
+ * larger than any may be, whoever asked hears of that, and does not wait until its time is over. */
 static void test_answers_that_do_not_fit_are_unknown(void **state)
 {
     enum { FIT = BOUND_ANSWERS_QUEUE_BYTES / BOUND_CALL_BYTES };
@@ -859,8 +828,8 @@ static bool is_back(struct trio *three)
            transport_connected(second->transport, 1, CHANNEL_CALLS);
 }
 
-/* Whoever was asked does not know that the asker has ended and come back: what
- * it answers then must not be taken for the answer to something else. */
+/* Whoever was asked does not know that the asker has ended and come back: what it answers then must
+ * not be taken for the answer to something else. */
 static void test_an_answer_to_an_earlier_run_is_nobodys(void **state)
 {
     (void)state;
@@ -887,8 +856,8 @@ static bool is_answered(struct trio *three)
     return answers[0].count > 0;
 }
 
-/* The line for answers has broken, the one for requests has not: whoever asked
- * hears, when there is a line again, that the answer was lost. */
+/* The line for answers has broken, the one for requests has not: whoever asked hears, when there is
+ * a line again, that the answer was lost. */
 static void test_answers_that_are_lost_are_unknown(void **state)
 {
     (void)state;

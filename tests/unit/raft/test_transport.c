@@ -1,5 +1,5 @@
-/* The transport on a real loop over loopback: what arrives, what is dropped,
- * and how lines break and come back. */
+/* The transport on a real loop over loopback: what arrives, what is dropped, and how lines break
+ * and come back. */
 #include "pair.h"
 
 #include "base/bounds.h"
@@ -35,9 +35,9 @@ static void test_frames_arrive_whole_and_in_order(void **state)
     assert_true(two.received[CHANNEL_ENTRIES] > 200);
     assert_true(one.received[CHANNEL_CONTROL] == 600);
     assert_int_equal(two.last_from, ONE);
-    assert_int_equal(figures_of(&two).frames_received,
-                     one.sent[CHANNEL_ENTRIES] + one.sent[CHANNEL_CONTROL] +
-                         one.sent[CHANNEL_CALLS]);
+    assert_int_equal(figures_of(&two).frames_received, one.sent[CHANNEL_ENTRIES] +
+                                                           one.sent[CHANNEL_CONTROL] +
+                                                           one.sent[CHANNEL_CALLS]);
     assert_int_equal(figures_of(&one).frames_dropped, 0);
     assert_int_equal(one.disconnects + two.disconnects, 0);
 }
@@ -46,16 +46,13 @@ static void test_the_largest_entry_arrives(void **state)
 {
     (void)state;
     meet();
-    assert_int_equal(
-        station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX), 0);
-    assert_int_equal(
-        station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX + 1),
-        ERR_TOO_LARGE);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX), 0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, BOUND_ENTRY_BYTES_MAX + 1),
+                     ERR_TOO_LARGE);
     run_until_all_arrived();
 }
 
-/* Entries are sent from the memory in which they are, and no longer held than
- * it takes. */
+/* Entries are sent from the memory in which they are, and no longer held than it takes. */
 static void test_payloads_are_lent_not_copied(void **state)
 {
     (void)state;
@@ -64,8 +61,7 @@ static void test_payloads_are_lent_not_copied(void **state)
     assert_non_null(buffer);
     buffer->length = buffer->capacity;
     memset(buffer->data, 7, buffer->length);
-    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer),
-                     0);
+    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer), 0);
     assert_int_equal(buffer->references, 2);
     run_until_all_arrived();
     station_run_ms(&loop, 1);
@@ -103,14 +99,12 @@ static bool small_arrived(void *context)
     return two.received[CHANNEL_CONTROL] == one.sent[CHANNEL_CONTROL];
 }
 
-/* A heartbeat, and a call, that are sent after 40 MiB of entries arrive before
- * them. */
+/* A heartbeat, and a call, that are sent after 40 MiB of entries arrive before them. */
 static void test_small_frames_overtake_large_ones(void **state)
 {
     (void)state;
     meet();
-    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 40 * 1024 * 1024),
-                     0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 40 * 1024 * 1024), 0);
     assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
     station_run_until(&loop, small_arrived, NULL);
     assert_int_equal(two.received[CHANNEL_ENTRIES], 0);
@@ -122,8 +116,7 @@ static void test_the_stamp_travels(void **state)
 {
     (void)state;
     meet();
-    struct frame result = {
-        .type = FRAME_REQUEST, .stamp = {UINT64_MAX, 77}, .call = {.id = 1}};
+    struct frame result = {.type = FRAME_REQUEST, .stamp = {UINT64_MAX, 77}, .call = {.id = 1}};
     assert_int_equal(transport_send(one.transport, TWO, &result), 0);
     one.sent[CHANNEL_CALLS] = 1;
     run_until_all_arrived();
@@ -144,14 +137,12 @@ static void test_a_peer_restarts(void **state)
     (void)state;
     char address[32];
     meet();
-    snprintf(address, sizeof address, "127.0.0.1:%u",
-             transport_port(two.transport));
+    snprintf(address, sizeof address, "127.0.0.1:%u", transport_port(two.transport));
     for (int round = 0; round < 3; round++) {
         one.disconnects = 0;
         station_close(&two);
         station_run_until(&loop, one_has_lost_two, NULL);
-        assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0),
-                         ERR_UNAVAILABLE);
+        assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), ERR_UNAVAILABLE);
         two.options.listen = address;
         assert_int_equal(station_open(&two), 0);
         station_add(&two, &one);
@@ -184,10 +175,8 @@ static void test_a_peer_is_found_by_its_name(void **state)
     (void)state;
     char address[32];
     open_both();
-    snprintf(address, sizeof address, "localhost:%u",
-             transport_port(two.transport));
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, address, &one.error), 0);
+    snprintf(address, sizeof address, "localhost:%u", transport_port(two.transport));
+    assert_int_equal(transport_set_peer(one.transport, TWO, address, &one.error), 0);
     station_add(&two, &one);
     station_run_until_met(&one, &two);
 }
@@ -196,12 +185,10 @@ static void test_a_look_up_under_way_is_waited_for(void **state)
 {
     (void)state;
     open_both();
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
     uv_run(&loop, UV_RUN_NOWAIT);
     transport_remove_peer(one.transport, TWO);
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
     uv_run(&loop, UV_RUN_NOWAIT);
     station_close(&one);
 }
@@ -211,18 +198,14 @@ static void test_a_peer_moves(void **state)
     (void)state;
     open_both();
     /* First to a port where nobody is, then by a name, then rightly. */
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "127.0.0.1:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "127.0.0.1:9", &one.error), 0);
     station_run_ms(&loop, 20);
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "localhost:9", &one.error), 0);
     uv_run(&loop, UV_RUN_NOWAIT);
     station_add(&one, &two);
     station_add(&two, &one);
     station_run_until_met(&one, &two);
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "nonsense", &one.error),
-        ERR_INVALID);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "nonsense", &one.error), ERR_INVALID);
     assert_true(transport_connected(one.transport, TWO, CHANNEL_CONTROL));
 }
 
@@ -232,13 +215,10 @@ static void test_a_peer_moves_during_a_look_up(void **state)
     (void)state;
     char address[32];
     open_both();
-    snprintf(address, sizeof address, "localhost:%u",
-             transport_port(two.transport));
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, address, &one.error), 0);
+    snprintf(address, sizeof address, "localhost:%u", transport_port(two.transport));
+    assert_int_equal(transport_set_peer(one.transport, TWO, address, &one.error), 0);
     uv_run(&loop, UV_RUN_NOWAIT);
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, "127.0.0.1:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, "127.0.0.1:9", &one.error), 0);
     while (figures_of(&one).dials < 3 * CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(one.connects, 0);
@@ -254,8 +234,7 @@ static void test_a_peer_that_comes_is_dialed_at_once(void **state)
     one.options.times.backoff_ms_max = 60000;
     open_both();
     station_add(&one, &two);
-    snprintf(address, sizeof address, "127.0.0.1:%u",
-             transport_port(two.transport));
+    snprintf(address, sizeof address, "127.0.0.1:%u", transport_port(two.transport));
     station_close(&two);
     while (figures_of(&one).dials < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
@@ -280,8 +259,7 @@ static void test_a_node_takes_another_identity(void **state)
     memset(one.options.cluster_id, 0, sizeof one.options.cluster_id);
     open_both();
     station_add(&one, &two);
-    assert_int_equal(
-        transport_set_peer(two.transport, 1, "127.0.0.1:9", &two.error), 0);
+    assert_int_equal(transport_set_peer(two.transport, 1, "127.0.0.1:9", &two.error), 0);
     station_add(&two, &one);
     station_run_until_met(&one, &two);
     send_some(&one, TWO, 10);
@@ -310,8 +288,7 @@ static void test_a_callback_may_remove_the_peer(void **state)
     station_close(&two);
     while (one.disconnects == 0)
         uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0),
-                     ERR_NOT_FOUND);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), ERR_NOT_FOUND);
 }
 
 static void on_gone(void *context)
@@ -344,33 +321,25 @@ static void test_peers_are_bounded(void **state)
     (void)state;
     open_both();
     for (uint64_t i = 0; i < BOUND_PEERS; i++)
-        assert_int_equal(transport_set_peer(one.transport, 100 + i,
-                                            "127.0.0.1:9", &one.error),
-                         0);
-    assert_int_equal(
-        transport_set_peer(one.transport, 99, "127.0.0.1:9", &one.error),
-        ERR_BUSY);
+        assert_int_equal(transport_set_peer(one.transport, 100 + i, "127.0.0.1:9", &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, 99, "127.0.0.1:9", &one.error), ERR_BUSY);
 }
 
 /* --- Peers that take nothing -------------------------------------------- */
 
-/* A member 2 that is a bare socket: its three lines are through, and nothing
- * is read from them. */
+/* A member 2 that is a bare socket: its three lines are through, and nothing is read from them. */
 static void meet_stranger(int fds[CHANNELS], int *listener)
 {
     uint16_t port;
     char address[32];
-    struct handshake_options options =
-        credentials(HANDSHAKE_LISTENER, TWO, CHANNEL_CONTROL);
+    struct handshake_options options = credentials(HANDSHAKE_LISTENER, TWO, CHANNEL_CONTROL);
     assert_int_equal(station_open(&one), 0);
     *listener = stranger_listen(&port);
     snprintf(address, sizeof address, "127.0.0.1:%u", port);
-    assert_int_equal(
-        transport_set_peer(one.transport, TWO, address, &one.error), 0);
+    assert_int_equal(transport_set_peer(one.transport, TWO, address, &one.error), 0);
     /* In the order in which they were dialed: that of the channels. */
     for (unsigned i = 0; i < CHANNELS; i++)
-        fds[i] =
-            stranger_shake(&loop, *listener, &options, one.options.credentials);
+        fds[i] = stranger_shake(&loop, *listener, &options, one.options.credentials);
     while (one.connects < CHANNELS)
         uv_run(&loop, UV_RUN_ONCE);
 }
@@ -404,8 +373,7 @@ static void test_what_does_not_fit_is_dropped(void **state)
     assert_int_equal(station_send(&one, TWO, CHANNEL_CONTROL, 0), 0);
     assert_int_equal(station_send(&one, TWO, CHANNEL_CALLS, 1000), 0);
     /* Once something was taken, there is room again. */
-    while (station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer) ==
-           ERR_BUSY) {
+    while (station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer) == ERR_BUSY) {
         stranger_read(fds[CHANNEL_ENTRIES], 1024 * 1024);
         uv_run(&loop, UV_RUN_NOWAIT);
     }
@@ -426,8 +394,7 @@ static void test_heartbeats_are_bounded_too(void **state)
     for (int i = 0; rc == 0 && i < 1000000; i++)
         rc = station_send(&one, TWO, CHANNEL_CONTROL, 0);
     assert_int_equal(rc, ERR_BUSY);
-    assert_true(transport_queued(one.transport, TWO, CHANNEL_CONTROL) <=
-                BOUND_CONTROL_QUEUE_BYTES);
+    assert_true(transport_queued(one.transport, TWO, CHANNEL_CONTROL) <= BOUND_CONTROL_QUEUE_BYTES);
     close_stranger(fds, listener);
 }
 
@@ -448,8 +415,7 @@ static void test_a_peer_that_takes_nothing_is_cut(void **state)
     assert_non_null(buffer);
     buffer->length = buffer->capacity;
     memset(buffer->data, 0, buffer->length);
-    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer),
-                     0);
+    assert_int_equal(station_send_buffer(&one, TWO, CHANNEL_ENTRIES, buffer), 0);
     assert_int_equal(buffer->references, 2);
     station_run_until(&loop, is_lost, NULL);
     assert_int_equal(buffer->references, 1);
@@ -467,8 +433,7 @@ static void test_a_slow_peer_is_kept(void **state)
     int listener;
     one.options.times.idle_ms = SLOW_MS;
     meet_stranger(fds, &listener);
-    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 32 * 1024 * 1024),
-                     0);
+    assert_int_equal(station_send(&one, TWO, CHANNEL_ENTRIES, 32 * 1024 * 1024), 0);
     for (int i = 0; i < 15; i++) {
         station_run_ms(&loop, SLOW_MS / 10);
         stranger_read(fds[CHANNEL_ENTRIES], 2 * 1024 * 1024);
@@ -488,11 +453,10 @@ static void test_a_listener_that_speaks_is_cut(void **state)
     close_stranger(fds, listener);
 }
 
-#define ON_LOOP(test)                                                          \
-    cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
-#define WITH_TLS(test)                                                         \
-    {                                                                          \
-#test " with TLS", test, pair_set_up_with_tls, pair_tear_down, NULL    \
+#define ON_LOOP(test) cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
+#define WITH_TLS(test)                                                                             \
+    {                                                                                              \
+#test " with TLS", test, pair_set_up_with_tls, pair_tear_down, NULL                        \
     }
 
 int main(void)

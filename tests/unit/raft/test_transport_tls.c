@@ -1,5 +1,5 @@
-/* Who uses TLS with whom, in each step of switching it on, and certificates
- * that do not fit their members. test_transport.c sends frames through it. */
+/* Who uses TLS with whom, in each step of switching it on, and certificates that do not fit their
+ * members. test_transport.c sends frames through it. */
 #include "pair.h"
 
 #include <setjmp.h>
@@ -15,8 +15,8 @@ static bool encrypts(const struct station *from, const struct station *to)
 {
     bool all = true;
     for (unsigned channel = 0; channel < CHANNELS; channel++)
-        all &= transport_encrypts(from->transport, to->options.raft_id,
-                                  (enum frame_channel)channel);
+        all &=
+            transport_encrypts(from->transport, to->options.raft_id, (enum frame_channel)channel);
     return all;
 }
 
@@ -28,12 +28,9 @@ static const struct {
     bool from_one; /* Encrypted. */
     bool from_two;
 } steps[] = {
-    {SECURE_OFF, SECURE_ALLOW, false, false},
-    {SECURE_ALLOW, SECURE_ALLOW, false, false},
-    {SECURE_ALLOW, SECURE_PREFER, false, true},
-    {SECURE_OFF, SECURE_PREFER, false, false},
-    {SECURE_PREFER, SECURE_PREFER, true, true},
-    {SECURE_PREFER, SECURE_REQUIRE, true, true},
+    {SECURE_OFF, SECURE_ALLOW, false, false},     {SECURE_ALLOW, SECURE_ALLOW, false, false},
+    {SECURE_ALLOW, SECURE_PREFER, false, true},   {SECURE_OFF, SECURE_PREFER, false, false},
+    {SECURE_PREFER, SECURE_PREFER, true, true},   {SECURE_PREFER, SECURE_REQUIRE, true, true},
     {SECURE_REQUIRE, SECURE_REQUIRE, true, true},
 };
 
@@ -62,8 +59,7 @@ static void test_plain_is_for_one_connection(void **state)
     take_tls(&one, SECURE_PREFER, "127.0.0.1");
     meet();
     assert_false(encrypts(&one, &two));
-    snprintf(address, sizeof address, "127.0.0.1:%u",
-             transport_port(two.transport));
+    snprintf(address, sizeof address, "127.0.0.1:%u", transport_port(two.transport));
     station_close(&two);
     take_tls(&two, SECURE_REQUIRE, "127.0.0.1");
     two.options.listen = address;
@@ -109,8 +105,8 @@ static void test_who_requires_it_takes_nothing_plain(void **state)
     assert_int_equal(one.connects, 0);
 }
 
-/* Node 1 refuses node 2 as it dials it, and as it is dialed by it: on loopback
- * all have one address, so that its certificate is for another. */
+/* Node 1 refuses node 2 as it dials it, and as it is dialed by it: on loopback all have one
+ * address, so that its certificate is for another. */
 static void test_a_certificate_of_another_host_is_refused(void **state)
 {
     (void)state;
@@ -131,8 +127,7 @@ static void test_a_foreign_certificate_is_refused(void **state)
     authority_free(foreign);
 }
 
-/* A node that is not a member has no address that its name could be compared
- * with. */
+/* A node that is not a member has no address that its name could be compared with. */
 static void test_a_new_node_needs_a_sound_certificate_only(void **state)
 {
     (void)state;
@@ -181,8 +176,7 @@ static void test_new_certificates_leave_connections_alone(void **state)
     assert_int_equal(figures_of(&two).inbounds, 0);
 }
 
-#define ON_LOOP(test)                                                          \
-    cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
+#define ON_LOOP(test) cmocka_unit_test_setup_teardown(test, pair_set_up, pair_tear_down)
 
 int main(void)
 {

@@ -1,5 +1,4 @@
-/* The vote file: what is written is read, one bad slot is repaired, two are
- * refused. */
+/* The vote file: what is written is read, one bad slot is repaired, two are refused. */
 #include "raft/vote.h"
 #include "shell.h"
 
@@ -96,8 +95,8 @@ static void test_what_is_written_is_read(void **state)
     expect_term(9);
 }
 
-/* Any byte of either slot; the other one repairs it, so that the next flip in
- * the other slot does no harm either. */
+/* Any byte of either slot; the other one repairs it, so that the next flip in the other slot does
+ * no harm either. */
 static void test_one_bad_slot_is_repaired(void **state)
 {
     (void)state;
@@ -123,8 +122,7 @@ static void test_two_bad_slots_are_refused(void **state)
     assert_non_null(strstr(error.text, "how this node has voted is unknown"));
 }
 
-/* A crash between the slots, or within one: the older or the newer vote, never
- * another. */
+/* A crash between the slots, or within one: the older or the newer vote, never another. */
 static void test_a_torn_change_is_one_or_the_other(void **state)
 {
     (void)state;
@@ -139,9 +137,8 @@ static void test_a_torn_change_is_one_or_the_other(void **state)
     assert_int_equal(pread(file, after, sizeof after, 0), sizeof after);
     for (size_t cut = 0; cut <= sizeof after; cut += 64) {
         assert_int_equal(pwrite(file, after, sizeof after, 0), sizeof after);
-        assert_int_equal(
-            pwrite(file, before + cut, sizeof before - cut, (off_t)cut),
-            (ssize_t)(sizeof before - cut));
+        assert_int_equal(pwrite(file, before + cut, sizeof before - cut, (off_t)cut),
+                         (ssize_t)(sizeof before - cut));
         expect_term(cut < SLOT ? 5 : 6);
     }
     close(file);
@@ -193,10 +190,9 @@ static void test_golden_slot(void **state)
                               .incarnation = 7,
                               .nonce = 8,
                               .promise_ms = 9};
-    const uint8_t golden[SLOT - 8] = {
-        'P',      'O',      'S',      'T',      'V',      'O',
-        'T',      'E',      [8] = 1,  [12] = 2, [16] = 1, [24] = 3,
-        [32] = 4, [40] = 5, [48] = 6, [52] = 7, [56] = 8, [64] = 9};
+    const uint8_t golden[SLOT - 8] = {'P',      'O',      'S',      'T',      'V',      'O',
+                                      'T',      'E',      [8] = 1,  [12] = 2, [16] = 1, [24] = 3,
+                                      [32] = 4, [40] = 5, [48] = 6, [52] = 7, [56] = 8, [64] = 9};
     uint8_t slot[SLOT];
     struct vote_file *made;
     (void)state;
@@ -212,18 +208,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_golden_slot, make, clean),
-        cmocka_unit_test_setup_teardown(test_what_is_written_is_read, make,
-                                        clean),
-        cmocka_unit_test_setup_teardown(test_one_bad_slot_is_repaired, make,
-                                        clean),
-        cmocka_unit_test_setup_teardown(test_two_bad_slots_are_refused, make,
-                                        clean),
-        cmocka_unit_test_setup_teardown(test_a_torn_change_is_one_or_the_other,
-                                        make, clean),
-        cmocka_unit_test_setup_teardown(test_a_short_file_is_refused, make,
-                                        clean),
-        cmocka_unit_test_setup_teardown(test_a_peek_changes_nothing, make,
-                                        clean),
+        cmocka_unit_test_setup_teardown(test_what_is_written_is_read, make, clean),
+        cmocka_unit_test_setup_teardown(test_one_bad_slot_is_repaired, make, clean),
+        cmocka_unit_test_setup_teardown(test_two_bad_slots_are_refused, make, clean),
+        cmocka_unit_test_setup_teardown(test_a_torn_change_is_one_or_the_other, make, clean),
+        cmocka_unit_test_setup_teardown(test_a_short_file_is_refused, make, clean),
+        cmocka_unit_test_setup_teardown(test_a_peek_changes_nothing, make, clean),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

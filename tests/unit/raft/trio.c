@@ -63,8 +63,7 @@ static void on_requested(void *context, const struct cluster_call *asked)
     answer->length = answer->capacity;
     memcpy(answer->data, prefix, sizeof prefix);
     memcpy(answer->data + sizeof prefix, asked->body.data, asked->body.length);
-    assert_int_equal(cluster_answer(member->cluster, &asked->caller, answer),
-                     0);
+    assert_int_equal(cluster_answer(member->cluster, &asked->caller, answer), 0);
     buffer_unref(answer);
 }
 
@@ -86,11 +85,9 @@ static void choose_address(struct trio_member *member)
     int file = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(file >= 0);
     assert_int_equal(bind(file, (struct sockaddr *)&address, length), 0);
-    assert_int_equal(getsockname(file, (struct sockaddr *)&address, &length),
-                     0);
+    assert_int_equal(getsockname(file, (struct sockaddr *)&address, &length), 0);
     close(file);
-    snprintf(member->address, sizeof member->address, "127.0.0.1:%u",
-             ntohs(address.sin_port));
+    snprintf(member->address, sizeof member->address, "127.0.0.1:%u", ntohs(address.sin_port));
 }
 
 /* The kernel may offer a port again that nobody listens on yet. */
@@ -110,15 +107,13 @@ void trio_init(struct trio *trio)
         struct trio_member *member = &trio->members[i];
         member->trio = trio;
         member->number = i;
-        /* In memory: a leader whose disk stalls gives way, and other programs'
-         * writes must not make one of these do so. */
-        assert_true(
-            temporary_directory(member->directory, sizeof member->directory));
+        /* In memory: a leader whose disk stalls gives way, and other programs' writes must not make
+         * one of these do so. */
+        assert_true(temporary_directory(member->directory, sizeof member->directory));
         do
             choose_address(member);
         while (is_taken(member));
-        trio->addresses[i] = (struct cluster_address){
-            .node_id = i + 1, .address = member->address};
+        trio->addresses[i] = (struct cluster_address){.node_id = i + 1, .address = member->address};
     }
     trio->options = (struct cluster_options){
         .secret = slice_text("a secret of three"),
@@ -147,8 +142,7 @@ void trio_open(struct trio *trio, unsigned number)
     options.address = options.listen = member->address;
     member->last_index = 0;
     member->entries = 0;
-    if (cluster_open(&trio->loop, &options, &callbacks, &member->cluster,
-                     &member->error) != 0)
+    if (cluster_open(&trio->loop, &options, &callbacks, &member->cluster, &member->error) != 0)
         fail_msg("member %u: %s", number, member->error.text);
 }
 
@@ -215,8 +209,7 @@ static void check_failures(const struct trio *trio)
 {
     for (unsigned i = 0; i < TRIO; i++)
         if (trio->members[i].failed != 0)
-            fail_msg("member %u has failed: %s", i,
-                     trio->members[i].error.text);
+            fail_msg("member %u has failed: %s", i, trio->members[i].error.text);
 }
 
 static void end_timer(struct trio *trio, uv_timer_t *timer)
@@ -225,8 +218,7 @@ static void end_timer(struct trio *trio, uv_timer_t *timer)
     uv_run(&trio->loop, UV_RUN_NOWAIT);
 }
 
-void trio_run_until(struct trio *trio, bool (*holds)(struct trio *trio),
-                    const char *words)
+void trio_run_until(struct trio *trio, bool (*holds)(struct trio *trio), const char *words)
 {
     uv_timer_t patience;
     trio->waits_for = words;
@@ -287,8 +279,7 @@ static struct trio_member *submitted_to;
 static bool is_acknowledged(struct trio *trio)
 {
     (void)trio;
-    return submitted_to->last_index >= wanted_index ||
-           submitted_to->leading_term == 0;
+    return submitted_to->last_index >= wanted_index || submitted_to->leading_term == 0;
 }
 
 static bool can_submit(struct trio *trio)
@@ -330,8 +321,7 @@ void trio_submit(struct trio *trio, unsigned count, size_t bytes)
 static bool all_have(struct trio *trio)
 {
     for (unsigned i = 0; i < TRIO; i++)
-        if (trio->members[i].cluster != NULL &&
-            trio->members[i].last_index < trio->acknowledged)
+        if (trio->members[i].cluster != NULL && trio->members[i].last_index < trio->acknowledged)
             return false;
     return true;
 }

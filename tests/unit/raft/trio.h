@@ -1,8 +1,8 @@
-/* trio.h - three members of a cluster on one loop, over loopback and real
- * disks, for tests: opened and closed one by one, run until something holds.
+/* trio.h - three members of a cluster on one loop, over loopback and real disks, for tests: opened
+ * and closed one by one, run until something holds.
  *
- * What a member hands over is kept as a hash of each entry by its index, so
- * that all can be compared. */
+ * What a member hands over is kept as a hash of each entry by its index, so that all can be
+ * compared. */
 #ifndef POSTOFFICE_TESTS_RAFT_TRIO_H
 #define POSTOFFICE_TESTS_RAFT_TRIO_H
 
@@ -26,8 +26,8 @@ struct trio_member {
     struct error error;
     uint64_t entries;    /* Handed over in this run. */
     uint64_t last_index; /* Of them. */
-    /* Of other members' requests: answered at once with "re: " before what
-     * was asked, or kept when told so. */
+    /* Of other members' requests: answered at once with "re: " before what was asked, or kept when
+     * told so. */
     bool keeps_requests;
     struct cluster_caller caller; /* Of the last one kept. */
     unsigned requests;
@@ -58,8 +58,7 @@ void trio_move(struct trio *trio, unsigned number);
 void trio_wipe(struct trio *trio, unsigned number);
 
 /* Runs the loop until the condition holds; fails the test after 30 s. */
-void trio_run_until(struct trio *trio, bool (*holds)(struct trio *trio),
-                    const char *words);
+void trio_run_until(struct trio *trio, bool (*holds)(struct trio *trio), const char *words);
 /* For so long, whatever happens. */
 void trio_run_for(struct trio *trio, uint64_t ms);
 
@@ -67,8 +66,8 @@ void trio_run_for(struct trio *trio, uint64_t ms);
 struct trio_member *trio_leader(struct trio *trio);
 /* Waits for one. */
 struct trio_member *trio_lead(struct trio *trio);
-/* Submits this many entries of some bytes, one after the other, to whoever
- * leads, and waits until each is handed over there. */
+/* Submits this many entries of some bytes, one after the other, to whoever leads, and waits until
+ * each is handed over there. */
 void trio_submit(struct trio *trio, unsigned count, size_t bytes);
 /* Waits until all that are up have what was acknowledged, and compares. */
 void trio_agree(struct trio *trio);

@@ -1,6 +1,6 @@
-/* Recovery from a simulated host, store and leader: whatever fails, each message
- * is published once, and what can be published leaves the host. Each rule that
- * this rests on can be switched off, and then some seed must go red. */
+/* Recovery from a simulated host, store and leader: whatever fails, each message is published once,
+ * and what can be published leaves the host. Each rule that this rests on can be switched off, and
+ * then some seed must go red. */
 #include "src/recovery/origin.h"
 
 #include "tests/random.h"
@@ -45,10 +45,8 @@ struct world {
 };
 
 static const struct attempt answered = {.class = ATTEMPT_OK, .status = 200};
-static const struct attempt refused = {.class = ATTEMPT_HTTP_5XX,
-                                       .status = 500};
-static const struct attempt invalid = {.class = ATTEMPT_HTTP_4XX,
-                                       .status = 400};
+static const struct attempt refused = {.class = ATTEMPT_HTTP_5XX, .status = 500};
+static const struct attempt invalid = {.class = ATTEMPT_HTTP_4XX, .status = 400};
 static const struct attempt lost = {.class = ATTEMPT_TIMEOUT};
 
 static bool chance(struct world *world, uint32_t percent)
@@ -66,16 +64,13 @@ static void arrive(struct world *world)
     entry->bad = chance(world, world->bad_percent);
 }
 
-static void write_message(struct encoder *out, uint32_t id, uint32_t i,
-                          const char *topic)
+static void write_message(struct encoder *out, uint32_t id, uint32_t i, const char *topic)
 {
-    encoder_print(out, "\"topic\": \"%s\", \"payload\": %u, ", topic,
-                  id * 10 + i);
+    encoder_print(out, "\"topic\": \"%s\", \"payload\": %u, ", topic, id * 10 + i);
     encoder_print(out, "\"attributes\": null");
 }
 
-static void write_entry(struct encoder *out, uint32_t id,
-                        const struct kept *entry)
+static void write_entry(struct encoder *out, uint32_t id, const struct kept *entry)
 {
     encoder_print(out, "{\"id\": %u, ", id);
     if (entry->count == 1) {
@@ -86,9 +81,7 @@ static void write_entry(struct encoder *out, uint32_t id,
     encoder_print(out, "\"topic\": \"orders\", \"bulk\": true, \"payload\": [");
     for (uint32_t i = 0; i < entry->count; i++) {
         encoder_print(out, i > 0 ? ", {" : "{");
-        write_message(out, id, i,
-                      entry->bad && i + 1 == entry->count ? "unknown"
-                                                          : "orders");
+        write_message(out, id, i, entry->bad && i + 1 == entry->count ? "unknown" : "orders");
         encoder_print(out, "}");
     }
     encoder_print(out, "]}");
@@ -98,9 +91,8 @@ static const struct attempt *list(struct world *world)
 {
     const char *asked = strstr(encoder_text(&world->origin.url), "?limit=");
     struct encoder *out = &world->origin.answer;
-    uint32_t limit = asked == NULL || world->ignores_limit
-                         ? 100
-                         : (uint32_t)strtoul(asked + 7, NULL, 10);
+    uint32_t limit =
+        asked == NULL || world->ignores_limit ? 100 : (uint32_t)strtoul(asked + 7, NULL, 10);
     if (world->limit_max != 0 && limit > world->limit_max)
         return &invalid;
     encoder_print(out, "[");
@@ -119,9 +111,7 @@ static const struct attempt *list(struct world *world)
 static const struct attempt *delete (struct world *world)
 {
     uint32_t id;
-    assert_int_equal(sscanf(encoder_text(&world->origin.url),
-                            "http://app/messages/%u/", &id),
-                     1);
+    assert_int_equal(sscanf(encoder_text(&world->origin.url), "http://app/messages/%u/", &id), 1);
     if (world->faults && chance(world, 10))
         return &refused;
     world->entries[id].there = false;
@@ -138,8 +128,7 @@ static int compare(const void *a, const void *b)
 static bool take_key(struct world *world, const struct recovered_key *key)
 {
     struct recovered_key *at = world->keys + world->key_count;
-    if (bsearch(key, world->keys, world->key_count, sizeof *key, compare) !=
-        NULL)
+    if (bsearch(key, world->keys, world->key_count, sizeof *key, compare) != NULL)
         return false;
     assert_true(world->key_count < KEYS_MAX);
     for (; at > world->keys && compare(at - 1, key) > 0; at--)
@@ -151,8 +140,7 @@ static bool take_key(struct world *world, const struct recovered_key *key)
 
 static void commit(struct world *world, const struct origin_message *message)
 {
-    uint32_t number = (uint32_t)strtoul(
-        (const char *)message->message.payload.data, NULL, 10);
+    uint32_t number = (uint32_t)strtoul((const char *)message->message.payload.data, NULL, 10);
     if (world->off == WITHOUT_KEYS || take_key(world, &message->key))
         world->entries[number / 10].published[number % 10]++;
 }
@@ -196,12 +184,10 @@ static void forget(struct world *world)
 static void elect(struct world *world)
 {
     origin_close(&world->origin);
-    origin_open(&world->origin, slice_text("http://app/messages/"),
-                slice_text("app"), 1000);
+    origin_open(&world->origin, slice_text("http://app/messages/"), slice_text("app"), 1000);
 }
 
-static enum origin_action carry_out(struct world *world,
-                                    enum origin_action action, bool dies)
+static enum origin_action carry_out(struct world *world, enum origin_action action, bool dies)
 {
     struct origin *origin = &world->origin;
     uint64_t now_ms = world->now_ms;
@@ -246,14 +232,13 @@ static void poll(struct world *world)
             return;
         }
     }
-    assert_true(world->origin.next_poll_ms <=
-                world->now_ms + ORIGIN_POLL_MS_MAX);
+    assert_true(world->origin.next_poll_ms <= world->now_ms + ORIGIN_POLL_MS_MAX);
     if (world->origin.next_poll_ms > world->now_ms)
         world->now_ms = world->origin.next_poll_ms;
 }
 
-/* Returns whether each message was published as often as it should be, and only
- * what cannot be published is left. */
+/* Returns whether each message was published as often as it should be, and only what cannot be
+ * published is left. */
 static bool is_right(const struct world *world)
 {
     for (uint32_t id = 0; id < world->entry_count; id++) {
@@ -261,8 +246,7 @@ static bool is_right(const struct world *world)
         if (entry->there != entry->bad)
             return false;
         for (uint32_t i = 0; i < entry->count; i++)
-            if (entry->published[i] !=
-                (entry->bad && i + 1 == entry->count ? 0u : 1u))
+            if (entry->published[i] != (entry->bad && i + 1 == entry->count ? 0u : 1u))
                 return false;
     }
     return true;
@@ -273,8 +257,7 @@ static bool run(uint64_t seed, enum rule off)
     static struct world world;
     world = (struct world){.random = seed, .off = off, .faults = true};
     world.ignores_limit = chance(&world, 30);
-    world.bad_percent =
-        world.ignores_limit ? 5 : random_below(&world.random, 60);
+    world.bad_percent = world.ignores_limit ? 5 : random_below(&world.random, 60);
     /* What stays must leave room for the others. */
     world.longest = world.bad_percent < 10 ? 10 * 1000 : 200 * 1000;
     if (off == ALL_RULES && chance(&world, 30))
@@ -291,8 +274,7 @@ static bool run(uint64_t seed, enum rule off)
     }
     bool right = is_right(&world);
     if (off == ALL_RULES && !right)
-        printf("seed %llu is red: %s\n", (unsigned long long)seed,
-               world.origin.last_error);
+        printf("seed %llu is red: %s\n", (unsigned long long)seed, world.origin.last_error);
     origin_close(&world.origin);
     return right;
 }
@@ -305,16 +287,14 @@ static void test_each_message_once(void **state)
         assert_true(run(seed, ALL_RULES));
 }
 
-/* A hundred entries stay, which hide the others, and the host lists two hundred at most.
- * Later it lists them all by itself. */
+/* A hundred entries stay, which hide the others, and the host lists two hundred at most. Later it
+ * lists them all by itself. */
 static void test_a_host_that_refuses_long_lists(void **state)
 {
     static struct world world;
     (void)state;
-    world = (struct world){.random = 1,
-                           .longest = 200 * 1000,
-                           .limit_max = 200,
-                           .bad_percent = 100};
+    world =
+        (struct world){.random = 1, .longest = 200 * 1000, .limit_max = 200, .bad_percent = 100};
     elect(&world);
     for (int i = 0; i < 100; i++)
         arrive(&world);
@@ -354,14 +334,11 @@ static void test_each_rule_is_needed(void **state)
 /* Polls once; returns the action that follows the answer. */
 static enum origin_action receive(struct origin *origin, const char *answer)
 {
-    origin_open(origin, slice_text("http://app/messages?for=us"),
-                slice_text("app"), 1000);
+    origin_open(origin, slice_text("http://app/messages?for=us"), slice_text("app"), 1000);
     assert_int_equal(origin_poll(origin, 1000), ORIGIN_LIST);
-    assert_string_equal(encoder_text(&origin->url),
-                        "http://app/messages?for=us");
+    assert_string_equal(encoder_text(&origin->url), "http://app/messages?for=us");
     encoder_bytes(&origin->answer, slice_text(answer));
-    assert_int_equal(origin_listed(origin, &answered, false, 1000),
-                     ORIGIN_READ);
+    assert_int_equal(origin_listed(origin, &answered, false, 1000), ORIGIN_READ);
     return origin_known(origin, NULL, 0, 1000);
 }
 
@@ -376,8 +353,7 @@ static void test_rubbish_is_told(void **state)
         {"{\"error\": 1}", "not a list of messages in JSON"},
         {"[1]", "an entry is not an object with id, topic and payload"},
         {"[{\"topic\": \"a\", \"payload\": 1}]", "an entry has no id"},
-        {"[{\"id\": \"..\", \"topic\": \"a\", \"payload\": 1}]",
-         "an entry has no id"},
+        {"[{\"id\": \"..\", \"topic\": \"a\", \"payload\": 1}]", "an entry has no id"},
         {"[{\"id\": 5, \"payload\": 1}]", "entry 5: topic can't be blank"},
         {"[{\"id\": 5, \"topic\": \"a\"}]", "entry 5: payload can't be blank"},
         {"[{\"id\": 5, \"topic\": \"a\", \"payload\": 1, "
@@ -407,22 +383,20 @@ static void test_ids_are_parts_of_a_path(void **state)
                      ORIGIN_PUBLISH);
     origin.entry.messages[0].published = true;
     assert_int_equal(origin_published(&origin, 1000), ORIGIN_DELETE);
-    assert_string_equal(encoder_text(&origin.url),
-                        "http://app/messages/a%2Fb%20c%3F/?for=us");
+    assert_string_equal(encoder_text(&origin.url), "http://app/messages/a%2Fb%20c%3F/?for=us");
     origin_close(&origin);
 }
 
-/* Returns how many of the poll's entries are published, and how many deleted, at a
- * host that does not answer the DELETE of some. */
-static void poll_deaf_host(struct origin *origin, const char *deaf,
-                           uint32_t *ret_published, uint32_t *ret_deleted)
+/* Returns how many of the poll's entries are published, and how many deleted, at a host that does
+ * not answer the DELETE of some. */
+static void poll_deaf_host(struct origin *origin, const char *deaf, uint32_t *ret_published,
+                           uint32_t *ret_deleted)
 {
-    enum origin_action action =
-        receive(origin, "[{\"id\": 1, \"topic\": \"a\", \"payload\": 1}, "
-                        "{\"id\": 2, \"topic\": \"a\", \"payload\": 1}, "
-                        "{\"id\": 3, \"topic\": \"a\", \"payload\": 1}, "
-                        "{\"id\": 4, \"topic\": \"a\", \"payload\": 1}, "
-                        "{\"id\": 5, \"topic\": \"a\", \"payload\": 1}]");
+    enum origin_action action = receive(origin, "[{\"id\": 1, \"topic\": \"a\", \"payload\": 1}, "
+                                                "{\"id\": 2, \"topic\": \"a\", \"payload\": 1}, "
+                                                "{\"id\": 3, \"topic\": \"a\", \"payload\": 1}, "
+                                                "{\"id\": 4, \"topic\": \"a\", \"payload\": 1}, "
+                                                "{\"id\": 5, \"topic\": \"a\", \"payload\": 1}]");
     *ret_published = 0;
     *ret_deleted = 0;
     while (action != ORIGIN_WAIT) {
@@ -488,15 +462,13 @@ static void test_a_giant_bulk_is_not_read(void **state)
     encoder_print(&answer, "[{\"id\": 1, \"bulk\": true, \"payload\": [0");
     for (uint32_t i = 0; i < 1000 * 1000; i++)
         encoder_bytes(&answer, slice_text(",0"));
-    encoder_print(&answer,
-                  "]}, {\"id\": 2, \"topic\": \"a\", \"payload\": 1}]");
+    encoder_print(&answer, "]}, {\"id\": 2, \"topic\": \"a\", \"payload\": 1}]");
     assert_int_equal(receive(&origin, encoder_text(&answer)), ORIGIN_YIELD);
     assert_int_equal(origin_continue(&origin, 1000), ORIGIN_PUBLISH);
     origin.entry.messages[0].published = true;
     assert_int_equal(origin_published(&origin, 1000), ORIGIN_DELETE);
     assert_int_equal(origin_deleted(&origin, &answered, 1000), ORIGIN_WAIT);
-    assert_string_equal(origin.last_error,
-                        "entry 1: is a bulk of more than 100,000 messages");
+    assert_string_equal(origin.last_error, "entry 1: is a bulk of more than 100,000 messages");
     encoder_close(&answer);
     origin_close(&origin);
 }
@@ -509,8 +481,7 @@ static void test_failures_make_it_wait_longer(void **state)
     origin_open(&origin, slice_text("http://app/"), slice_text("app"), 1000);
     for (size_t i = 0; i < sizeof seconds / sizeof *seconds; i++) {
         origin_poll(&origin, 1000);
-        assert_int_equal(origin_listed(&origin, &refused, false, 1000),
-                         ORIGIN_WAIT);
+        assert_int_equal(origin_listed(&origin, &refused, false, 1000), ORIGIN_WAIT);
         assert_int_equal(origin.next_poll_ms, 1000 + seconds[i] * 1000);
         assert_string_equal(origin.last_error, "the answer was 500");
     }

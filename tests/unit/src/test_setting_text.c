@@ -38,8 +38,7 @@ static void test_values(void **state)
     };
     setenv("HOME", "/home/me", 1);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        assert_string_equal(setting_text_clean(cases[i].text, cases[i].path),
-                            cases[i].meant);
+        assert_string_equal(setting_text_clean(cases[i].text, cases[i].path), cases[i].meant);
     unsetenv("HOME");
     assert_string_equal(setting_text_clean("~/data", true), "~/data");
 }
@@ -63,31 +62,25 @@ static char told[512];
 static void tell(const char *name, const char *meant)
 {
     size_t length = strlen(told);
-    snprintf(told + length, sizeof told - length, "%s -> %s\n", name,
-             meant == NULL ? "?" : meant);
+    snprintf(told + length, sizeof told - length, "%s -> %s\n", name, meant == NULL ? "?" : meant);
 }
 
 static void test_unknown_variables(void **state)
 {
     (void)state;
-    static const char *const known[] = {"POSTOFFICE_INITIAL_CLUSTER",
-                                        "POSTOFFICE_LISTEN", NULL};
+    static const char *const known[] = {"POSTOFFICE_INITIAL_CLUSTER", "POSTOFFICE_LISTEN", NULL};
     static char *const environment[] = {
         "POSTOFFICE_LISTEN=127.0.0.1:4000", "POSTOFFICE_INITIAL_CLUSTERS=1=a:1",
         "POSTOFFICE_LISTNE=x", "POSTOFFICE_COLOUR=red", "PATH=/bin",
-        /* As Kubernetes makes them for Services `postoffice` and
-         * `postoffice-raft`. */
+        /* As Kubernetes makes them for Services `postoffice` and `postoffice-raft`. */
         "POSTOFFICE_SERVICE_HOST=10.0.0.1", "POSTOFFICE_SERVICE_PORT=4000",
-        "POSTOFFICE_SERVICE_PORT_HTTP=4000",
-        "POSTOFFICE_PORT=tcp://10.0.0.1:4000",
-        "POSTOFFICE_PORT_4000_TCP=tcp://10.0.0.1:4000",
-        "POSTOFFICE_PORT_4000_TCP_PROTO=tcp",
+        "POSTOFFICE_SERVICE_PORT_HTTP=4000", "POSTOFFICE_PORT=tcp://10.0.0.1:4000",
+        "POSTOFFICE_PORT_4000_TCP=tcp://10.0.0.1:4000", "POSTOFFICE_PORT_4000_TCP_PROTO=tcp",
         "POSTOFFICE_RAFT_PORT_4001_TCP_ADDR=10.0.0.2", NULL};
     unknown_variables_each(environment, known, tell);
-    assert_string_equal(
-        told, "POSTOFFICE_INITIAL_CLUSTERS -> POSTOFFICE_INITIAL_CLUSTER\n"
-              "POSTOFFICE_LISTNE -> POSTOFFICE_LISTEN\n"
-              "POSTOFFICE_COLOUR -> ?\n");
+    assert_string_equal(told, "POSTOFFICE_INITIAL_CLUSTERS -> POSTOFFICE_INITIAL_CLUSTER\n"
+                              "POSTOFFICE_LISTNE -> POSTOFFICE_LISTEN\n"
+                              "POSTOFFICE_COLOUR -> ?\n");
 }
 
 int main(void)

@@ -20,8 +20,7 @@ static void test_usual_times_are_used(void **state)
     assert_int_equal(log_clock_time(&clock, wall + 100, 105), wall + 100);
     assert_int_equal(log_clock_time(&clock, wall - DAY_MS, 105), wall - DAY_MS);
     /* A machine that was suspended: time has passed. */
-    assert_int_equal(log_clock_time(&clock, wall + DAY_MS, 5 + DAY_MS),
-                     wall + DAY_MS);
+    assert_int_equal(log_clock_time(&clock, wall + DAY_MS, 5 + DAY_MS), wall + DAY_MS);
 }
 
 static void test_a_moment_ten_years_ahead(void **state)
@@ -32,8 +31,7 @@ static void test_a_moment_ten_years_ahead(void **state)
     log_clock_note(&clock, wall, 1000);
     assert_int_equal(log_clock_time(&clock, wrong, 2000), wall + 1000);
     assert_true(clock.ahead);
-    assert_int_equal(log_clock_time(&clock, wrong + 60000, 62000),
-                     wall + 61000);
+    assert_int_equal(log_clock_time(&clock, wrong + 60000, 62000), wall + 61000);
     assert_int_equal(log_clock_time(&clock, wall + 62000, 63000), wall + 62000);
     assert_false(clock.ahead);
 }
@@ -49,8 +47,7 @@ static void test_a_clock_that_stands_by_it(void **state)
         assert_int_equal(log_clock_time(&clock, late + now, now), wall + now);
     uint64_t now = LOG_CLOCK_STANDS_MS;
     assert_int_equal(log_clock_time(&clock, late + now, now), late + now);
-    assert_int_equal(log_clock_time(&clock, late + now + 1, now + 1),
-                     late + now + 1);
+    assert_int_equal(log_clock_time(&clock, late + now + 1, now + 1), late + now + 1);
     assert_false(clock.ahead);
 }
 
@@ -61,8 +58,7 @@ static void test_a_clock_that_jumps_again(void **state)
     (void)state;
     log_clock_note(&clock, wall, 0);
     for (uint64_t now = 0; now < 3 * LOG_CLOCK_STANDS_MS; now += 60000)
-        assert_int_equal(log_clock_time(&clock, wall + DAY_MS + 10 * now, now),
-                         wall + now);
+        assert_int_equal(log_clock_time(&clock, wall + DAY_MS + 10 * now, now), wall + now);
 }
 
 static void test_the_first_time_of_a_leadership(void **state)
@@ -71,10 +67,8 @@ static void test_the_first_time_of_a_leadership(void **state)
     (void)state;
     log_clock_note(&clock, wall, 0);
     assert_int_equal(log_clock_time(&clock, wall + 3650 * DAY_MS, 0), wall);
-    assert_int_equal(log_clock_time(&clock, wall + 20 * DAY_MS, 0),
-                     wall + 20 * DAY_MS);
-    assert_int_equal(log_clock_time(&clock, wall + 21 * DAY_MS, 0),
-                     wall + 20 * DAY_MS);
+    assert_int_equal(log_clock_time(&clock, wall + 20 * DAY_MS, 0), wall + 20 * DAY_MS);
+    assert_int_equal(log_clock_time(&clock, wall + 21 * DAY_MS, 0), wall + 20 * DAY_MS);
 }
 
 int main(void)

@@ -1,5 +1,4 @@
-/* Reports of other nodes: malformed ones are ignored, and the median shows
- * whose clock is wrong. */
+/* Reports of other nodes: malformed ones are ignored, and the median shows whose clock is wrong. */
 #include "src/state/peers.h"
 #include "storage/model/feature_level.h"
 
@@ -12,28 +11,26 @@
 
 enum {
     NOW_MS = 1000,
-    /* Five numbers, a duration, no copy, the disk's room and whether it is full, the
-     * state's marks, two times of certificates. */
+    /* Five numbers, a duration, no copy, the disk's room and whether it is full, the state's marks,
+     * two times of certificates. */
     FIGURES = 5 * 8 + 4 + 1 + 8 + 1 + 1 + STATE_MARKS * 24 + 2 * 8,
 };
 static const uint64_t WALL_MS = UINT64_C(1790000000000);
 
 static uint32_t level = FEATURE_LEVEL_FIGURES; /* Of the receiver. */
 
-static struct slice written(struct encoder *bytes, uint32_t node_id,
-                            int64_t ahead_ms)
+static struct slice written(struct encoder *bytes, uint32_t node_id, int64_t ahead_ms)
 {
-    struct peer_report report = {
-        .node_id = node_id,
-        .wall_ms = WALL_MS + (uint64_t)ahead_ms,
-        .url = "http://127.0.0.1:4000",
-        .version = "1.2.3",
-        .figures = {.started_ms = WALL_MS - 9,
-                    .store_bytes = 4096,
-                    .sync_us = 700,
-                    .disk_room_bytes = 55,
-                    .disk_full = true},
-        .marks.marks[1] = {.index = 1024, .hash = {1, 2}}};
+    struct peer_report report = {.node_id = node_id,
+                                 .wall_ms = WALL_MS + (uint64_t)ahead_ms,
+                                 .url = "http://127.0.0.1:4000",
+                                 .version = "1.2.3",
+                                 .figures = {.started_ms = WALL_MS - 9,
+                                             .store_bytes = 4096,
+                                             .sync_us = 700,
+                                             .disk_room_bytes = 55,
+                                             .disk_full = true},
+                                 .marks.marks[1] = {.index = 1024, .hash = {1, 2}}};
     bytes->length = 0;
     peer_report_encode(bytes, &report, level);
     return encoder_slice(bytes);
@@ -42,8 +39,7 @@ static struct slice written(struct encoder *bytes, uint32_t node_id,
 static void receive(struct peers *peers, uint32_t node_id, int64_t ahead_ms)
 {
     struct encoder bytes = {0};
-    assert_true(peers_receive(peers, written(&bytes, node_id, ahead_ms), NOW_MS,
-                              WALL_MS));
+    assert_true(peers_receive(peers, written(&bytes, node_id, ahead_ms), NOW_MS, WALL_MS));
     encoder_close(&bytes);
 }
 
@@ -78,8 +74,7 @@ static void test_report_is_stored(void **state)
     assert_null(peers_find(&peers, 3));
 }
 
-/* Members of 0.1.0 take a report only in the form that they know, and send such
- * ones. */
+/* Members of 0.1.0 take a report only in the form that they know, and send such ones. */
 static void test_members_of_two_versions(void **state)
 {
     struct peers peers = {0};
@@ -120,8 +115,7 @@ static void test_malformed_reports_are_ignored(void **state)
     const size_t without_figures = whole.length - 4 - FIGURES;
     for (size_t length = 0; length < whole.length; length++)
         if (length != without_figures)
-            assert_false(peers_receive(&peers, slice_of(whole.data, length),
-                                       NOW_MS, WALL_MS));
+            assert_false(peers_receive(&peers, slice_of(whole.data, length), NOW_MS, WALL_MS));
     encoder_u8(&bytes, 0); /* Behind the end. */
     assert_false(peers_receive(&peers, encoder_slice(&bytes), NOW_MS, WALL_MS));
     assert_false(peers_receive(&peers, written(&bytes, 0, 0), NOW_MS, WALL_MS));
@@ -129,8 +123,7 @@ static void test_malformed_reports_are_ignored(void **state)
     encoder_close(&bytes);
 }
 
-/* One wrong clock among three does not move the median, whether it is ours or
- * another's. */
+/* One wrong clock among three does not move the median, whether it is ours or another's. */
 static void test_median_shows_the_wrong_clock(void **state)
 {
     struct peers peers = {0};

@@ -1,5 +1,5 @@
-/* Every proposal gets its result, also after this node was deposed: the log
- * decides, not the end of a leadership. */
+/* Every proposal gets its result, also after this node was deposed: the log decides, not the end of
+ * a leadership. */
 #include "src/state/proposer.h"
 
 #include "base/bounds.h"
@@ -33,8 +33,7 @@ bool cluster_can_submit(const struct cluster *cluster)
     return !cluster->in_flight;
 }
 
-int cluster_submit(struct cluster *cluster, struct buffer *entry,
-                   uint64_t *ret_index)
+int cluster_submit(struct cluster *cluster, struct buffer *entry, uint64_t *ret_index)
 {
     assert_true(entry->length <= BOUND_ENTRY_BYTES_MAX);
     buffer_unref(entry);
@@ -63,14 +62,12 @@ static void on_done(void *context, uint64_t token, int code, uint64_t index,
 
 static void propose(struct fixture *fixture, uint64_t token)
 {
-    command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER, 1,
-                      1);
+    command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER, 1, 1);
     proposer_end(fixture->proposer, on_done, fixture, token);
     proposer_pump(fixture->proposer);
 }
 
-/* When this node is deposed, the first command is in the log and the second
- * one waits. */
+/* When this node is deposed, the first command is in the log and the second one waits. */
 static int open_fixture(void **state)
 {
     static struct fixture fixture;
@@ -152,8 +149,8 @@ static void test_undecided_expires(void **state)
 
 /* ---- Batch sizes ---- */
 
-static void ignore_result(void *context, uint64_t token, int code,
-                          uint64_t index, const struct command_result *result)
+static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
+                          const struct command_result *result)
 {
     (void)context;
     (void)token;
@@ -167,8 +164,7 @@ static bool propose_many(struct fixture *fixture, int count)
 {
     uint64_t before = fixture->cluster.last_index;
     for (int i = 0; i < count; i++) {
-        command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER,
-                          1, 1);
+        command_id_encode(proposer_begin(fixture->proposer), COMMAND_TAKEOVER, 1, 1);
         proposer_end(fixture->proposer, ignore_result, fixture, 0);
     }
     proposer_pump(fixture->proposer);
@@ -230,14 +226,12 @@ static void propose_bytes(struct fixture *fixture, size_t size)
     free(payload);
 }
 
-/* An entry that the log refuses would never be decided, so none may be too
- * large. */
+/* An entry that the log refuses would never be decided, so none may be too large. */
 static void test_largest_command_fits_any_batch(void **state)
 {
     struct fixture *fixture = *state;
     proposer_lead(fixture->proposer, NEXT_TERM);
-    assert_int_equal(proposer_check(fixture->proposer, BOUND_COMMAND_BYTES + 1),
-                     ERR_TOO_LARGE);
+    assert_int_equal(proposer_check(fixture->proposer, BOUND_COMMAND_BYTES + 1), ERR_TOO_LARGE);
     assert_int_equal(proposer_check(fixture->proposer, BOUND_COMMAND_BYTES), 0);
     fixture->cluster.in_flight = false;
     propose_bytes(fixture, BOUND_ENTRY_BYTES_TARGET - 1);
@@ -247,8 +241,7 @@ static void test_largest_command_fits_any_batch(void **state)
     assert_int_equal(proposer_waiting_bytes(fixture->proposer), 0);
 }
 
-/* While the store hangs and the log goes on, only a bounded number of bytes is
- * accepted. */
+/* While the store hangs and the log goes on, only a bounded number of bytes is accepted. */
 static void test_log_stays_near_the_store(void **state)
 {
     struct fixture *fixture = *state;
@@ -268,8 +261,7 @@ static void test_log_stays_near_the_store(void **state)
     assert_int_equal(fixture->cluster.last_index, last + 1);
 }
 
-#define FIXTURE_TEST(test)                                                     \
-    cmocka_unit_test_setup_teardown(test, open_fixture, close_fixture)
+#define FIXTURE_TEST(test) cmocka_unit_test_setup_teardown(test, open_fixture, close_fixture)
 
 int main(void)
 {

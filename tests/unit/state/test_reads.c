@@ -79,8 +79,7 @@ static void end(void)
     assert_int_equal(uv_loop_close(&answered.loop), 0);
 }
 
-/* A turn handles few results, so that a leader's heartbeats go out in between.
- */
+/* A turn handles few results, so that a leader's heartbeats go out in between. */
 static void test_a_turn_is_short(void **state)
 {
     (void)state;
@@ -153,8 +152,7 @@ static void test_queued_jobs_do_not_run_after_stop(void **state)
     writer_free(writer);
     store_close(store);
     for (unsigned i = 0; i < 2; i++) {
-        snprintf(path, sizeof path, "%s/%s.mdb", directory,
-                 i == 0 ? "data" : "lock");
+        snprintf(path, sizeof path, "%s/%s.mdb", directory, i == 0 ? "data" : "lock");
         assert_int_equal(unlink(path), 0);
     }
     assert_int_equal(rmdir(directory), 0);

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-/* The state of a sound member is named by its entry; that of another one differs from
- * entry `wrong_from` on. */
+/* The state of a sound member is named by its entry; that of another one differs from entry
+ * `wrong_from` on. */
 static struct state_marks marks_at(uint64_t entry, uint64_t wrong_from)
 {
     struct state_marks marks = {0};
@@ -17,39 +17,33 @@ static struct state_marks marks_at(uint64_t entry, uint64_t wrong_from)
     for (uint64_t next = 1; next <= entry; next++) {
         if (next % 5 == 3 && next != entry)
             continue; /* It has no commands. */
-        struct state_hash hash = {.low = applied,
-                                  .high = applied >= wrong_from};
+        struct state_hash hash = {.low = applied, .high = applied >= wrong_from};
         state_marks_pass(&marks, applied, next, hash);
         applied = next;
     }
-    marks.marks[0] = (struct state_mark){
-        .index = applied,
-        .hash = {.low = applied, .high = applied >= wrong_from}};
+    marks.marks[0] = (struct state_mark){.index = applied,
+                                         .hash = {.low = applied, .high = applied >= wrong_from}};
     return marks;
 }
 
 enum { NEVER = 1 << 30 };
 
-static enum state_verdict verdict(const struct state_marks *own,
-                                  const struct state_marks *a,
+static enum state_verdict verdict(const struct state_marks *own, const struct state_marks *a,
                                   const struct state_marks *b, uint32_t voters)
 {
     const struct state_marks *others[] = {a, b};
     uint64_t index = 0;
     uint32_t count = a == NULL ? 0 : b == NULL ? 1 : 2;
-    enum state_verdict found =
-        state_check(own, true, others, count, voters, &index);
+    enum state_verdict found = state_check(own, true, others, count, voters, &index);
     assert_true((found == STATE_FITS) == (index == 0));
     return found;
 }
 
-static bool have_common(const struct state_marks *a,
-                        const struct state_marks *b)
+static bool have_common(const struct state_marks *a, const struct state_marks *b)
 {
     for (int i = 0; i < STATE_MARKS; i++)
         for (int k = 0; k < STATE_MARKS; k++)
-            if (a->marks[i].index != 0 &&
-                a->marks[i].index == b->marks[k].index)
+            if (a->marks[i].index != 0 && a->marks[i].index == b->marks[k].index)
                 return true;
     return false;
 }

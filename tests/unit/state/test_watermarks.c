@@ -20,8 +20,7 @@
 enum { MIB = 1 << 20, AT_ONCE = 1000, PUBLISHERS = 2 };
 static const uint64_t GIB = UINT64_C(1) << 30;
 
-static const struct watermarks limits = {.store_bytes_max = 16 * MIB,
-                                         .free_bytes_min = 128 * MIB};
+static const struct watermarks limits = {.store_bytes_max = 16 * MIB, .free_bytes_min = 128 * MIB};
 
 struct world {
     char directory[64];
@@ -42,9 +41,8 @@ static void apply(struct world *world)
     struct command_result *results;
     struct error error = {0};
     uint32_t count;
-    expect_ok(store_apply(world->store, ++world->index,
-                          encoder_slice(&world->entry), &arena, &results,
-                          &count, &error),
+    expect_ok(store_apply(world->store, ++world->index, encoder_slice(&world->entry), &arena,
+                          &results, &count, &error),
               &error);
     for (uint32_t i = 0; i < count; i++)
         assert_int_equal(results[i].code, 0);
@@ -56,21 +54,17 @@ static void apply(struct world *world)
 static void world_open(struct world *world)
 {
     static const char *const targets[PUBLISHERS] = {"http://a/", "http://b/"};
-    struct store_options options = {
-        .map_bytes = watermarks_map_bytes(limits.store_bytes_max)};
+    struct store_options options = {.map_bytes = watermarks_map_bytes(limits.store_bytes_max)};
     struct topic_options topic = {.name = slice_text("orders"),
                                   .origin_host = slice_text("origin")};
     struct error error = {0};
     *world = (struct world){0};
     assert_true(temporary_directory(world->directory, sizeof world->directory));
-    expect_ok(store_open(world->directory, &options, &world->store, &error),
-              &error);
+    expect_ok(store_open(world->directory, &options, &world->store, &error), &error);
     command_topic_create_encode(&world->entry, 1, &topic);
     for (int i = 0; i < PUBLISHERS; i++) {
         struct command_publisher_create create = {
-            .topic_id = 1,
-            .options = {.target = slice_text(targets[i]),
-                        .type = PUBLISHER_HTTP}};
+            .topic_id = 1, .options = {.target = slice_text(targets[i]), .type = PUBLISHER_HTTP}};
         command_publisher_create_encode(&world->entry, 1, &create);
     }
     apply(world);
@@ -151,10 +145,8 @@ static void test_a_full_store_goes_on_delivering(void **state)
 static void test_full_store_takes_commands_in_flight(void **state)
 {
     static uint8_t payload[MIB];
-    const struct message message = {.topic_id = 1,
-                                    .payload = slice_of(payload, MIB)};
-    const size_t on_its_way =
-        BOUND_PROPOSAL_BYTES + BOUND_APPLY_BYTES + BOUND_ENTRY_BYTES_MAX;
+    const struct message message = {.topic_id = 1, .payload = slice_of(payload, MIB)};
+    const size_t on_its_way = BOUND_PROPOSAL_BYTES + BOUND_APPLY_BYTES + BOUND_ENTRY_BYTES_MAX;
     struct world world;
     (void)state;
     world_open(&world);
@@ -172,9 +164,8 @@ static void test_full_store_takes_commands_in_flight(void **state)
 
 static void test_disk_has_space_for_the_backlog(void **state)
 {
-    struct writer_statistics now = {
-        .space = {.file_bytes = 8 * MIB, .map_bytes = 64 * MIB},
-        .disk_free_bytes = 130 * MIB};
+    struct writer_statistics now = {.space = {.file_bytes = 8 * MIB, .map_bytes = 64 * MIB},
+                                    .disk_free_bytes = 130 * MIB};
     (void)state;
     assert_null(watermarks_reason(&now, &limits));
     assert_int_equal(watermarks_room(&now, &limits), 2 * MIB + 1);
@@ -223,22 +214,19 @@ static void test_the_map_fits_the_address_space(void **state)
 
 static void test_who_pins_pages_must_end_in_time(void **state)
 {
-    struct writer_statistics now = {
-        .space = {.file_bytes = 8 * MIB, .map_bytes = 64 * MIB},
-        .disk_free_bytes = 1024 * MIB};
+    struct writer_statistics now = {.space = {.file_bytes = 8 * MIB, .map_bytes = 64 * MIB},
+                                    .disk_free_bytes = 1024 * MIB};
     (void)state;
     assert_null(watermarks_pin_reason(&now, 8 * MIB, &limits));
     assert_null(watermarks_pin_reason(&now, 1 * MIB, &limits));
     now.space.file_bytes = 15 * MIB;
     assert_null(watermarks_pin_reason(&now, 14 * MIB, &limits));
-    assert_non_null(strstr(watermarks_pin_reason(&now, 8 * MIB, &limits),
-                           "--max-store-bytes"));
+    assert_non_null(strstr(watermarks_pin_reason(&now, 8 * MIB, &limits), "--max-store-bytes"));
     /* A disk that was full before, and a little growth. */
     now.disk_free_bytes = 100 * MIB;
     assert_null(watermarks_pin_reason(&now, 14 * MIB, &limits));
     now.space.file_bytes = 100 * MIB;
-    assert_non_null(strstr(watermarks_pin_reason(&now, 8 * MIB, &limits),
-                           "--min-free-bytes"));
+    assert_non_null(strstr(watermarks_pin_reason(&now, 8 * MIB, &limits), "--min-free-bytes"));
     now.disk_free_bytes = 50 * MIB;
     assert_non_null(watermarks_pin_reason(&now, 99 * MIB, &limits));
     assert_null(watermarks_pin_reason(&now, 100 * MIB, &limits));
@@ -248,8 +236,7 @@ static void test_who_pins_pages_must_end_in_time(void **state)
     now.disk_free_bytes = 9999 * gib;
     now.space.file_bytes = 6 * gib;
     assert_null(watermarks_pin_reason(&now, 2 * gib, &large));
-    assert_non_null(
-        strstr(watermarks_pin_reason(&now, gib, &large), "too slow"));
+    assert_non_null(strstr(watermarks_pin_reason(&now, gib, &large), "too slow"));
     now.space.file_bytes = 99 * gib;
     assert_null(watermarks_pin_reason(&now, 50 * gib, &large));
 }

@@ -41,8 +41,7 @@ static void open_store(struct fixture *fixture)
         .idempotency_keys_max = FIXTURE_IDEMPOTENCY_KEYS,
     };
     struct error error = {0};
-    expect_ok(store_open(fixture->directory, &options, &fixture->store, &error),
-              &error);
+    expect_ok(store_open(fixture->directory, &options, &fixture->store, &error), &error);
 }
 
 void fixture_open(struct fixture *fixture)
@@ -66,21 +65,19 @@ void fixture_close(struct fixture *fixture)
     fixture_remove_directory(fixture->directory);
 }
 
-struct command_result *fixture_apply(struct fixture *fixture,
-                                     struct encoder *entry, uint32_t *ret_count)
+struct command_result *fixture_apply(struct fixture *fixture, struct encoder *entry,
+                                     uint32_t *ret_count)
 {
     struct command_result *results;
     struct error error = {0};
-    expect_ok(store_apply(fixture->store, ++fixture->index,
-                          encoder_slice(entry), &fixture->arena, &results,
-                          ret_count, &error),
+    expect_ok(store_apply(fixture->store, ++fixture->index, encoder_slice(entry), &fixture->arena,
+                          &results, ret_count, &error),
               &error);
     entry->length = 0;
     return results;
 }
 
-struct command_result fixture_apply_one(struct fixture *fixture,
-                                        struct encoder *entry)
+struct command_result fixture_apply_one(struct fixture *fixture, struct encoder *entry)
 {
     uint32_t count;
     struct command_result *results = fixture_apply(fixture, entry, &count);
@@ -99,8 +96,7 @@ void fixture_data_path(const struct fixture *fixture, char path[100])
     snprintf(path, 100, "%s/data.mdb", fixture->directory);
 }
 
-void fixture_flip(const struct fixture *fixture, struct slice bytes,
-                  size_t offset)
+void fixture_flip(const struct fixture *fixture, struct slice bytes, size_t offset)
 {
     char path[100];
     struct stat stat;
@@ -128,8 +124,7 @@ void fixture_flip(const struct fixture *fixture, struct slice bytes,
 
 struct slice fixture_key_text(int index)
 {
-    static const char *const keys[FIXTURE_KEYS] = {"k0", "k1", "k2",
-                                                   "k3", "k4", "k5"};
+    static const char *const keys[FIXTURE_KEYS] = {"k0", "k1", "k2", "k3", "k4", "k5"};
     return slice_text(keys[index]);
 }
 
@@ -160,36 +155,32 @@ struct publisher_options fixture_publisher(const char *target)
     };
 }
 
-void encode_messages(struct encoder *out, uint64_t time_ms, uint32_t topic_id,
-                     uint32_t count, const char *payload)
+void encode_messages(struct encoder *out, uint64_t time_ms, uint32_t topic_id, uint32_t count,
+                     const char *payload)
 {
     encode_messages_once(out, time_ms, NULL, topic_id, count, payload);
 }
 
 struct idempotency fixture_request(const char *key, const char *body)
 {
-    struct idempotency request = {.route = IDEMPOTENT_MESSAGE,
-                                  .key = slice_text(key)};
+    struct idempotency request = {.route = IDEMPOTENT_MESSAGE, .key = slice_text(key)};
     idempotency_hash(slice_text(body), request.request_hash);
     return request;
 }
 
-void encode_messages_once(struct encoder *out, uint64_t time_ms,
-                          const struct idempotency *request, uint32_t topic_id,
-                          uint32_t count, const char *payload)
+void encode_messages_once(struct encoder *out, uint64_t time_ms, const struct idempotency *request,
+                          uint32_t topic_id, uint32_t count, const char *payload)
 {
     size_t begun = command_messages_begin_once(out, time_ms, request, count);
     for (uint32_t i = 0; i < count; i++) {
-        struct message message = {.topic_id = topic_id,
-                                  .payload = slice_text(payload)};
+        struct message message = {.topic_id = topic_id, .payload = slice_text(payload)};
         message_encode(out, &message);
     }
     command_end(out, begun);
 }
 
-void encode_grant(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
-                  uint64_t from, uint64_t upto, uint32_t examined,
-                  const uint64_t *open, uint32_t open_count)
+void encode_grant(struct encoder *out, uint64_t time_ms, uint32_t publisher_id, uint64_t from,
+                  uint64_t upto, uint32_t examined, const uint64_t *open, uint32_t open_count)
 {
     struct command_grant grant = {.publisher_id = publisher_id,
                                   .from = from,
@@ -200,10 +191,8 @@ void encode_grant(struct encoder *out, uint64_t time_ms, uint32_t publisher_id,
     command_grant_encode(out, time_ms, &grant);
 }
 
-void encode_outcome(struct encoder *out, uint64_t time_ms,
-                    uint32_t publisher_id, uint64_t position,
-                    enum delivery_state state, uint16_t status,
-                    uint64_t next_attempt_ms)
+void encode_outcome(struct encoder *out, uint64_t time_ms, uint32_t publisher_id, uint64_t position,
+                    enum delivery_state state, uint16_t status, uint64_t next_attempt_ms)
 {
     struct outcome outcome = {
         .position = position,
@@ -221,9 +210,8 @@ void encode_outcome(struct encoder *out, uint64_t time_ms,
     command_outcomes_encode(out, time_ms, &outcomes);
 }
 
-void encode_positions(struct encoder *out, enum command_type type,
-                      uint64_t time_ms, uint32_t publisher_id,
-                      uint64_t position)
+void encode_positions(struct encoder *out, enum command_type type, uint64_t time_ms,
+                      uint32_t publisher_id, uint64_t position)
 {
     struct command_positions positions = {
         .publisher_id = publisher_id, .count = 1, .positions = &position};

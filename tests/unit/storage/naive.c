@@ -54,11 +54,10 @@ struct naive_topic *naive_topic(struct naive *naive, uint32_t id)
 }
 
 /* The id is the topic's, the publisher's or the node's. */
-void naive_happened(struct naive *naive, enum history_type type,
-                    enum history_action action, uint32_t id)
+void naive_happened(struct naive *naive, enum history_type type, enum history_action action,
+                    uint32_t id)
 {
-    struct naive_event event = {
-        .type = type, .action = action, .time_ms = naive->clock_ms};
+    struct naive_event event = {.type = type, .action = action, .time_ms = naive->clock_ms};
     if (type == HISTORY_TOPIC) {
         event.topic_id = id;
     } else if (type == HISTORY_LEADER) {
@@ -72,20 +71,17 @@ void naive_happened(struct naive *naive, enum history_type type,
 
 /* ---- Publishers ---- */
 
-static bool target_taken(struct naive *naive, uint32_t topic_id,
-                         struct slice target)
+static bool target_taken(struct naive *naive, uint32_t topic_id, struct slice target)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
         const struct naive_publisher *other = naive_find(naive, id);
-        if (other != NULL && other->topic_id == topic_id &&
-            slice_is(target, other->target))
+        if (other != NULL && other->topic_id == topic_id && slice_is(target, other->target))
             return true;
     }
     return false;
 }
 
-static void take_options(struct naive_publisher *publisher,
-                         const struct publisher_options *options,
+static void take_options(struct naive_publisher *publisher, const struct publisher_options *options,
                          uint64_t now_ms)
 {
     publisher->guarantee = options->guarantee;
@@ -96,9 +92,8 @@ static void take_options(struct naive_publisher *publisher,
     memcpy(publisher->target, options->target.data, options->target.length);
 }
 
-struct command_result
-naive_publisher_create(struct naive *naive,
-                       const struct command_publisher_create *create)
+struct command_result naive_publisher_create(struct naive *naive,
+                                             const struct command_publisher_create *create)
 {
     struct command_result result = naive_answer(naive, 0);
     uint32_t topic_id = create->topic_id;
@@ -108,28 +103,24 @@ naive_publisher_create(struct naive *naive,
         return naive_answer(naive, ERR_EXISTS);
     result.id = ++naive->publisher_count;
     struct naive_publisher *publisher = &naive->publishers[result.id];
-    *publisher = (struct naive_publisher){
-        .exists = true, .topic_id = topic_id, .paused = create->paused};
+    *publisher =
+        (struct naive_publisher){.exists = true, .topic_id = topic_id, .paused = create->paused};
     take_options(publisher, &create->options, naive->clock_ms);
-    publisher->cells =
-        memory_new_zeroed(NAIVE_MESSAGES + 1, sizeof *publisher->cells);
+    publisher->cells = memory_new_zeroed(NAIVE_MESSAGES + 1, sizeof *publisher->cells);
     uint64_t first = naive_first_position(naive, topic_id);
-    publisher->start = create->from_now || first == 0
-                           ? naive_last_position(naive, topic_id) + 1
-                           : first;
+    publisher->start =
+        create->from_now || first == 0 ? naive_last_position(naive, topic_id) + 1 : first;
     publisher->next = publisher->start;
     for (uint64_t p = publisher->start; p <= naive->sequence; p++)
         if (naive->at[p] != 0 && naive->messages[naive->at[p]].gone)
             publisher->cells[p].status = NAIVE_ABSENT;
     result.position = publisher->start;
-    naive_happened(naive, HISTORY_PUBLISHER, HISTORY_CREATED,
-                   (uint32_t)result.id);
+    naive_happened(naive, HISTORY_PUBLISHER, HISTORY_CREATED, (uint32_t)result.id);
     return result;
 }
 
-struct command_result
-naive_publisher_update(struct naive *naive,
-                       const struct command_publisher_update *update)
+struct command_result naive_publisher_update(struct naive *naive,
+                                             const struct command_publisher_update *update)
 {
     struct naive_publisher *publisher = naive_find(naive, update->publisher_id);
     struct command_result result = naive_answer(naive, 0);
@@ -137,17 +128,14 @@ naive_publisher_update(struct naive *naive,
         return naive_answer(naive, ERR_NOT_FOUND);
     result.id = update->publisher_id;
     bool moves = !slice_is(update->options.target, publisher->target);
-    if (moves &&
-        target_taken(naive, publisher->topic_id, update->options.target)) {
+    if (moves && target_taken(naive, publisher->topic_id, update->options.target)) {
         result.code = ERR_EXISTS;
         return result;
     }
-    naive_happened(naive, HISTORY_PUBLISHER, HISTORY_CHANGED,
-                   update->publisher_id);
+    naive_happened(naive, HISTORY_PUBLISHER, HISTORY_CHANGED, update->publisher_id);
     result.count = moves && publisher->circuit == CIRCUIT_OPEN;
     if (result.count > 0)
-        naive_happened(naive, HISTORY_CIRCUIT, HISTORY_CLOSED,
-                       update->publisher_id);
+        naive_happened(naive, HISTORY_CIRCUIT, HISTORY_CLOSED, update->publisher_id);
     if (moves && naive->twist != TWIST_CIRCUIT_SURVIVES_MOVE) {
         publisher->circuit = CIRCUIT_CLOSED;
         publisher->next_probe_ms = 0;
@@ -164,8 +152,7 @@ void naive_publisher_drop(struct naive *naive, uint32_t id)
     publisher->exists = false;
     publisher->purging = true;
     for (uint32_t r = 1; r <= naive->replay_count; r++)
-        if (naive->replays[r].publisher_id == id &&
-            naive->replays[r].state == REPLAY_RUNNING &&
+        if (naive->replays[r].publisher_id == id && naive->replays[r].state == REPLAY_RUNNING &&
             naive->twist != TWIST_REPLAY_OUTLIVES) {
             naive->replays[r].state = REPLAY_CANCELLED;
             naive->replays[r].ended_ms = naive->clock_ms;
@@ -183,8 +170,7 @@ struct command_result naive_publisher_delete(struct naive *naive, uint32_t id)
     return result;
 }
 
-struct command_result naive_publisher_delete_settled(struct naive *naive,
-                                                     uint32_t id)
+struct command_result naive_publisher_delete_settled(struct naive *naive, uint32_t id)
 {
     return naive_find(naive, id) != NULL && naive_has_backlog(naive, id)
                ? naive_answer(naive, ERR_CONFLICT)
@@ -198,18 +184,15 @@ struct command_result naive_pause(struct naive *naive, uint32_t id, bool paused)
     if (publisher == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
     if (paused || publisher->paused)
-        naive_happened(naive, HISTORY_PUBLISHER,
-                       paused ? HISTORY_PAUSED : HISTORY_RESUMED, id);
+        naive_happened(naive, HISTORY_PUBLISHER, paused ? HISTORY_PAUSED : HISTORY_RESUMED, id);
     publisher->paused = paused;
     result.id = id;
     return result;
 }
 
-struct command_result naive_circuit(struct naive *naive,
-                                    const struct command_circuit *circuit)
+struct command_result naive_circuit(struct naive *naive, const struct command_circuit *circuit)
 {
-    struct naive_publisher *publisher =
-        naive_find(naive, circuit->publisher_id);
+    struct naive_publisher *publisher = naive_find(naive, circuit->publisher_id);
     struct command_result result = naive_answer(naive, 0);
     if (publisher == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
@@ -217,14 +200,12 @@ struct command_result naive_circuit(struct naive *naive,
     bool opens = circuit->circuit.state == CIRCUIT_OPEN;
     result.count = opens != (publisher->circuit == CIRCUIT_OPEN);
     if (result.count > 0)
-        naive_happened(naive, HISTORY_CIRCUIT,
-                       opens ? HISTORY_OPENED : HISTORY_CLOSED,
+        naive_happened(naive, HISTORY_CIRCUIT, opens ? HISTORY_OPENED : HISTORY_CLOSED,
                        circuit->publisher_id);
     publisher->circuit = circuit->circuit.state;
     publisher->next_probe_ms = circuit->circuit.next_probe_ms;
-    publisher->throttled_until_ms = circuit->throttled_until_ms < latest
-                                        ? circuit->throttled_until_ms
-                                        : latest;
+    publisher->throttled_until_ms =
+        circuit->throttled_until_ms < latest ? circuit->throttled_until_ms : latest;
     result.id = circuit->publisher_id;
     return result;
 }
@@ -241,12 +222,10 @@ static bool key_fits(const struct naive *naive, const struct naive_key *key,
                      const struct idempotency *request)
 {
     return key->route == request->route && slice_is(request->key, key->key) &&
-           (key->scope == request->scope ||
-            naive->twist == TWIST_KEY_WITHOUT_SCOPE);
+           (key->scope == request->scope || naive->twist == TWIST_KEY_WITHOUT_SCOPE);
 }
 
-static void key_fill(struct naive *naive, struct naive_key *key,
-                     const struct idempotency *request,
+static void key_fill(struct naive *naive, struct naive_key *key, const struct idempotency *request,
                      const struct command_result *result)
 {
     *key = (struct naive_key){
@@ -261,10 +240,8 @@ static void key_fill(struct naive *naive, struct naive_key *key,
     memcpy(key->request_hash, request->request_hash, sizeof key->request_hash);
 }
 
-struct command_result naive_messages_once(struct naive *naive,
-                                          const struct idempotency *request,
-                                          const struct message *messages,
-                                          uint32_t count)
+struct command_result naive_messages_once(struct naive *naive, const struct idempotency *request,
+                                          const struct message *messages, uint32_t count)
 {
     struct naive_key *free_key = NULL;
     for (uint32_t i = 0; i < NAIVE_KEYS; i++) {
@@ -277,10 +254,9 @@ struct command_result naive_messages_once(struct naive *naive,
             key->until_ms = 0;
             free_key = key;
         } else if (key_fits(naive, key, request)) {
-            bool same = memcmp(key->request_hash, request->request_hash,
-                               sizeof key->request_hash) == 0;
-            struct command_result replay =
-                naive_answer(naive, same ? ERR_EXISTS : ERR_CONFLICT);
+            bool same =
+                memcmp(key->request_hash, request->request_hash, sizeof key->request_hash) == 0;
+            struct command_result replay = naive_answer(naive, same ? ERR_EXISTS : ERR_CONFLICT);
             replay.id = same ? key->id : 0;
             replay.count = same ? key->count : 0;
             return replay;

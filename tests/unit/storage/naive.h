@@ -1,8 +1,8 @@
 /* naive.h - the state machine told a second time, as simply as it can be.
  *
- * Plain arrays, one cell per publisher and message; every counter is counted
- * by looking at all cells whenever it is asked for. No cursor, no runs, no
- * indexes: where the store and this disagree, one of them is wrong.
+ * Plain arrays, one cell per publisher and message; every counter is counted by looking at all
+ * cells whenever it is asked for. No cursor, no runs, no indexes: where the store and this
+ * disagree, one of them is wrong.
  *
  * `twist` breaks one rule on purpose, to prove that a comparison notices. */
 #ifndef POSTOFFICE_TESTS_STORAGE_NAIVE_H
@@ -99,8 +99,8 @@ struct naive_cell {
     struct naive_try *tries; /* All that were ever made. */
 };
 
-/* Returns whether an earlier attempt may have arrived, as far as the attempts that are
- * kept say so: the first and the last nine. */
+/* Returns whether an earlier attempt may have arrived, as far as the attempts that are kept say so:
+ * the first and the last nine. */
 bool naive_doubt(const struct naive_cell *cell);
 
 struct naive_publisher {
@@ -141,8 +141,8 @@ struct naive_message {
     bool gone;
 };
 
-/* A request that was carried out under a key. It counts while its time is not
- * over; then its place may be another's. */
+/* A request that was carried out under a key. It counts while its time is not over; then its place
+ * may be another's. */
 struct naive_key {
     uint64_t until_ms;
     uint32_t scope;
@@ -186,68 +186,50 @@ struct naive {
 struct naive *naive_new(enum naive_twist twist);
 void naive_free(struct naive *naive);
 
-/* Each carries out one command and returns what the store's result must say.
- * The clock has been moved before. */
+/* Each carries out one command and returns what the store's result must say. The clock has been
+ * moved before. */
 void naive_tick(struct naive *naive, uint64_t time_ms);
 struct command_result naive_topic_create(struct naive *naive, const char *name);
-struct command_result
-naive_topic_update(struct naive *naive,
-                   const struct command_topic_update *update);
-struct command_result
-naive_topic_delete(struct naive *naive,
-                   const struct command_topic_delete *deletion);
-struct command_result
-naive_publisher_create(struct naive *naive,
-                       const struct command_publisher_create *create);
-struct command_result
-naive_publisher_update(struct naive *naive,
-                       const struct command_publisher_update *update);
+struct command_result naive_topic_update(struct naive *naive,
+                                         const struct command_topic_update *update);
+struct command_result naive_topic_delete(struct naive *naive,
+                                         const struct command_topic_delete *deletion);
+struct command_result naive_publisher_create(struct naive *naive,
+                                             const struct command_publisher_create *create);
+struct command_result naive_publisher_update(struct naive *naive,
+                                             const struct command_publisher_update *update);
 struct command_result naive_publisher_delete(struct naive *naive, uint32_t id);
-struct command_result naive_publisher_delete_settled(struct naive *naive,
-                                                     uint32_t id);
+struct command_result naive_publisher_delete_settled(struct naive *naive, uint32_t id);
 bool naive_has_backlog(const struct naive *naive, uint32_t id);
-struct command_result naive_pause(struct naive *naive, uint32_t id,
-                                  bool paused);
-struct command_result naive_circuit(struct naive *naive,
-                                    const struct command_circuit *circuit);
-struct command_result naive_messages(struct naive *naive,
-                                     const struct message *messages,
+struct command_result naive_pause(struct naive *naive, uint32_t id, bool paused);
+struct command_result naive_circuit(struct naive *naive, const struct command_circuit *circuit);
+struct command_result naive_messages(struct naive *naive, const struct message *messages,
                                      uint32_t count);
 /* Under a key. */
-struct command_result naive_messages_once(struct naive *naive,
-                                          const struct idempotency *request,
-                                          const struct message *messages,
-                                          uint32_t count);
-struct command_result naive_release(struct naive *naive,
-                                    const struct command_release *release);
-struct command_result naive_expire(struct naive *naive,
-                                   const struct command_expire *expire);
-struct command_result naive_grant(struct naive *naive,
-                                  const struct command_grant *grant);
-struct command_result naive_unpark(struct naive *naive,
-                                   const struct command_unpark *unpark);
-struct command_result naive_outcomes(struct naive *naive,
-                                     const struct command_outcomes *outcomes);
-struct command_result naive_intent(struct naive *naive,
-                                   const struct command_positions *positions);
+struct command_result naive_messages_once(struct naive *naive, const struct idempotency *request,
+                                          const struct message *messages, uint32_t count);
+struct command_result naive_release(struct naive *naive, const struct command_release *release);
+struct command_result naive_expire(struct naive *naive, const struct command_expire *expire);
+struct command_result naive_grant(struct naive *naive, const struct command_grant *grant);
+struct command_result naive_unpark(struct naive *naive, const struct command_unpark *unpark);
+struct command_result naive_outcomes(struct naive *naive, const struct command_outcomes *outcomes);
+struct command_result naive_intent(struct naive *naive, const struct command_positions *positions);
 struct command_result naive_withdraw(struct naive *naive,
                                      const struct command_positions *positions);
 struct command_result naive_takeover(struct naive *naive, uint32_t node_id);
 struct command_result naive_decision(struct naive *naive, bool discard,
                                      const struct command_decision *decision);
-struct command_result
-naive_decision_step(struct naive *naive, bool discard,
-                    const struct command_decision_step *step);
-struct command_result
-naive_replay_start(struct naive *naive,
-                   const struct command_replay_start *start);
+struct command_result naive_decision_step(struct naive *naive, bool discard,
+                                          const struct command_decision_step *step);
+struct command_result naive_replay_start(struct naive *naive,
+                                         const struct command_replay_start *start);
 struct command_result naive_replay_step(struct naive *naive,
                                         const struct command_replay_step *step);
 struct command_result naive_replay_cancel(struct naive *naive, uint32_t id);
 
 /* What the parts share. */
-void naive_happened(struct naive *naive, enum history_type type,
-                    enum history_action action, uint32_t id);
+void naive_happened(struct naive *naive, enum history_type type, enum history_action action,
+                    uint32_t id);
 /* Deletes it with its topic. */
 void naive_publisher_drop(struct naive *naive, uint32_t id);
 struct command_result naive_answer(const struct naive *naive, int code);
@@ -256,57 +238,45 @@ struct naive_topic *naive_topic(struct naive *naive, uint32_t id);
 /* Kept positions; 0: none. The last one: kept or not. */
 uint64_t naive_first_position(const struct naive *naive, uint32_t topic_id);
 uint64_t naive_last_position(const struct naive *naive, uint32_t topic_id);
-struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id,
-                                 uint64_t position, enum naive_status status);
-void naive_settled(struct naive *naive, uint32_t replay_id,
-                   enum naive_status status);
+struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id, uint64_t position,
+                                 enum naive_status status);
+void naive_settled(struct naive *naive, uint32_t replay_id, enum naive_status status);
 
 /* Retention may let go of it. */
-bool naive_has_expired(const struct naive *naive, uint64_t id,
-                       uint64_t cutoff_ms);
+bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms);
 
 /* The row of a key, by full scan; zeros: it is not blocked. */
-struct blocked_key naive_blocked(const struct naive *naive,
-                                 uint32_t publisher_id, uint64_t key);
+struct blocked_key naive_blocked(const struct naive *naive, uint32_t publisher_id, uint64_t key);
 bool naive_held(const struct naive *naive, uint32_t publisher_id, uint64_t key);
 /* Ordered ones in a status: what holds up a strict order. */
-uint32_t naive_ordered(const struct naive *naive, uint32_t publisher_id,
-                       enum naive_status status);
+uint32_t naive_ordered(const struct naive *naive, uint32_t publisher_id, enum naive_status status);
 
-/* The next message of a list, below `before` (above it if the oldest come
- * first): where it stands, and its id. An
+/* The next message of a list, below `before` (above it if the oldest come first): where it stands,
+ * and its id. An
  * id of 0: there is none. */
-struct search_cursor naive_list_next(const struct naive *naive,
-                                     const struct message_query *query,
-                                     struct search_cursor before,
-                                     uint64_t *ret_id);
+struct search_cursor naive_list_next(const struct naive *naive, const struct message_query *query,
+                                     struct search_cursor before, uint64_t *ret_id);
 /* The publisher is one of the message's topic. */
-enum explain_reason naive_explain(const struct naive *naive, uint64_t id,
-                                  uint32_t publisher_id, uint64_t now_ms,
-                                  uint64_t *ret_blocker);
+enum explain_reason naive_explain(const struct naive *naive, uint64_t id, uint32_t publisher_id,
+                                  uint64_t now_ms, uint64_t *ret_blocker);
 
 /* The cells of one status, by full scan. */
-uint32_t naive_count(const struct naive *naive, uint32_t publisher_id,
-                     enum naive_status status);
+uint32_t naive_count(const struct naive *naive, uint32_t publisher_id, enum naive_status status);
 /* There is, or was, a message of the publisher's there. */
-bool naive_wants(const struct naive *naive, uint32_t publisher_id,
-                 uint64_t position);
+bool naive_wants(const struct naive *naive, uint32_t publisher_id, uint64_t position);
 
-/* Compares all that the queries say with all that the arrays say; the first
- * difference is described in `words`, and false returned. `deep` looks at
- * every message, else at a few. */
-bool naive_equals(const struct naive *naive, struct view *view,
-                  struct arena *arena, bool deep, uint64_t *random, char *words,
-                  size_t words_size);
+/* Compares all that the queries say with all that the arrays say; the first difference is described
+ * in `words`, and false returned. `deep` looks at every message, else at a few. */
+bool naive_equals(const struct naive *naive, struct view *view, struct arena *arena, bool deep,
+                  uint64_t *random, char *words, size_t words_size);
 
-/* The same for the counters alone, which the store has in memory: behind any
- * entry, committed or not. The store's writer calls it. */
-bool naive_counters_equal(const struct naive *naive, const struct store *store,
-                          char *words, size_t words_size);
+/* The same for the counters alone, which the store has in memory: behind any entry, committed or
+ * not. The store's writer calls it. */
+bool naive_counters_equal(const struct naive *naive, const struct store *store, char *words,
+                          size_t words_size);
 
-/* Once all purges are through: of what was deleted, or has expired, nothing is
- * left. */
-bool naive_nothing_left(const struct naive *naive, struct view *view,
-                        char *words, size_t words_size);
+/* Once all purges are through: of what was deleted, or has expired, nothing is left. */
+bool naive_nothing_left(const struct naive *naive, struct view *view, char *words,
+                        size_t words_size);
 
 #endif

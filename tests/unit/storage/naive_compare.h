@@ -12,20 +12,18 @@ struct comparison {
     size_t words_size;
 };
 
-bool naive_same(const struct comparison *c, const char *what, uint32_t id,
-                uint64_t position, uint64_t store, uint64_t naive);
+bool naive_same(const struct comparison *c, const char *what, uint32_t id, uint64_t position,
+                uint64_t store, uint64_t naive);
 
 /* Leaves the function at a difference. */
-#define SAME(what, id, position, store, naive)                                 \
-    do {                                                                       \
-        if (!naive_same(c, what, id, position, (uint64_t)(store),              \
-                        (uint64_t)(naive)))                                    \
-            return false;                                                      \
+#define SAME(what, id, position, store, naive)                                                     \
+    do {                                                                                           \
+        if (!naive_same(c, what, id, position, (uint64_t)(store), (uint64_t)(naive)))              \
+            return false;                                                                          \
     } while (0)
 
 /* What the store counts, however it was asked. */
-bool naive_topic_counts_equal(const struct comparison *c,
-                              const struct topic *got);
+bool naive_topic_counts_equal(const struct comparison *c, const struct topic *got);
 bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,
                                   const struct publisher_counts *got);
 

@@ -1,28 +1,25 @@
-/* The counters of topics and publishers, each counted anew by one look at all
- * messages; and the same of those that the store has in memory, which can be
- * asked behind every entry, committed or not. */
+/* The counters of topics and publishers, each counted anew by one look at all messages; and the
+ * same of those that the store has in memory, which can be asked behind every entry, committed or
+ * not. */
 #include "naive_compare.h"
 
 #include "storage/machine.h"
 
 #include <stdio.h>
 
-bool naive_same(const struct comparison *c, const char *what, uint32_t id,
-                uint64_t position, uint64_t store, uint64_t naive)
+bool naive_same(const struct comparison *c, const char *what, uint32_t id, uint64_t position,
+                uint64_t store, uint64_t naive)
 {
     if (store == naive)
         return true;
-    snprintf(c->words, c->words_size,
-             "%s of %u at %llu: store %llu, naive model %llu", what, id,
-             (unsigned long long)position, (unsigned long long)store,
-             (unsigned long long)naive);
+    snprintf(c->words, c->words_size, "%s of %u at %llu: store %llu, naive model %llu", what, id,
+             (unsigned long long)position, (unsigned long long)store, (unsigned long long)naive);
     return false;
 }
 
 /* ---- Topics ---- */
 
-bool naive_topic_counts_equal(const struct comparison *c,
-                              const struct topic *got)
+bool naive_topic_counts_equal(const struct comparison *c, const struct topic *got)
 {
     const struct naive *naive = c->naive;
     uint32_t id = got->id;
@@ -38,17 +35,14 @@ bool naive_topic_counts_equal(const struct comparison *c,
         gone += naive->messages[m].gone;
     }
     for (uint32_t p = 1; p <= naive->publisher_count; p++)
-        publishers +=
-            naive->publishers[p].exists && naive->publishers[p].topic_id == id;
+        publishers += naive->publishers[p].exists && naive->publishers[p].topic_id == id;
     SAME("topic exists", id, 0, true, naive->topics[id].exists);
     SAME("topic messages", id, 0, got->messages, messages);
     SAME("topic gone", id, 0, got->gone, gone);
     SAME("topic scheduled", id, 0, got->scheduled, scheduled);
     SAME("topic bytes", id, 0, got->bytes, naive->topics[id].bytes);
-    SAME("topic first", id, 0, got->first_position,
-         naive_first_position(naive, id));
-    SAME("topic last", id, 0, got->last_position,
-         naive_last_position(naive, id));
+    SAME("topic first", id, 0, got->first_position, naive_first_position(naive, id));
+    SAME("topic last", id, 0, got->last_position, naive_last_position(naive, id));
     SAME("topic publishers", id, 0, got->publishers, publishers);
     return true;
 }
@@ -68,8 +62,7 @@ static struct tally tally_of(const struct naive *naive, uint32_t id)
         if (!naive_wants(naive, id, p))
             continue;
         tally.of[cells[p].status]++;
-        tally.ordered_waits +=
-            cells[p].status == NAIVE_WAITING && cells[p].ordered;
+        tally.ordered_waits += cells[p].status == NAIVE_WAITING && cells[p].ordered;
     }
     return tally;
 }
@@ -77,8 +70,8 @@ static struct tally tally_of(const struct naive *naive, uint32_t id)
 bool naive_has_backlog(const struct naive *naive, uint32_t id)
 {
     struct tally tally = tally_of(naive, id);
-    return tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] +
-               tally.of[NAIVE_WAITING] + tally.of[NAIVE_PARKED] >
+    return tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] + tally.of[NAIVE_WAITING] +
+               tally.of[NAIVE_PARKED] >
            0;
 }
 
@@ -88,8 +81,7 @@ bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,
     const struct naive_publisher *want = &c->naive->publishers[id];
     SAME("exists", id, 0, true, want->exists);
     struct tally tally = tally_of(c->naive, id);
-    uint64_t backlog =
-        tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] + tally.of[NAIVE_WAITING];
+    uint64_t backlog = tally.of[NAIVE_UNSEEN] + tally.of[NAIVE_OPEN] + tally.of[NAIVE_WAITING];
     if (c->naive->twist != TWIST_PARKED_NOT_IN_BACKLOG)
         backlog += tally.of[NAIVE_PARKED];
     if (c->naive->twist == TWIST_FILTERED_IN_BACKLOG)
@@ -104,16 +96,14 @@ bool naive_publisher_counts_equal(const struct comparison *c, uint32_t id,
     SAME("discarded", id, 0, got->discarded, tally.of[NAIVE_DISCARDED]);
     SAME("parked", id, 0, got->parked, tally.of[NAIVE_PARKED]);
     SAME("ordered waits", id, 0, got->ordered_waits, tally.ordered_waits);
-    SAME("last delivered", id, 0, got->last_delivered_ms,
-         want->last_delivered_ms);
+    SAME("last delivered", id, 0, got->last_delivered_ms, want->last_delivered_ms);
     SAME("last error", id, 0, got->last_error_ms, want->last_error_ms);
     return true;
 }
 
 /* ---- In memory ---- */
 
-static bool topic_state_equal(const struct comparison *c,
-                              const struct topic_state *topic)
+static bool topic_state_equal(const struct comparison *c, const struct topic_state *topic)
 {
     const struct topic_row *row = &topic->row;
     const struct topic got = {
@@ -151,11 +141,10 @@ static bool publisher_state_equal(const struct comparison *c,
     return naive_publisher_counts_equal(c, publisher->id, &got);
 }
 
-bool naive_counters_equal(const struct naive *naive, const struct store *store,
-                          char *words, size_t words_size)
+bool naive_counters_equal(const struct naive *naive, const struct store *store, char *words,
+                          size_t words_size)
 {
-    const struct comparison here = {
-        .naive = naive, .words = words, .words_size = words_size};
+    const struct comparison here = {.naive = naive, .words = words, .words_size = words_size};
     const struct comparison *c = &here;
     for (uint32_t id = 1; id <= naive->topic_count; id++) {
         const struct topic_state *topic = machine_topic(store, id);
@@ -167,8 +156,7 @@ bool naive_counters_equal(const struct naive *naive, const struct store *store,
         const struct publisher_state *publisher = machine_publisher(store, id);
         SAME("exists", id, 0, publisher != NULL, naive->publishers[id].exists);
         if (publisher != NULL &&
-            !publisher_state_equal(c, publisher,
-                                   machine_topic(store, publisher->topic_id)))
+            !publisher_state_equal(c, publisher, machine_topic(store, publisher->topic_id)))
             return false;
     }
     return true;

@@ -21,8 +21,7 @@ static void leave_replay(const struct naive *naive, struct naive_cell *cell)
         cell->replay_id = 0;
 }
 
-static int retry(struct naive *naive, struct naive_publisher *publisher,
-                 uint64_t position)
+static int retry(struct naive *naive, struct naive_publisher *publisher, uint64_t position)
 {
     struct naive_cell *cell = &publisher->cells[position];
     bool block = publisher->on_poison == POISON_BLOCK;
@@ -60,8 +59,7 @@ static int retry(struct naive *naive, struct naive_publisher *publisher,
     return ERR_CONFLICT;
 }
 
-static int discard(struct naive *naive, struct naive_publisher *publisher,
-                   uint64_t position)
+static int discard(struct naive *naive, struct naive_publisher *publisher, uint64_t position)
 {
     struct naive_cell *cell = &publisher->cells[position];
     switch (cell->status) {
@@ -90,23 +88,20 @@ static int discard(struct naive *naive, struct naive_publisher *publisher,
     return 0;
 }
 
-static int decide(struct naive *naive, bool is_discard, uint32_t publisher_id,
-                  uint64_t position)
+static int decide(struct naive *naive, bool is_discard, uint32_t publisher_id, uint64_t position)
 {
     struct naive_publisher *publisher = naive_find(naive, publisher_id);
     if (!naive_wants(naive, publisher_id, position))
         return ERR_CONFLICT;
-    return is_discard ? discard(naive, publisher, position)
-                      : retry(naive, publisher, position);
+    return is_discard ? discard(naive, publisher, position) : retry(naive, publisher, position);
 }
 
-static void decide_all(struct naive *naive, bool is_discard, uint64_t position,
-                       uint32_t topic_id, struct command_result *result)
+static void decide_all(struct naive *naive, bool is_discard, uint64_t position, uint32_t topic_id,
+                       struct command_result *result)
 {
     int worst = ERR_CONFLICT;
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
-        if (naive_find(naive, id) == NULL ||
-            naive->publishers[id].topic_id != topic_id ||
+        if (naive_find(naive, id) == NULL || naive->publishers[id].topic_id != topic_id ||
             !naive_wants(naive, id, position))
             continue;
         int code = decide(naive, is_discard, id, position);
@@ -125,8 +120,8 @@ static int place_scheduled(struct naive *naive, struct naive_message *message,
 {
     uint32_t publishers = 0;
     for (uint32_t id = 1; id <= naive->publisher_count; id++)
-        publishers += naive->publishers[id].exists &&
-                      naive->publishers[id].topic_id == message->topic_id;
+        publishers +=
+            naive->publishers[id].exists && naive->publishers[id].topic_id == message->topic_id;
     if (discard->publisher_id != 0)
         return ERR_INVALID;
     if (publishers == 0)
@@ -134,9 +129,8 @@ static int place_scheduled(struct naive *naive, struct naive_message *message,
     message->position = ++naive->sequence;
     naive->at[message->position] = discard->message_id;
     if (naive->twist != TWIST_DISCARD_KEEPS_DUE)
-        message->schedule_ms = naive->clock_ms > message->received_ms
-                                   ? naive->clock_ms
-                                   : message->received_ms + 1;
+        message->schedule_ms =
+            naive->clock_ms > message->received_ms ? naive->clock_ms : message->received_ms + 1;
     return 0;
 }
 
@@ -146,12 +140,10 @@ struct command_result naive_decision(struct naive *naive, bool is_discard,
     struct command_result result = naive_answer(naive, 0);
     uint64_t id = decision->message_id;
     struct naive_message *message = &naive->messages[id];
-    if (id == 0 || id > naive->sequence || message->topic_id == 0 ||
-        message->gone)
+    if (id == 0 || id > naive->sequence || message->topic_id == 0 || message->gone)
         return naive_answer(naive, ERR_NOT_FOUND);
     if (message->position == 0) {
-        int code = is_discard ? place_scheduled(naive, message, decision)
-                              : ERR_CONFLICT;
+        int code = is_discard ? place_scheduled(naive, message, decision) : ERR_CONFLICT;
         if (code != 0)
             return naive_answer(naive, code);
         result.position = message->position;
@@ -159,18 +151,15 @@ struct command_result naive_decision(struct naive *naive, bool is_discard,
     result.id = id;
     result.topic_id = message->topic_id;
     if (decision->publisher_id == 0) {
-        decide_all(naive, is_discard, message->position, message->topic_id,
-                   &result);
+        decide_all(naive, is_discard, message->position, message->topic_id, &result);
         return result;
     }
-    struct naive_publisher *publisher =
-        naive_find(naive, decision->publisher_id);
+    struct naive_publisher *publisher = naive_find(naive, decision->publisher_id);
     if (publisher == NULL || publisher->topic_id != message->topic_id) {
         result.code = ERR_NOT_FOUND;
         return result;
     }
-    int code =
-        decide(naive, is_discard, decision->publisher_id, message->position);
+    int code = decide(naive, is_discard, decision->publisher_id, message->position);
     result.count = code == 0;
     result.code = code == ERR_EXISTS ? 0 : code;
     return result;
@@ -192,9 +181,8 @@ static int status_of(enum delivery_state state)
     }
 }
 
-struct command_result
-naive_decision_step(struct naive *naive, bool is_discard,
-                    const struct command_decision_step *step)
+struct command_result naive_decision_step(struct naive *naive, bool is_discard,
+                                          const struct command_decision_step *step)
 {
     struct command_result result = naive_answer(naive, 0);
     struct naive_publisher *publisher = naive_find(naive, step->publisher_id);
@@ -207,15 +195,12 @@ naive_decision_step(struct naive *naive, bool is_discard,
         return naive_answer(naive, ERR_INVALID);
     result.id = step->publisher_id;
     for (uint64_t p = step->from;
-         p <= step->upto && p <= naive->sequence && looked < step->rows_max;
-         p++)
-        if (naive_wants(naive, step->publisher_id, p) &&
-            !naive->messages[naive->at[p]].gone &&
+         p <= step->upto && p <= naive->sequence && looked < step->rows_max; p++)
+        if (naive_wants(naive, step->publisher_id, p) && !naive->messages[naive->at[p]].gone &&
             (int)publisher->cells[p].status == status) {
             looked++;
             last = p;
-            result.count +=
-                decide(naive, is_discard, step->publisher_id, p) == 0;
+            result.count += decide(naive, is_discard, step->publisher_id, p) == 0;
         }
     if (looked > 0 && looked == step->rows_max && last < step->upto)
         result.position = last + 1;
@@ -226,8 +211,7 @@ naive_decision_step(struct naive *naive, bool is_discard,
 
 static void end_if_done(struct naive *naive, struct replay *job)
 {
-    if (job->state == REPLAY_RUNNING && job->cursor > job->upto &&
-        job->done == job->matched) {
+    if (job->state == REPLAY_RUNNING && job->cursor > job->upto && job->done == job->matched) {
         job->state = REPLAY_DONE;
         job->ended_ms = naive->clock_ms;
     }
@@ -246,8 +230,7 @@ static void count_result(struct replay *job, enum naive_status status)
         job->discarded++;
 }
 
-void naive_settled(struct naive *naive, uint32_t replay_id,
-                   enum naive_status status)
+void naive_settled(struct naive *naive, uint32_t replay_id, enum naive_status status)
 {
     if (replay_id == 0 || naive->twist == TWIST_REPLAY_NEVER_DONE)
         return;
@@ -258,24 +241,20 @@ void naive_settled(struct naive *naive, uint32_t replay_id,
 /* States that only the other action takes are no choice. */
 static bool can_be_asked(const struct command_replay_start *start)
 {
-    static const uint32_t sends =
-        1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD |
-        1u << DELIVERY_DISCARDED | 1u << DELIVERY_DELIVERED |
-        1u << DELIVERY_FILTERED;
-    static const uint32_t discards =
-        1u << DELIVERY_PENDING | 1u << DELIVERY_RETRYING |
-        1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD;
+    static const uint32_t sends = 1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD |
+                                  1u << DELIVERY_DISCARDED | 1u << DELIVERY_DELIVERED |
+                                  1u << DELIVERY_FILTERED;
+    static const uint32_t discards = 1u << DELIVERY_PENDING | 1u << DELIVERY_RETRYING |
+                                     1u << DELIVERY_AMBIGUOUS | 1u << DELIVERY_DEAD;
     const struct replay_request *request = &start->request;
     if (!start->detailed)
         return start->any_state || start->wanted >= DELIVERY_AMBIGUOUS;
     return request->states == 0 ||
-           (request->states &
-            (request->action == REPLAY_DISCARD ? discards : sends)) != 0;
+           (request->states & (request->action == REPLAY_DISCARD ? discards : sends)) != 0;
 }
 
-struct command_result
-naive_replay_start(struct naive *naive,
-                   const struct command_replay_start *start)
+struct command_result naive_replay_start(struct naive *naive,
+                                         const struct command_replay_start *start)
 {
     struct command_result result = naive_answer(naive, 0);
     struct naive_publisher *publisher = naive_find(naive, start->publisher_id);
@@ -318,12 +297,11 @@ struct command_result naive_replay_cancel(struct naive *naive, uint32_t id)
     return result;
 }
 
-static bool again(struct naive *naive, struct naive_publisher *publisher,
-                  uint32_t publisher_id, uint64_t position, uint32_t replay_id)
+static bool again(struct naive *naive, struct naive_publisher *publisher, uint32_t publisher_id,
+                  uint64_t position, uint32_t replay_id)
 {
     struct naive_cell *cell = &publisher->cells[position];
-    if (!naive_wants(naive, publisher_id, position) ||
-        naive->messages[naive->at[position]].gone ||
+    if (!naive_wants(naive, publisher_id, position) || naive->messages[naive->at[position]].gone ||
         position >= publisher->next)
         return false;
     if (cell->status != NAIVE_DELIVERED && cell->status != NAIVE_DEAD &&
@@ -348,20 +326,18 @@ static bool is_for(const struct replay *job, enum naive_status status)
 }
 
 /* What is being sent stays as it is. */
-static bool never(struct naive *naive, struct naive_publisher *publisher,
-                  struct replay *job, uint64_t position)
+static bool never(struct naive *naive, struct naive_publisher *publisher, struct replay *job,
+                  uint64_t position)
 {
     if (!naive_wants(naive, job->publisher_id, position) ||
         naive->messages[naive->at[position]].gone ||
-        !is_for(job, publisher->cells[position].status) ||
-        discard(naive, publisher, position) != 0)
+        !is_for(job, publisher->cells[position].status) || discard(naive, publisher, position) != 0)
         return false;
     count_result(job, NAIVE_DISCARDED);
     return true;
 }
 
-struct command_result naive_replay_step(struct naive *naive,
-                                        const struct command_replay_step *step)
+struct command_result naive_replay_step(struct naive *naive, const struct command_replay_step *step)
 {
     struct command_result result = naive_answer(naive, 0);
     if (step->replay_id == 0 || step->replay_id > naive->replay_count)
@@ -378,13 +354,12 @@ struct command_result naive_replay_step(struct naive *naive,
         job->state = REPLAY_CANCELLED;
         job->ended_ms = naive->clock_ms;
     }
-    bool discards = job->request.action == REPLAY_DISCARD &&
-                    naive->twist != TWIST_REPLAY_NEVER_DISCARDS;
+    bool discards =
+        job->request.action == REPLAY_DISCARD && naive->twist != TWIST_REPLAY_NEVER_DISCARDS;
     for (uint32_t i = 0; publisher != NULL && i < step->count; i++)
-        result.count += discards
-                            ? never(naive, publisher, job, step->positions[i])
-                            : again(naive, publisher, job->publisher_id,
-                                    step->positions[i], job->id);
+        result.count +=
+            discards ? never(naive, publisher, job, step->positions[i])
+                     : again(naive, publisher, job->publisher_id, step->positions[i], job->id);
     job->matched += result.count;
     job->cursor = step->upto + 1;
     result.position = job->cursor <= job->upto ? job->cursor : 0;

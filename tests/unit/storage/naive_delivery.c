@@ -5,20 +5,15 @@
 
 /* ---- Delivery ---- */
 
-bool naive_wants(const struct naive *naive, uint32_t publisher_id,
-                 uint64_t position)
+bool naive_wants(const struct naive *naive, uint32_t publisher_id, uint64_t position)
 {
     const struct naive_publisher *publisher = &naive->publishers[publisher_id];
-    return position >= 1 && position <= naive->sequence &&
-           naive->at[position] != 0 &&
-           naive->messages[naive->at[position]].topic_id ==
-               publisher->topic_id &&
-           position >= publisher->start &&
-           publisher->cells[position].status != NAIVE_ABSENT;
+    return position >= 1 && position <= naive->sequence && naive->at[position] != 0 &&
+           naive->messages[naive->at[position]].topic_id == publisher->topic_id &&
+           position >= publisher->start && publisher->cells[position].status != NAIVE_ABSENT;
 }
 
-uint32_t naive_count(const struct naive *naive, uint32_t publisher_id,
-                     enum naive_status status)
+uint32_t naive_count(const struct naive *naive, uint32_t publisher_id, enum naive_status status)
 {
     uint32_t count = 0;
     for (uint64_t p = 1; p <= naive->sequence; p++)
@@ -29,8 +24,7 @@ uint32_t naive_count(const struct naive *naive, uint32_t publisher_id,
 
 /* ---- Orders ---- */
 
-uint32_t naive_ordered(const struct naive *naive, uint32_t publisher_id,
-                       enum naive_status status)
+uint32_t naive_ordered(const struct naive *naive, uint32_t publisher_id, enum naive_status status)
 {
     uint32_t count = 0;
     for (uint64_t p = 1; p <= naive->sequence; p++)
@@ -47,22 +41,18 @@ static bool strict_held(const struct naive *naive, uint32_t id)
             naive_ordered(naive, id, NAIVE_AMBIGUOUS) > 0);
 }
 
-struct blocked_key naive_blocked(const struct naive *naive,
-                                 uint32_t publisher_id, uint64_t key)
+struct blocked_key naive_blocked(const struct naive *naive, uint32_t publisher_id, uint64_t key)
 {
     struct blocked_key row = {.key = key};
     for (uint64_t p = 1; p <= naive->sequence; p++) {
-        const struct naive_cell *cell =
-            &naive->publishers[publisher_id].cells[p];
+        const struct naive_cell *cell = &naive->publishers[publisher_id].cells[p];
         if (!naive_wants(naive, publisher_id, p))
             continue;
-        bool parked = cell->status == NAIVE_PARKED &&
-                      naive->messages[naive->at[p]].key == key;
+        bool parked = cell->status == NAIVE_PARKED && naive->messages[naive->at[p]].key == key;
         bool holds = cell->ordered && cell->key == key && key != 0;
         if (parked && row.parked++ == 0)
             row.first_parked = p;
-        if (holds && (cell->status == NAIVE_WAITING ||
-                      cell->status == NAIVE_AMBIGUOUS)) {
+        if (holds && (cell->status == NAIVE_WAITING || cell->status == NAIVE_AMBIGUOUS)) {
             row.waits += cell->status == NAIVE_WAITING;
             row.stuck += cell->status == NAIVE_AMBIGUOUS;
             if (row.head == 0)
@@ -72,11 +62,10 @@ struct blocked_key naive_blocked(const struct naive *naive,
     return row;
 }
 
-static bool key_waits(const struct naive *naive, uint32_t id,
-                      const struct blocked_key *row)
+static bool key_waits(const struct naive *naive, uint32_t id, const struct blocked_key *row)
 {
-    bool block = naive->publishers[id].on_poison == POISON_BLOCK ||
-                 naive->twist == TWIST_POISON_IGNORED;
+    bool block =
+        naive->publishers[id].on_poison == POISON_BLOCK || naive->twist == TWIST_POISON_IGNORED;
     return row->waits > 0 || (row->stuck > 0 && block);
 }
 
@@ -94,12 +83,10 @@ static bool listed(const uint64_t *list, uint32_t count, uint64_t position)
     return false;
 }
 
-static bool list_well_formed(const uint64_t *list, uint32_t count,
-                             uint64_t from, uint64_t upto)
+static bool list_well_formed(const uint64_t *list, uint32_t count, uint64_t from, uint64_t upto)
 {
     for (uint32_t i = 0; i < count; i++)
-        if (list[i] < from || list[i] > upto ||
-            (i > 0 && list[i] <= list[i - 1]))
+        if (list[i] < from || list[i] > upto || (i > 0 && list[i] <= list[i - 1]))
             return false;
     return true;
 }
@@ -107,14 +94,11 @@ static bool list_well_formed(const uint64_t *list, uint32_t count,
 static bool grant_well_formed(const struct command_grant *grant)
 {
     return grant->upto >= grant->from &&
-           grant->open_count + grant->parked_count + grant->discarded_count <=
-               grant->examined &&
-           list_well_formed(grant->open, grant->open_count, grant->from,
-                            grant->upto);
+           grant->open_count + grant->parked_count + grant->discarded_count <= grant->examined &&
+           list_well_formed(grant->open, grant->open_count, grant->from, grant->upto);
 }
 
-static int grant_code_order(struct naive *naive,
-                            const struct command_grant *grant)
+static int grant_code_order(struct naive *naive, const struct command_grant *grant)
 {
     uint32_t id = grant->publisher_id;
     struct naive_publisher *publisher = naive_find(naive, id);
@@ -122,21 +106,20 @@ static int grant_code_order(struct naive *naive,
     if (!keyed && naive_count(naive, id, NAIVE_PARKED) > 0 &&
         naive->twist != TWIST_PARKED_OVERTAKEN)
         return ERR_CONFLICT;
-    if (publisher->ordering == ORDERING_STRICT && grant->open_count > 0 &&
-        strict_held(naive, id) && naive->twist != TWIST_STRICT_IGNORED)
+    if (publisher->ordering == ORDERING_STRICT && grant->open_count > 0 && strict_held(naive, id) &&
+        naive->twist != TWIST_STRICT_IGNORED)
         return ERR_CONFLICT;
     return 0;
 }
 
 /* What is discarded there must be what the grant says. */
-static bool discarded_agree(struct naive *naive,
-                            const struct command_grant *grant)
+static bool discarded_agree(struct naive *naive, const struct command_grant *grant)
 {
     if (naive->twist == TWIST_DISCARD_UNSEEN_BY_GRANT)
         return true;
     for (uint64_t p = grant->from; p <= grant->upto; p++)
-        if ((naive_cell_in(naive, grant->publisher_id, p, NAIVE_DISCARDED) !=
-             NULL) != listed(grant->discarded, grant->discarded_count, p))
+        if ((naive_cell_in(naive, grant->publisher_id, p, NAIVE_DISCARDED) != NULL) !=
+            listed(grant->discarded, grant->discarded_count, p))
             return false;
     return true;
 }
@@ -152,14 +135,12 @@ static int grant_code(struct naive *naive, const struct command_grant *grant)
     if (!grant_well_formed(grant) ||
         (grant->parked_count > 0 && publisher->ordering != ORDERING_KEY))
         return ERR_INVALID;
-    if (grant->from != publisher->next &&
-        naive->twist != TWIST_STALE_GRANT_TAKEN)
+    if (grant->from != publisher->next && naive->twist != TWIST_STALE_GRANT_TAKEN)
         return ERR_STALE;
     if (grant->upto > naive_last_position(naive, publisher->topic_id))
         return ERR_STALE;
     if (publisher->paused ||
-        naive_count(naive, id, NAIVE_OPEN) + grant->open_count >
-            BOUND_OPEN_POSITIONS)
+        naive_count(naive, id, NAIVE_OPEN) + grant->open_count > BOUND_OPEN_POSITIONS)
         return ERR_CONFLICT;
     int code = grant_code_order(naive, grant);
     if (code != 0)
@@ -170,39 +151,33 @@ static int grant_code(struct naive *naive, const struct command_grant *grant)
         return ERR_INVALID;
     for (uint32_t i = 0; i < grant->open_count; i++)
         if (publisher->ordering == ORDERING_KEY && grant->open_keys != NULL &&
-            naive->twist != TWIST_HELD_KEY_OPENED &&
-            naive_held(naive, id, grant->open_keys[i]))
+            naive->twist != TWIST_HELD_KEY_OPENED && naive_held(naive, id, grant->open_keys[i]))
             return ERR_CONFLICT;
     return discarded_agree(naive, grant) ? 0 : ERR_STALE;
 }
 
-static void cell_open(const struct naive_publisher *publisher,
-                      uint64_t position, uint64_t key)
+static void cell_open(const struct naive_publisher *publisher, uint64_t position, uint64_t key)
 {
     struct naive_cell *cell = &publisher->cells[position];
     cell->status = NAIVE_OPEN;
     cell->attempts = 1;
-    cell->ordered = publisher->ordering == ORDERING_STRICT ||
-                    (publisher->ordering == ORDERING_KEY && key != 0);
+    cell->ordered =
+        publisher->ordering == ORDERING_STRICT || (publisher->ordering == ORDERING_KEY && key != 0);
     cell->key = cell->ordered ? key : 0;
 }
 
-struct command_result naive_grant(struct naive *naive,
-                                  const struct command_grant *grant)
+struct command_result naive_grant(struct naive *naive, const struct command_grant *grant)
 {
-    struct command_result result =
-        naive_answer(naive, grant_code(naive, grant));
+    struct command_result result = naive_answer(naive, grant_code(naive, grant));
     if (result.code != 0)
         return result;
     uint32_t id = grant->publisher_id;
     struct naive_publisher *publisher = naive_find(naive, id);
     for (uint64_t p = grant->from; p <= grant->upto; p++)
-        if (naive_wants(naive, id, p) &&
-            !listed(grant->discarded, grant->discarded_count, p))
+        if (naive_wants(naive, id, p) && !listed(grant->discarded, grant->discarded_count, p))
             publisher->cells[p].status = NAIVE_FILTERED;
     for (uint32_t i = 0; i < grant->open_count; i++)
-        cell_open(publisher, grant->open[i],
-                  grant->open_keys == NULL ? 0 : grant->open_keys[i]);
+        cell_open(publisher, grant->open[i], grant->open_keys == NULL ? 0 : grant->open_keys[i]);
     for (uint32_t i = 0; i < grant->parked_count; i++)
         publisher->cells[grant->parked[i]].status = NAIVE_PARKED;
     publisher->next = grant->upto + 1;
@@ -212,12 +187,10 @@ struct command_result naive_grant(struct naive *naive,
 }
 
 /* The parked positions of the key, or of all (0), from `from` on. */
-static uint64_t next_parked(const struct naive *naive, uint32_t id,
-                            uint64_t key, uint64_t from)
+static uint64_t next_parked(const struct naive *naive, uint32_t id, uint64_t key, uint64_t from)
 {
     for (uint64_t p = from; p <= naive->sequence; p++)
-        if (naive_wants(naive, id, p) &&
-            naive->publishers[id].cells[p].status == NAIVE_PARKED &&
+        if (naive_wants(naive, id, p) && naive->publishers[id].cells[p].status == NAIVE_PARKED &&
             (key == 0 || naive->messages[naive->at[p]].key == key))
             return p;
     return 0;
@@ -232,19 +205,16 @@ static int unpark_code(struct naive *naive, const struct command_unpark *unpark)
     struct blocked_key row = naive_blocked(naive, id, unpark->key);
     if (row.parked == 0 || unpark->from != row.first_parked)
         return ERR_STALE;
-    if (unpark->upto < unpark->from || unpark->upto >= publisher->next ||
-        unpark->examined == 0 || unpark->examined > row.parked ||
-        unpark->open_count > unpark->examined)
+    if (unpark->upto < unpark->from || unpark->upto >= publisher->next || unpark->examined == 0 ||
+        unpark->examined > row.parked || unpark->open_count > unpark->examined)
         return ERR_INVALID;
     if (publisher->paused ||
-        naive_count(naive, id, NAIVE_OPEN) + unpark->open_count >
-            BOUND_OPEN_POSITIONS)
+        naive_count(naive, id, NAIVE_OPEN) + unpark->open_count > BOUND_OPEN_POSITIONS)
         return ERR_CONFLICT;
     if (publisher->ordering == ORDERING_KEY && key_waits(naive, id, &row))
         return ERR_CONFLICT;
     if (publisher->ordering == ORDERING_STRICT &&
-        (strict_held(naive, id) ||
-         next_parked(naive, id, 0, 1) != unpark->from ||
+        (strict_held(naive, id) || next_parked(naive, id, 0, 1) != unpark->from ||
          unpark->examined > 1) &&
         naive->twist != TWIST_UNPARK_OUT_OF_ORDER)
         return ERR_CONFLICT;
@@ -260,18 +230,15 @@ static int unpark_code(struct naive *naive, const struct command_unpark *unpark)
     return last == unpark->upto && opened == unpark->open_count ? 0 : ERR_STALE;
 }
 
-struct command_result naive_unpark(struct naive *naive,
-                                   const struct command_unpark *unpark)
+struct command_result naive_unpark(struct naive *naive, const struct command_unpark *unpark)
 {
-    struct command_result result =
-        naive_answer(naive, unpark_code(naive, unpark));
+    struct command_result result = naive_answer(naive, unpark_code(naive, unpark));
     if (result.code != 0)
         return result;
     uint32_t id = unpark->publisher_id;
     struct naive_publisher *publisher = naive_find(naive, id);
     for (uint64_t p = unpark->from;
-         (p = next_parked(naive, id, unpark->key, p)) != 0 && p <= unpark->upto;
-         p++) {
+         (p = next_parked(naive, id, unpark->key, p)) != 0 && p <= unpark->upto; p++) {
         publisher->cells[p].status = NAIVE_FILTERED;
         publisher->cells[p].since_ms = naive->clock_ms;
     }
@@ -284,8 +251,8 @@ struct command_result naive_unpark(struct naive *naive,
 
 /* ---- Outcomes ---- */
 
-struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id,
-                                 uint64_t position, enum naive_status status)
+struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id, uint64_t position,
+                                 enum naive_status status)
 {
     if (!naive_wants(naive, publisher_id, position))
         return NULL;
@@ -340,19 +307,17 @@ static bool is_first_attempt(const struct naive_cell *cell)
            cell->budget_from == 0 && cell->replay_id == 0;
 }
 
-struct command_result naive_outcomes(struct naive *naive,
-                                     const struct command_outcomes *outcomes)
+struct command_result naive_outcomes(struct naive *naive, const struct command_outcomes *outcomes)
 {
-    struct naive_publisher *publisher =
-        naive_find(naive, outcomes->publisher_id);
+    struct naive_publisher *publisher = naive_find(naive, outcomes->publisher_id);
     struct command_result result = naive_answer(naive, 0);
     if (publisher == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
     result.id = outcomes->publisher_id;
     for (uint32_t i = 0; i < outcomes->count; i++) {
         const struct outcome *outcome = &outcomes->outcomes[i];
-        struct naive_cell *cell = naive_cell_in(naive, outcomes->publisher_id,
-                                                outcome->position, NAIVE_OPEN);
+        struct naive_cell *cell =
+            naive_cell_in(naive, outcomes->publisher_id, outcome->position, NAIVE_OPEN);
         if (cell == NULL)
             continue;
         result.count++;
@@ -360,8 +325,7 @@ struct command_result naive_outcomes(struct naive *naive,
             cell->doubt |= outcome->attempt.maybe_duplicate;
         try_add(cell, &outcome->attempt);
         if (outcome->uncounted &&
-            (outcome->state == DELIVERY_RETRYING ||
-             outcome->state == DELIVERY_DEAD) &&
+            (outcome->state == DELIVERY_RETRYING || outcome->state == DELIVERY_DEAD) &&
             naive->twist != TWIST_UNCOUNTED_COUNTS)
             cell->attempts--;
         cell->holds = outcome->held ? cell->holds + 1 : 0;
@@ -382,8 +346,7 @@ struct command_result naive_outcomes(struct naive *naive,
     return result;
 }
 
-struct command_result naive_intent(struct naive *naive,
-                                   const struct command_positions *positions)
+struct command_result naive_intent(struct naive *naive, const struct command_positions *positions)
 {
     uint32_t id = positions->publisher_id;
     struct naive_publisher *publisher = naive_find(naive, id);
@@ -391,13 +354,11 @@ struct command_result naive_intent(struct naive *naive,
     if (publisher == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
     if (publisher->paused ||
-        naive_count(naive, id, NAIVE_OPEN) + positions->count >
-            BOUND_OPEN_POSITIONS)
+        naive_count(naive, id, NAIVE_OPEN) + positions->count > BOUND_OPEN_POSITIONS)
         return naive_answer(naive, ERR_CONFLICT);
     result.id = id;
     for (uint32_t i = 0; i < positions->count; i++) {
-        struct naive_cell *cell =
-            naive_cell_in(naive, id, positions->positions[i], NAIVE_WAITING);
+        struct naive_cell *cell = naive_cell_in(naive, id, positions->positions[i], NAIVE_WAITING);
         if (cell == NULL)
             continue;
         cell->status = NAIVE_OPEN;
@@ -407,8 +368,7 @@ struct command_result naive_intent(struct naive *naive,
     return result;
 }
 
-struct command_result naive_withdraw(struct naive *naive,
-                                     const struct command_positions *positions)
+struct command_result naive_withdraw(struct naive *naive, const struct command_positions *positions)
 {
     uint32_t id = positions->publisher_id;
     struct command_result result = naive_answer(naive, 0);
@@ -416,8 +376,7 @@ struct command_result naive_withdraw(struct naive *naive,
         return naive_answer(naive, ERR_NOT_FOUND);
     result.id = id;
     for (uint32_t i = 0; i < positions->count; i++) {
-        struct naive_cell *cell =
-            naive_cell_in(naive, id, positions->positions[i], NAIVE_OPEN);
+        struct naive_cell *cell = naive_cell_in(naive, id, positions->positions[i], NAIVE_OPEN);
         if (cell == NULL)
             continue;
         cell->status = NAIVE_WAITING;

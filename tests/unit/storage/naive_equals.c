@@ -15,10 +15,8 @@ static void must(int rc, const struct error *error)
 static bool topic_equal(const struct comparison *c, const struct topic *got)
 {
     const struct naive_topic *want = &c->naive->topics[got->id];
-    SAME("topic name", got->id, 0, slice_is(got->options.name, want->name),
-         true);
-    SAME("topic retention", got->id, 0, got->options.retention_seconds,
-         want->retention_seconds);
+    SAME("topic name", got->id, 0, slice_is(got->options.name, want->name), true);
+    SAME("topic retention", got->id, 0, got->options.retention_seconds, want->retention_seconds);
     return naive_topic_counts_equal(c, got);
 }
 
@@ -28,8 +26,7 @@ static bool topics_equal(const struct comparison *c)
     struct topic *topics;
     uint32_t count;
     uint32_t existing = 0;
-    must(query_topics(c->view, 0, 100, c->arena, &topics, &count, &error),
-         &error);
+    must(query_topics(c->view, 0, 100, c->arena, &topics, &count, &error), &error);
     for (uint32_t id = 1; id <= c->naive->topic_count; id++)
         existing += c->naive->topics[id].exists;
     SAME("topics", 0, 0, count, existing);
@@ -57,11 +54,9 @@ static bool schedules_equal(const struct comparison *c)
     struct schedule *got;
     uint32_t count;
     uint32_t k = 0;
-    must(query_schedules(c->view, 0, 1000, c->arena, &got, &count, &error),
-         &error);
+    must(query_schedules(c->view, 0, 1000, c->arena, &got, &count, &error), &error);
     for (uint32_t id = 1; id <= c->naive->topic_count; id++) {
-        uint64_t first =
-            c->naive->topics[id].exists ? first_schedule(c->naive, id) : 0;
+        uint64_t first = c->naive->topics[id].exists ? first_schedule(c->naive, id) : 0;
         if (first == 0)
             continue;
         SAME("schedules", id, 0, k < count, true);
@@ -78,8 +73,7 @@ static bool replays_equal(const struct comparison *c)
     struct error error = {0};
     struct replay *got;
     uint32_t count;
-    must(query_replays(c->view, false, 0, 1000, c->arena, &got, &count, &error),
-         &error);
+    must(query_replays(c->view, false, 0, 1000, c->arena, &got, &count, &error), &error);
     SAME("replays", 0, 0, count, c->naive->replay_count);
     for (uint32_t i = 0; i < count; i++) {
         const struct replay *want = &c->naive->replays[got[i].id];
@@ -88,8 +82,7 @@ static bool replays_equal(const struct comparison *c)
         SAME("replay done", got[i].id, 0, got[i].done, want->done);
         SAME("replay delivered", got[i].id, 0, got[i].delivered,
              want->detailed ? want->delivered : 0);
-        SAME("replay dead", got[i].id, 0, got[i].dead,
-             want->detailed ? want->dead : 0);
+        SAME("replay dead", got[i].id, 0, got[i].dead, want->detailed ? want->dead : 0);
         SAME("replay ambiguous", got[i].id, 0, got[i].ambiguous,
              want->detailed ? want->ambiguous : 0);
         SAME("replay discarded", got[i].id, 0, got[i].discarded,
@@ -108,18 +101,15 @@ uint64_t naive_oldest(const struct naive *naive, uint32_t id)
     for (uint64_t p = 1; p <= naive->sequence; p++) {
         enum naive_status status = naive->publishers[id].cells[p].status;
         const struct naive_message *message = &naive->messages[naive->at[p]];
-        if (naive_wants(naive, id, p) &&
-            (status == NAIVE_UNSEEN || status == NAIVE_OPEN ||
-             status == NAIVE_WAITING || status == NAIVE_PARKED))
-            return message->schedule_ms > message->received_ms
-                       ? message->schedule_ms
-                       : message->received_ms;
+        if (naive_wants(naive, id, p) && (status == NAIVE_UNSEEN || status == NAIVE_OPEN ||
+                                          status == NAIVE_WAITING || status == NAIVE_PARKED))
+            return message->schedule_ms > message->received_ms ? message->schedule_ms
+                                                               : message->received_ms;
     }
     return 0;
 }
 
-static bool publisher_equal(const struct comparison *c,
-                            const struct publisher_view *got)
+static bool publisher_equal(const struct comparison *c, const struct publisher_view *got)
 {
     uint32_t id = got->publisher.id;
     const struct naive_publisher *want = &c->naive->publishers[id];
@@ -127,15 +117,13 @@ static bool publisher_equal(const struct comparison *c,
         return false;
     SAME("topic", id, 0, got->publisher.topic_id, want->topic_id);
     SAME("paused", id, 0, got->publisher.paused, want->paused);
-    SAME("target", id, 0, slice_is(got->publisher.options.target, want->target),
-         true);
+    SAME("target", id, 0, slice_is(got->publisher.options.target, want->target), true);
     SAME("ordering", id, 0, got->publisher.options.ordering, want->ordering);
     SAME("updated", id, 0, got->publisher.updated_ms, want->updated_ms);
     SAME("circuit", id, 0, got->circuit.state, want->circuit);
     SAME("next probe", id, 0, got->circuit.next_probe_ms, want->next_probe_ms);
     SAME("throttled", id, 0, got->throttled_until_ms, want->throttled_until_ms);
-    SAME("oldest", id, 0, got->counts.oldest_undelivered_ms,
-         naive_oldest(c->naive, id));
+    SAME("oldest", id, 0, got->counts.oldest_undelivered_ms, naive_oldest(c->naive, id));
     return true;
 }
 
@@ -148,16 +136,13 @@ static bool publishers_equal(const struct comparison *c)
     uint32_t count;
     for (uint32_t id = 1; id <= c->naive->publisher_count; id++)
         existing += c->naive->publishers[id].exists;
-    must(query_publishers(c->view, 0, 0, 1000, c->arena, &got, &count, &error),
-         &error);
+    must(query_publishers(c->view, 0, 0, 1000, c->arena, &got, &count, &error), &error);
     SAME("publishers", 0, 0, count, existing);
     for (uint32_t i = 0; i < count; i++)
         if (!publisher_equal(c, &got[i]))
             return false;
     for (uint32_t topic = 1; topic <= c->naive->topic_count; topic++) {
-        must(query_publishers(c->view, topic, 0, 1000, c->arena, &got, &count,
-                              &error),
-             &error);
+        must(query_publishers(c->view, topic, 0, 1000, c->arena, &got, &count, &error), &error);
         listed += count;
     }
     SAME("publishers by topic", 0, 0, listed, existing);
@@ -166,8 +151,7 @@ static bool publishers_equal(const struct comparison *c)
 
 /* ---- Pipelines, retries ---- */
 
-static bool due_equal(const struct comparison *c, uint32_t id,
-                      uint64_t first_due_ms)
+static bool due_equal(const struct comparison *c, uint32_t id, uint64_t first_due_ms)
 {
     struct error error = {0};
     const struct naive_cell *cells = c->naive->publishers[id].cells;
@@ -185,24 +169,19 @@ static bool due_equal(const struct comparison *c, uint32_t id,
             first = cells[p].due_ms;
     }
     SAME("first due", id, 0, first_due_ms, first);
-    must(query_due(c->view, id, (struct due_range){.upto_ms = now}, UINT32_MAX,
-                   SIZE_MAX, c->arena, &items, &count, &next_due, &error),
+    must(query_due(c->view, id, (struct due_range){.upto_ms = now}, UINT32_MAX, SIZE_MAX, c->arena,
+                   &items, &count, &next_due, &error),
          &error);
     SAME("due", id, 0, count, due);
     for (uint32_t i = 0; i < count; i++) {
         const struct naive_cell *cell = &cells[items[i].position];
         SAME("due status", id, items[i].position, cell->status, NAIVE_WAITING);
-        SAME("due attempts", id, items[i].position, items[i].attempts,
-             cell->attempts);
-        SAME("due doubt", id, items[i].position, items[i].doubt,
-             naive_doubt(cell));
-        SAME("due budget", id, items[i].position, items[i].budget_from,
-             cell->budget_from);
+        SAME("due attempts", id, items[i].position, items[i].attempts, cell->attempts);
+        SAME("due doubt", id, items[i].position, items[i].doubt, naive_doubt(cell));
+        SAME("due budget", id, items[i].position, items[i].budget_from, cell->budget_from);
         SAME("due holds", id, items[i].position, items[i].holds, cell->holds);
-        SAME("due replay", id, items[i].position, items[i].replay_id,
-             cell->replay_id);
-        SAME("due order", id, items[i].position, items[i].ordered,
-             cell->ordered);
+        SAME("due replay", id, items[i].position, items[i].replay_id, cell->replay_id);
+        SAME("due order", id, items[i].position, items[i].ordered, cell->ordered);
         SAME("due message", id, items[i].position, items[i].message.id,
              c->naive->at[items[i].position]);
     }
@@ -214,9 +193,7 @@ static bool open_equal(const struct comparison *c, uint32_t id)
     struct error error = {0};
     struct feed_item *items;
     uint32_t count;
-    must(query_open(c->view, id, 0, UINT32_MAX, c->arena, &items, &count,
-                    &error),
-         &error);
+    must(query_open(c->view, id, 0, UINT32_MAX, c->arena, &items, &count, &error), &error);
     SAME("opened", id, 0, count, naive_count(c->naive, id, NAIVE_OPEN));
     for (uint32_t i = 0; i < count; i++) {
         uint64_t p = items[i].position;
@@ -228,8 +205,7 @@ static bool open_equal(const struct comparison *c, uint32_t id)
         SAME("opened replay", id, p, items[i].replay_id, cell->replay_id);
         SAME("opened order", id, p, items[i].ordered, cell->ordered);
         SAME("opened doubt", id, p, items[i].doubt, naive_doubt(cell));
-        SAME("opened key", id, p, items[i].key,
-             c->naive->messages[c->naive->at[p]].key);
+        SAME("opened key", id, p, items[i].key, c->naive->messages[c->naive->at[p]].key);
     }
     return true;
 }
@@ -252,8 +228,7 @@ static bool parked_equal(const struct comparison *c, uint32_t id, uint64_t key)
     struct feed_item *items;
     uint32_t count;
     uint32_t k = 0;
-    must(query_parked(c->view, id, key, 0, UINT32_MAX, SIZE_MAX, c->arena,
-                      &items, &count, &error),
+    must(query_parked(c->view, id, key, 0, UINT32_MAX, SIZE_MAX, c->arena, &items, &count, &error),
          &error);
     for (uint64_t p = 1; p <= c->naive->sequence; p++) {
         if (!naive_wants(c->naive, id, p) ||
@@ -276,11 +251,9 @@ static bool blocked_equal(const struct comparison *c, uint32_t id)
     uint32_t count;
     uint32_t want = 0;
     uint64_t least = 0;
-    must(query_blocked(c->view, id, 0, 100, c->arena, &keys, &count, &error),
-         &error);
+    must(query_blocked(c->view, id, 0, 100, c->arena, &keys, &count, &error), &error);
     for (uint32_t i = 0; i < count; i++)
-        if (!blocked_row_equal(c, id, &keys[i]) ||
-            !parked_equal(c, id, keys[i].key))
+        if (!blocked_row_equal(c, id, &keys[i]) || !parked_equal(c, id, keys[i].key))
             return false;
     for (int i = 0; i < FIXTURE_KEYS; i++) {
         struct blocked_key row = naive_blocked(c->naive, id, fixture_key(i));
@@ -300,30 +273,22 @@ static bool pipelines_equal(const struct comparison *c)
     struct error error = {0};
     struct pipeline_view *got;
     uint32_t count;
-    must(query_pipelines(c->view, 0, 1000, c->arena, &got, &count, &error),
-         &error);
+    must(query_pipelines(c->view, 0, 1000, c->arena, &got, &count, &error), &error);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t id = got[i].publisher.id;
         const struct naive_publisher *want = &c->naive->publishers[id];
         SAME("next", id, 0, got[i].next, want->next);
-        SAME("open count", id, 0, got[i].open_count,
-             naive_count(c->naive, id, NAIVE_OPEN));
+        SAME("open count", id, 0, got[i].open_count, naive_count(c->naive, id, NAIVE_OPEN));
         for (uint32_t k = 0; k < got[i].open_count; k++) {
             uint64_t p = got[i].open[k].position;
             SAME("open", id, p, want->cells[p].status, NAIVE_OPEN);
-            SAME("open attempt", id, p, got[i].open[k].attempt,
-                 want->cells[p].attempts);
-            SAME("open doubt", id, p, got[i].open[k].doubt,
-                 want->cells[p].doubt);
+            SAME("open attempt", id, p, got[i].open[k].attempt, want->cells[p].attempts);
+            SAME("open doubt", id, p, got[i].open[k].doubt, want->cells[p].doubt);
         }
-        SAME("waits", id, 0, got[i].ordered_waits,
-             naive_ordered(c->naive, id, NAIVE_WAITING));
-        SAME("stuck", id, 0, got[i].ordered_stuck,
-             naive_ordered(c->naive, id, NAIVE_AMBIGUOUS));
-        SAME("parked", id, 0, got[i].parked,
-             naive_count(c->naive, id, NAIVE_PARKED));
-        if (!due_equal(c, id, got[i].first_due_ms) || !open_equal(c, id) ||
-            !blocked_equal(c, id))
+        SAME("waits", id, 0, got[i].ordered_waits, naive_ordered(c->naive, id, NAIVE_WAITING));
+        SAME("stuck", id, 0, got[i].ordered_stuck, naive_ordered(c->naive, id, NAIVE_AMBIGUOUS));
+        SAME("parked", id, 0, got[i].parked, naive_count(c->naive, id, NAIVE_PARKED));
+        if (!due_equal(c, id, got[i].first_due_ms) || !open_equal(c, id) || !blocked_equal(c, id))
             return false;
     }
     return true;
@@ -337,14 +302,11 @@ static bool ahead_equal(const struct comparison *c, uint32_t id)
     struct feed_item *items;
     uint32_t count;
     uint32_t k = 0;
-    must(query_ahead(c->view, id, 0, 40, SIZE_MAX, c->arena, &items, &count,
-                     &error),
-         &error);
+    must(query_ahead(c->view, id, 0, 40, SIZE_MAX, c->arena, &items, &count, &error), &error);
     for (uint64_t p = want->next; p <= c->naive->sequence && k < 40; p++) {
         if (!naive_wants(c->naive, id, p))
             continue;
-        const struct naive_message *message =
-            &c->naive->messages[c->naive->at[p]];
+        const struct naive_message *message = &c->naive->messages[c->naive->at[p]];
         bool discarded = want->cells[p].status == NAIVE_DISCARDED;
         SAME("feed end", id, p, k < count, true);
         SAME("feed", id, p, items[k].position, p);
@@ -353,8 +315,7 @@ static bool ahead_equal(const struct comparison *c, uint32_t id)
         SAME("feed key", id, p, items[k].key, message->key);
         SAME("feed discarded", id, p, items[k].discarded, discarded);
         if (want->ordering == ORDERING_KEY && !discarded)
-            SAME("feed held", id, p, items[k].held,
-                 naive_held(c->naive, id, message->key));
+            SAME("feed held", id, p, items[k].held, naive_held(c->naive, id, message->key));
         k++;
     }
     SAME("feed length", id, 0, count, k);
@@ -398,10 +359,9 @@ static enum delivery_state state_of(const struct naive_cell *cell)
     return DELIVERY_FILTERED;
 }
 
-/* Of all tries the first and the last nine; of the last failure's answer
- * 4096 bytes, of earlier ones 256, of a success none. */
-static bool history_equal(const struct comparison *c, uint64_t position,
-                          const struct delivery *got,
+/* Of all tries the first and the last nine; of the last failure's answer 4096 bytes, of earlier
+ * ones 256, of a success none. */
+static bool history_equal(const struct comparison *c, uint64_t position, const struct delivery *got,
                           const struct naive_cell *cell)
 {
     uint32_t id = got->publisher_id;
@@ -415,17 +375,14 @@ static bool history_equal(const struct comparison *c, uint64_t position,
         uint32_t at = i == 0 ? 0 : cell->try_count - kept + i;
         const struct naive_try *want = &cell->tries[at];
         uint32_t most = at == last_failure ? 4096 : 256;
-        uint32_t length =
-            want->response_length < most ? want->response_length : most;
+        uint32_t length = want->response_length < most ? want->response_length : most;
         if (want->class == ATTEMPT_OK)
             length = 0;
         SAME("try number", id, position, got->history[i].number, want->number);
         SAME("try class", id, position, got->history[i].class, want->class);
         SAME("try status", id, position, got->history[i].status, want->status);
-        SAME("try doubt", id, position, got->history[i].maybe_duplicate,
-             want->maybe_duplicate);
-        SAME("try response", id, position, got->history[i].response.length,
-             length);
+        SAME("try doubt", id, position, got->history[i].maybe_duplicate, want->maybe_duplicate);
+        SAME("try response", id, position, got->history[i].response.length, length);
     }
     return true;
 }
@@ -437,16 +394,13 @@ static bool delivery_equal(const struct comparison *c, uint64_t position,
     const struct naive_cell *cell = &c->naive->publishers[id].cells[position];
     bool open = cell->status == NAIVE_OPEN;
     bool waits = cell->status == NAIVE_WAITING;
-    bool settled =
-        cell->status == NAIVE_DEAD || cell->status == NAIVE_AMBIGUOUS ||
-        cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED;
+    bool settled = cell->status == NAIVE_DEAD || cell->status == NAIVE_AMBIGUOUS ||
+                   cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED;
     SAME("wanted", id, position, naive_wants(c->naive, id, position), true);
     SAME("state", id, position, got->state, state_of(cell));
     SAME("is open", id, position, got->open, open);
-    SAME("attempts", id, position, got->attempts,
-         open ? cell->attempts - 1 : cell->attempts);
-    SAME("processed", id, position, got->processed_ms,
-         settled ? cell->since_ms : 0);
+    SAME("attempts", id, position, got->attempts, open ? cell->attempts - 1 : cell->attempts);
+    SAME("processed", id, position, got->processed_ms, settled ? cell->since_ms : 0);
     SAME("next attempt", id, position, got->next_attempt_ms,
          cell->status == NAIVE_WAITING ? cell->due_ms : 0);
     SAME("is parked", id, position, got->parked, cell->status == NAIVE_PARKED);
@@ -475,29 +429,24 @@ static bool message_equal(const struct comparison *c, uint64_t id)
     if (!there)
         return true;
     SAME("message topic", 0, id, got.message.topic_id, message->topic_id);
-    SAME("message received", 0, id, got.message.received_ms,
-         message->received_ms);
-    SAME("message schedule", 0, id, got.message.schedule_ms,
-         message->schedule_ms);
+    SAME("message received", 0, id, got.message.received_ms, message->received_ms);
+    SAME("message schedule", 0, id, got.message.schedule_ms, message->schedule_ms);
     SAME("message position", 0, id, got.position, message->position);
     for (uint32_t p = 1; p <= c->naive->publisher_count; p++)
         wanted += c->naive->publishers[p].exists &&
                   c->naive->publishers[p].topic_id == message->topic_id &&
-                  (message->position == 0 ||
-                   naive_wants(c->naive, p, message->position));
+                  (message->position == 0 || naive_wants(c->naive, p, message->position));
     SAME("deliveries", 0, id, got.delivery_count, wanted);
     for (uint32_t i = 0; i < got.delivery_count; i++) {
         if (message->position == 0)
-            SAME("scheduled", 0, id, got.deliveries[i].state,
-                 DELIVERY_SCHEDULED);
+            SAME("scheduled", 0, id, got.deliveries[i].state, DELIVERY_SCHEDULED);
         else if (!delivery_equal(c, message->position, &got.deliveries[i]))
             return false;
     }
     return true;
 }
 
-static bool messages_equal(const struct comparison *c, bool deep,
-                           uint64_t *random)
+static bool messages_equal(const struct comparison *c, bool deep, uint64_t *random)
 {
     uint64_t count = c->naive->sequence;
     if (deep) {
@@ -509,8 +458,7 @@ static bool messages_equal(const struct comparison *c, bool deep,
     for (int i = 0; count > 0 && i < 4; i++) {
         uint64_t recent = count < 200 ? count : 200;
         uint64_t id = count - random_below(random, (uint32_t)recent);
-        if (!message_equal(c, id) ||
-            !message_equal(c, 1 + random_below(random, (uint32_t)count)))
+        if (!message_equal(c, id) || !message_equal(c, 1 + random_below(random, (uint32_t)count)))
             return false;
     }
     return true;
@@ -520,12 +468,10 @@ static bool messages_equal(const struct comparison *c, bool deep,
 
 static uint64_t recent_ms(const struct comparison *c, uint64_t *random)
 {
-    return c->naive->clock_ms -
-           random_below(random, 20000) % c->naive->clock_ms;
+    return c->naive->clock_ms - random_below(random, 20000) % c->naive->clock_ms;
 }
 
-static void random_times(const struct comparison *c, uint64_t *random,
-                         struct message_query *query)
+static void random_times(const struct comparison *c, uint64_t *random, struct message_query *query)
 {
     if (random_below(random, 4) == 0)
         query->received_from_ms = recent_ms(c, random);
@@ -537,12 +483,10 @@ static void random_times(const struct comparison *c, uint64_t *random,
         query->processed_to_ms = recent_ms(c, random);
 }
 
-static struct message_query random_query(const struct comparison *c,
-                                         uint64_t *random)
+static struct message_query random_query(const struct comparison *c, uint64_t *random)
 {
     struct message_query query = {.limit = 1 + random_below(random, 9)};
-    uint32_t publisher =
-        1 + random_below(random, c->naive->publisher_count + 1);
+    uint32_t publisher = 1 + random_below(random, c->naive->publisher_count + 1);
     if (random_below(random, 2) == 0)
         query.states = 1u << random_below(random, 8);
     else if (random_below(random, 2) == 0)
@@ -551,20 +495,17 @@ static struct message_query random_query(const struct comparison *c,
         query.failure.class = (enum attempt_class)random_below(random, 12);
     if (random_below(random, 8) == 0)
         query.failure.status = 503;
-    if (random_below(random, 3) != 0 &&
-        publisher <= c->naive->publisher_count &&
+    if (random_below(random, 3) != 0 && publisher <= c->naive->publisher_count &&
         c->naive->publishers[publisher].exists)
         query.publisher_id = publisher;
     else if (c->naive->topic_count > 0 && random_below(random, 4) != 0)
         query.topic_id = 1 + random_below(random, c->naive->topic_count);
     if (query.topic_id != 0 && !c->naive->topics[query.topic_id].exists)
         query.topic_id = 0;
-    if (query.topic_id + query.publisher_id != 0 &&
-        random_below(random, 4) == 0)
+    if (query.topic_id + query.publisher_id != 0 && random_below(random, 4) == 0)
         query.key = fixture_key_text((int)random_below(random, FIXTURE_KEYS));
     random_times(c, random, &query);
-    query.oldest_first =
-        !message_query_by_processed(&query) && random_below(random, 3) == 0;
+    query.oldest_first = !message_query_by_processed(&query) && random_below(random, 3) == 0;
     return query;
 }
 
@@ -579,13 +520,11 @@ static bool list_equal(const struct comparison *c, uint64_t *random)
     int pages = message_query_by_processed(&query) ? 2 : 5;
     for (int page = 0; page < pages; page++) {
         struct message_page got;
-        must(query_messages(c->view, NULL, &query, c->arena, &got, &error),
-             &error);
+        must(query_messages(c->view, NULL, &query, c->arena, &got, &error), &error);
         for (uint32_t i = 0; i < got.count; i++) {
             uint64_t id = 0;
             at = naive_list_next(c->naive, &query, at, &id);
-            SAME("listed", query.publisher_id, at.id,
-                 got.messages[i].message.id, id);
+            SAME("listed", query.publisher_id, at.id, got.messages[i].message.id, id);
         }
         query.cursor = got.next;
         if (got.next.id != 0)
@@ -605,13 +544,11 @@ static bool explain_equal(const struct comparison *c, uint64_t *random)
     uint64_t blocker;
     if (c->naive->publisher_count == 0 || c->naive->sequence == 0)
         return true;
-    uint32_t recent =
-        c->naive->sequence < 300 ? (uint32_t)c->naive->sequence : 300;
+    uint32_t recent = c->naive->sequence < 300 ? (uint32_t)c->naive->sequence : 300;
     uint64_t id = c->naive->sequence - random_below(random, recent);
     uint32_t publisher = 1 + random_below(random, c->naive->publisher_count);
     const struct naive_message *message = &c->naive->messages[id];
-    if (message->topic_id == 0 || message->gone ||
-        !c->naive->publishers[publisher].exists)
+    if (message->topic_id == 0 || message->gone || !c->naive->publishers[publisher].exists)
         return true;
     uint64_t now = c->naive->clock_ms;
     int rc = query_explain(c->view, id, publisher, now, c->arena, &got, &error);
@@ -635,21 +572,15 @@ static bool events_equal(const struct comparison *c)
     uint64_t all = c->naive->event_count;
     SAME("events", 0, 0, page.count, all < query.limit ? all : query.limit);
     for (uint32_t i = 0; i < page.count; i++) {
-        const struct naive_event *event =
-            &c->naive->events[(all - 1 - i) % NAIVE_EVENTS];
+        const struct naive_event *event = &c->naive->events[(all - 1 - i) % NAIVE_EVENTS];
         const struct history_row *row = &page.entries[i].row;
         SAME("event type", event->publisher_id, i, row->type, event->type);
-        SAME("event action", event->publisher_id, i, row->action,
-             event->action);
-        SAME("event time", event->publisher_id, i, row->time_ms,
-             event->time_ms);
-        SAME("event publisher", event->publisher_id, i, row->publisher_id,
-             event->publisher_id);
+        SAME("event action", event->publisher_id, i, row->action, event->action);
+        SAME("event time", event->publisher_id, i, row->time_ms, event->time_ms);
+        SAME("event publisher", event->publisher_id, i, row->publisher_id, event->publisher_id);
         SAME("event node", event->node_id, i, row->node_id, event->node_id);
-        const char *topic =
-            event->topic_id == 0 ? "" : c->naive->topics[event->topic_id].name;
-        SAME("event topic", event->topic_id, i, slice_is(row->topic, topic),
-             true);
+        const char *topic = event->topic_id == 0 ? "" : c->naive->topics[event->topic_id].name;
+        SAME("event topic", event->topic_id, i, slice_is(row->topic, topic), true);
     }
     return true;
 }
@@ -665,18 +596,13 @@ static bool questions_equal(const struct comparison *c, uint64_t *random)
     return true;
 }
 
-bool naive_equals(const struct naive *naive, struct view *view,
-                  struct arena *arena, bool deep, uint64_t *random, char *words,
-                  size_t words_size)
+bool naive_equals(const struct naive *naive, struct view *view, struct arena *arena, bool deep,
+                  uint64_t *random, char *words, size_t words_size)
 {
-    const struct comparison c = {.naive = naive,
-                                 .view = view,
-                                 .arena = arena,
-                                 .words = words,
-                                 .words_size = words_size};
-    return topics_equal(&c) && schedules_equal(&c) && replays_equal(&c) &&
-           publishers_equal(&c) && pipelines_equal(&c) && feeds_equal(&c) &&
-           events_equal(&c) && messages_equal(&c, deep, random) &&
-           questions_equal(&c, random) &&
+    const struct comparison c = {
+        .naive = naive, .view = view, .arena = arena, .words = words, .words_size = words_size};
+    return topics_equal(&c) && schedules_equal(&c) && replays_equal(&c) && publishers_equal(&c) &&
+           pipelines_equal(&c) && feeds_equal(&c) && events_equal(&c) &&
+           messages_equal(&c, deep, random) && questions_equal(&c, random) &&
            naive_publisher_list_equal(&c, random);
 }

@@ -7,8 +7,7 @@ struct expected {
     struct publisher_totals totals;
 };
 
-static bool fits(const struct naive *naive, const struct publisher_query *query,
-                 uint32_t id)
+static bool fits(const struct naive *naive, const struct publisher_query *query, uint32_t id)
 {
     const struct naive_publisher *publisher = &naive->publishers[id];
     const char *topic = naive->topics[publisher->topic_id].name;
@@ -17,11 +16,9 @@ static bool fits(const struct naive *naive, const struct publisher_query *query,
         : publisher->circuit == CIRCUIT_OPEN            ? PUBLISHER_CIRCUIT_OPEN
         : publisher->throttled_until_ms > query->now_ms ? PUBLISHER_THROTTLED
                                                         : PUBLISHER_ACTIVE;
-    return publisher->exists &&
-           (query->conditions == 0 || (query->conditions >> condition & 1)) &&
+    return publisher->exists && (query->conditions == 0 || (query->conditions >> condition & 1)) &&
            (query->topic.length == 0 || slice_is(query->topic, topic)) &&
-           (query->reach.length == 0 ||
-            text_list_has(query->reach, slice_text(topic)));
+           (query->reach.length == 0 || text_list_has(query->reach, slice_text(topic)));
 }
 
 static bool is_behind(struct publisher_cursor a, struct publisher_cursor b)
@@ -30,8 +27,7 @@ static bool is_behind(struct publisher_cursor a, struct publisher_cursor b)
 }
 
 /* Inserts each where it belongs. */
-static void expect(const struct naive *naive,
-                   const struct publisher_query *query,
+static void expect(const struct naive *naive, const struct publisher_query *query,
                    struct expected *expected)
 {
     for (uint32_t id = 1; id <= naive->publisher_count; id++) {
@@ -39,12 +35,11 @@ static void expect(const struct naive *naive,
             continue;
         struct publisher_cursor place = {.id = id};
         uint64_t oldest_ms = naive_oldest(naive, id);
-        uint64_t undecided = naive_count(naive, id, NAIVE_DEAD) +
-                             naive_count(naive, id, NAIVE_AMBIGUOUS);
-        uint64_t backlog = naive_count(naive, id, NAIVE_UNSEEN) +
-                           naive_count(naive, id, NAIVE_OPEN) +
-                           naive_count(naive, id, NAIVE_WAITING) +
-                           naive_count(naive, id, NAIVE_PARKED);
+        uint64_t undecided =
+            naive_count(naive, id, NAIVE_DEAD) + naive_count(naive, id, NAIVE_AMBIGUOUS);
+        uint64_t backlog =
+            naive_count(naive, id, NAIVE_UNSEEN) + naive_count(naive, id, NAIVE_OPEN) +
+            naive_count(naive, id, NAIVE_WAITING) + naive_count(naive, id, NAIVE_PARKED);
         if (query->order == PUBLISHER_BY_BACKLOG)
             place.rank = UINT64_MAX - backlog;
         if (query->order == PUBLISHER_BY_AGE)
@@ -62,18 +57,16 @@ static void expect(const struct naive *naive,
     }
 }
 
-static struct publisher_query
-random_query(const struct naive *naive, struct arena *arena, uint64_t *random)
+static struct publisher_query random_query(const struct naive *naive, struct arena *arena,
+                                           uint64_t *random)
 {
-    static const enum publisher_order orders[] = {
-        PUBLISHER_BY_ID, PUBLISHER_BY_AGE, PUBLISHER_BY_BACKLOG,
-        PUBLISHER_BY_DEAD};
+    static const enum publisher_order orders[] = {PUBLISHER_BY_ID, PUBLISHER_BY_AGE,
+                                                  PUBLISHER_BY_BACKLOG, PUBLISHER_BY_DEAD};
     struct publisher_query query = {.order = orders[random_below(random, 4)],
                                     .now_ms = naive->clock_ms,
                                     .limit = 1 + random_below(random, 5)};
     uint32_t topic = 1 + random_below(random, naive->topic_count + 1);
-    if (topic <= naive->topic_count && naive->topics[topic].exists &&
-        random_below(random, 3) == 0)
+    if (topic <= naive->topic_count && naive->topics[topic].exists && random_below(random, 3) == 0)
         query.topic = slice_text(naive->topics[topic].name);
     if (random_below(random, 2) == 0)
         query.conditions = random_below(random, 16);
@@ -99,17 +92,14 @@ bool naive_publisher_list_equal(const struct comparison *c, uint64_t *random)
         struct publisher_page page;
         int rc = query_publisher_page(c->view, &query, c->arena, &page, &error);
         expect_ok(rc, &error);
-        SAME("listed in all", 0, 0, page.totals.publishers,
-             expected.totals.publishers);
-        SAME("listed backlog", 0, 0, page.totals.backlog,
-             expected.totals.backlog);
+        SAME("listed in all", 0, 0, page.totals.publishers, expected.totals.publishers);
+        SAME("listed backlog", 0, 0, page.totals.backlog, expected.totals.backlog);
         SAME("listed dead", 0, 0, page.totals.dead, expected.totals.dead);
-        SAME("listed ambiguous", 0, 0, page.totals.ambiguous,
-             expected.totals.ambiguous);
+        SAME("listed ambiguous", 0, 0, page.totals.ambiguous, expected.totals.ambiguous);
         for (uint32_t i = 0; i < page.count; i++, seen++) {
             SAME("list length", 0, 0, seen < expected.count, true);
-            SAME("listed", page.publishers[i].publisher.id, 0,
-                 page.publishers[i].publisher.id, expected.places[seen].id);
+            SAME("listed", page.publishers[i].publisher.id, 0, page.publishers[i].publisher.id,
+                 expected.places[seen].id);
         }
         query.after = page.next;
     } while (query.after.id != 0);

@@ -3,8 +3,7 @@
 #include "storage/model/feature_level.h"
 #include "storage/run.h"
 
-void story_begin(struct story *story, enum ordering ordering,
-                 enum poison on_poison)
+void story_begin(struct story *story, enum ordering ordering, enum poison on_poison)
 {
     struct topic_options topic = fixture_topic("orders");
     struct command_publisher_create create = {.topic_id = 1};
@@ -27,17 +26,14 @@ void story_begin_all(struct story *story)
     uint64_t parked[] = {2};
     uint32_t count;
     struct topic_options topic = fixture_topic("gone");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://gone/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://gone/")};
     struct idempotency request = fixture_request("k", "body");
     struct command_topic_delete deletion = {.topic_id = 2};
-    struct command_replay_start start = {
-        .publisher_id = 1, .upto = 9, .any_state = true};
-    struct command_release release = {
-        .topic_id = 1, .upto_ms = 2000, .count_max = 9};
+    struct command_replay_start start = {.publisher_id = 1, .upto = 9, .any_state = true};
+    struct command_release release = {.topic_id = 1, .upto_ms = 2000, .count_max = 9};
     struct token token = {.name = slice_text("app"), .role = ROLE_ADMIN};
-    struct author author = {.who = slice_text("anonymous"),
-                            .request_id = slice_text("r-1")};
+    struct author author = {.who = slice_text("anonymous"), .request_id = slice_text("r-1")};
     story_begin(story, ORDERING_KEY, POISON_DEAD_LETTER);
     story_publish(story, keys, 4);
     story_grant(story, 1, 4, open, 3, parked, 1);
@@ -55,8 +51,7 @@ void story_begin_all(struct story *story)
     command_token_create_encode(&story->entry, 2000, &token);
     command_sign(&story->entry, token_at, &author);
     encode_messages_once(&story->entry, 2000, &request, 1, 1, "{}");
-    struct command_result *results =
-        fixture_apply(&story->fixture, &story->entry, &count);
+    struct command_result *results = fixture_apply(&story->fixture, &story->entry, &count);
     for (uint32_t i = 0; i < count; i++)
         assert_int_equal(results[i].code, 0);
     fixture_commit(&story->fixture);
@@ -65,8 +60,7 @@ void story_begin_all(struct story *story)
 void story_add_newest(struct story *story)
 {
     char payload[RUN_CHUNK_BYTES + 1];
-    struct command_level level = {.level = FEATURE_LEVEL_KNOWN,
-                                  .version = slice_text("0")};
+    struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     struct topic_options topic = fixture_topic("removed");
     struct command_topic_delete deletion = {.topic_id = 3};
     uint32_t count;
@@ -127,8 +121,7 @@ void story_publish(struct story *story, const int *keys, uint32_t count)
     assert_int_equal(story_tell(story).code, 0);
 }
 
-uint64_t story_schedule(struct story *story, uint64_t time_ms,
-                        uint64_t schedule_ms, int key)
+uint64_t story_schedule(struct story *story, uint64_t time_ms, uint64_t schedule_ms, int key)
 {
     size_t begun = command_messages_begin(&story->entry, time_ms, 1);
     struct message message = {
@@ -147,16 +140,15 @@ static uint64_t key_at(struct story *story, uint64_t position)
     struct error error = {0};
     struct feed_item *items;
     uint32_t count;
-    expect_ok(query_feed(story_look(story), 1, position, 1, SIZE_MAX,
-                         story_arena(story), &items, &count, &error),
+    expect_ok(query_feed(story_look(story), 1, position, 1, SIZE_MAX, story_arena(story), &items,
+                         &count, &error),
               &error);
     assert_int_equal(count, 1);
     return items[0].key;
 }
 
-int story_grant(struct story *story, uint64_t from, uint64_t upto,
-                const uint64_t *open, uint32_t open_count,
-                const uint64_t *parked, uint32_t parked_count)
+int story_grant(struct story *story, uint64_t from, uint64_t upto, const uint64_t *open,
+                uint32_t open_count, const uint64_t *parked, uint32_t parked_count)
 {
     uint64_t open_keys[64];
     uint64_t parked_keys[64];
@@ -179,8 +171,8 @@ int story_grant(struct story *story, uint64_t from, uint64_t upto,
     return story_tell(story).code;
 }
 
-int story_unpark(struct story *story, int key, uint64_t from, uint64_t upto,
-                 uint32_t examined, uint64_t open)
+int story_unpark(struct story *story, int key, uint64_t from, uint64_t upto, uint32_t examined,
+                 uint64_t open)
 {
     struct command_unpark unpark = {.publisher_id = 1,
                                     .key = fixture_key(key),
@@ -215,11 +207,10 @@ int story_update(struct story *story, uint64_t time_ms, bool rotate)
     return story_tell(story).code;
 }
 
-struct command_result story_decide(struct story *story, enum command_type type,
-                                   uint64_t time_ms, uint64_t message_id)
+struct command_result story_decide(struct story *story, enum command_type type, uint64_t time_ms,
+                                   uint64_t message_id)
 {
-    struct command_decision decision = {.message_id = message_id,
-                                        .publisher_id = 1};
+    struct command_decision decision = {.message_id = message_id, .publisher_id = 1};
     command_decision_encode(&story->entry, type, time_ms, &decision);
     return story_tell(story);
 }
@@ -230,8 +221,7 @@ struct delivery story_delivery(struct story *story, uint64_t message_id)
 {
     struct error error = {0};
     struct message_view message;
-    expect_ok(query_message(story_look(story), message_id, story_arena(story),
-                            &message, &error),
+    expect_ok(query_message(story_look(story), message_id, story_arena(story), &message, &error),
               &error);
     assert_int_equal(message.delivery_count, 1);
     return message.deliveries[0];
@@ -241,19 +231,17 @@ struct publisher_view story_publisher(struct story *story)
 {
     struct error error = {0};
     struct publisher_view publisher;
-    expect_ok(query_publisher(story_look(story), 1, story_arena(story),
-                              &publisher, &error),
+    expect_ok(query_publisher(story_look(story), 1, story_arena(story), &publisher, &error),
               &error);
     return publisher;
 }
 
-struct explain story_explain(struct story *story, uint64_t message_id,
-                             uint64_t now_ms)
+struct explain story_explain(struct story *story, uint64_t message_id, uint64_t now_ms)
 {
     struct error error = {0};
     struct explain explain;
-    expect_ok(query_explain(story_look(story), message_id, 1, now_ms,
-                            story_arena(story), &explain, &error),
+    expect_ok(query_explain(story_look(story), message_id, 1, now_ms, story_arena(story), &explain,
+                            &error),
               &error);
     return explain;
 }

@@ -29,31 +29,26 @@ static void scene_end(struct scene *scene)
 /* Applies the one command in the entry, signed by `who`. */
 static struct command_result change(struct scene *scene, const char *who)
 {
-    struct author author = {.who = slice_text(who),
-                            .request_id = slice_text("r-9")};
+    struct author author = {.who = slice_text(who), .request_id = slice_text("r-9")};
     command_sign(&scene->entry, 0, &author);
     return fixture_apply_one(&scene->fixture, &scene->entry);
 }
 
-static const struct audit_page *look(struct scene *scene,
-                                     const struct audit_query *query)
+static const struct audit_page *look(struct scene *scene, const struct audit_query *query)
 {
-    struct audit_query ask =
-        query == NULL ? (struct audit_query){.limit = 100} : *query;
+    struct audit_query ask = query == NULL ? (struct audit_query){.limit = 100} : *query;
     struct view *view;
     struct error error;
     fixture_commit(&scene->fixture);
     expect_ok(view_begin(scene->fixture.store, &view, &error), &error);
-    expect_ok(
-        query_audit(view, &ask, &scene->fixture.arena, &scene->page, &error),
-        &error);
+    expect_ok(query_audit(view, &ask, &scene->fixture.arena, &scene->page, &error), &error);
     view_end(view);
     return &scene->page;
 }
 
 /* The newest entry, which must be this one. */
-static const struct audit_entry *newest(struct scene *scene, const char *who,
-                                        const char *action, const char *subject)
+static const struct audit_entry *newest(struct scene *scene, const char *who, const char *action,
+                                        const char *subject)
 {
     char text[AUDIT_SUBJECT_SIZE];
     const struct audit_page *page = look(scene, NULL);
@@ -74,8 +69,7 @@ static void make_topic(struct scene *scene, const char *name)
 
 /* ---- Tokens ---- */
 
-static struct command_result make_token(struct scene *scene, const char *name,
-                                        enum role role)
+static struct command_result make_token(struct scene *scene, const char *name, enum role role)
 {
     struct token token = {.name = slice_text(name), .role = role};
     command_token_create_encode(&scene->entry, 2000, &token);
@@ -105,9 +99,7 @@ static void test_tokens_come_and_go(void **state)
     fixture_commit(&scene.fixture);
     fixture_reopen(&scene.fixture);
     expect_ok(view_begin(scene.fixture.store, &view, &error), &error);
-    expect_ok(
-        query_tokens(view, 0, 9, &scene.fixture.arena, &tokens, &count, &error),
-        &error);
+    expect_ok(query_tokens(view, 0, 9, &scene.fixture.arena, &tokens, &count, &error), &error);
     assert_int_equal(count, 2);
     assert_true(slice_is(tokens[1].name, "app"));
     assert_int_equal(tokens[1].created_ms, 2000);
@@ -159,15 +151,13 @@ static void test_a_change_is_written_down(void **state)
     (void)state;
     scene_begin(&scene);
     make_topic(&scene, "orders");
-    const struct audit_entry *entry =
-        newest(&scene, "boss", "topic.create", "topic/orders");
+    const struct audit_entry *entry = newest(&scene, "boss", "topic.create", "topic/orders");
     assert_int_equal(entry->row.time_ms, 1000);
     assert_true(slice_is(entry->row.request_id, "r-9"));
     assert_false(entry->before.there);
     assert_true(entry->after.there);
 
-    struct command_topic_update update = {.topic_id = 1,
-                                          .options = fixture_topic("orders")};
+    struct command_topic_update update = {.topic_id = 1, .options = fixture_topic("orders")};
     update.options.retention_seconds = 77;
     command_topic_update_encode(&scene.entry, 1500, &update);
     change(&scene, "anonymous");
@@ -209,10 +199,9 @@ static bool holds(const struct scene *scene, const char *secret)
     for (uint32_t i = 0; i < scene->page.count; i++) {
         const struct audit_row *row = &scene->page.entries[i].row;
         if ((row->before.length > 0 &&
-             memmem(row->before.data, row->before.length, secret,
-                    strlen(secret)) != NULL) ||
-            (row->after.length > 0 && memmem(row->after.data, row->after.length,
-                                             secret, strlen(secret)) != NULL))
+             memmem(row->before.data, row->before.length, secret, strlen(secret)) != NULL) ||
+            (row->after.length > 0 &&
+             memmem(row->after.data, row->after.length, secret, strlen(secret)) != NULL))
             return true;
     }
     return false;
@@ -225,15 +214,14 @@ static void test_publishers_without_their_secrets(void **state)
     (void)state;
     scene_begin(&scene);
     make_topic(&scene, "orders");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://h/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://h/")};
     create.options.secret = slice_text("SECRET-1");
     create.options.basic_auth = slice_text("user:SECRET-2");
     create.options.headers = slice_of("\1\0n\10\0SECRET-3", 13);
     command_publisher_create_encode(&scene.entry, 1000, &create);
     change(&scene, "boss");
-    const struct audit_entry *entry =
-        newest(&scene, "boss", "publisher.create", "publisher/1");
+    const struct audit_entry *entry = newest(&scene, "boss", "publisher.create", "publisher/1");
     assert_true(slice_is(entry->after.publisher.options.secret, "***"));
 
     struct command_publisher_update update = {
@@ -250,8 +238,7 @@ static void test_publishers_without_their_secrets(void **state)
     assert_int_equal(entry->after.publisher.options.max_attempts, 5);
     assert_true(entry->before.publisher.options.max_attempts != 5);
 
-    struct command_pause pause = {
-        .publisher_id = 1, .paused = true, .reason = slice_text("lunch")};
+    struct command_pause pause = {.publisher_id = 1, .paused = true, .reason = slice_text("lunch")};
     command_pause_encode(&scene.entry, 1100, &pause);
     change(&scene, "boss");
     entry = newest(&scene, "boss", "publisher.pause", "publisher/1");
@@ -278,8 +265,8 @@ static void test_publishers_without_their_secrets(void **state)
 /* Of topic 1, for publisher 1; returns its id. */
 static uint64_t scene_begin_with_a_message(struct scene *scene)
 {
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://h/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://h/")};
     scene_begin(scene);
     make_topic(scene, "orders");
     command_publisher_create_encode(&scene->entry, 1000, &create);
@@ -296,8 +283,7 @@ static void test_decisions_tell_states(void **state)
     struct command_decision decision = {.message_id = id};
     command_decision_encode(&scene.entry, COMMAND_DISCARD, 1300, &decision);
     assert_int_equal(change(&scene, "boss").code, 0);
-    const struct audit_entry *entry =
-        newest(&scene, "boss", "message.discard", "message/1");
+    const struct audit_entry *entry = newest(&scene, "boss", "message.discard", "message/1");
     assert_int_equal(entry->before.deliveries.length, 5);
     assert_int_equal(entry->before.deliveries.data[4], DELIVERY_PENDING);
     assert_int_equal(entry->after.deliveries.data[4], DELIVERY_DISCARDED);
@@ -313,12 +299,10 @@ static void test_replays_and_transfers(void **state)
     struct scene scene;
     (void)state;
     scene_begin_with_a_message(&scene);
-    struct command_replay_start start = {
-        .publisher_id = 1, .upto = 9, .any_state = true};
+    struct command_replay_start start = {.publisher_id = 1, .upto = 9, .any_state = true};
     command_replay_start_encode(&scene.entry, 1300, &start);
     assert_int_equal(change(&scene, "boss").code, 0);
-    const struct audit_entry *entry =
-        newest(&scene, "boss", "replay.start", "replay/1");
+    const struct audit_entry *entry = newest(&scene, "boss", "replay.start", "replay/1");
     assert_int_equal(entry->after.replay.publisher_id, 1);
     struct command_transfer transfer = {.from = 1, .to = 3};
     command_transfer_encode(&scene.entry, COMMAND_TRANSFER, 1300, &transfer);
@@ -352,11 +336,9 @@ static void test_lists_are_filtered_and_paged(void **state)
     change(&scene, "vice");
     struct audit_query who = {.limit = 9, .who = slice_text("vice")};
     assert_int_equal(look(&scene, &who)->count, 1);
-    struct audit_query action = {.limit = 9,
-                                 .action = slice_text("topic.create")};
+    struct audit_query action = {.limit = 9, .action = slice_text("topic.create")};
     assert_int_equal(look(&scene, &action)->count, 5);
-    struct audit_query subject = {.limit = 9,
-                                  .subject = slice_text("topic/t1")};
+    struct audit_query subject = {.limit = 9, .subject = slice_text("topic/t1")};
     assert_int_equal(look(&scene, &subject)->count, 2);
     assert_int_equal(scene.page.next, 0);
     struct audit_query page = {.limit = 4};
@@ -380,8 +362,8 @@ static void test_reach(void **state)
     make_topic(&scene, "a");
     make_topic(&scene, "b");
     for (uint32_t topic = 1; topic <= 2; topic++) {
-        struct command_publisher_create create = {
-            .topic_id = topic, .options = fixture_publisher("http://h/")};
+        struct command_publisher_create create = {.topic_id = topic,
+                                                  .options = fixture_publisher("http://h/")};
         command_publisher_create_encode(&scene.entry, 1000, &create);
         change(&scene, "boss");
         encode_messages(&scene.entry, 1000, topic, 1, "1");
@@ -403,12 +385,10 @@ static void test_reach(void **state)
     text_list_add(&reach, slice_text("b"));
     query.reach = encoder_slice(&reach);
     assert_int_equal(look(&scene, &query)->count, 3);
-    static const char *const subjects[] = {"message/2", "publisher/2",
-                                           "topic/b"};
+    static const char *const subjects[] = {"message/2", "publisher/2", "topic/b"};
     for (int i = 0; i < 3; i++) {
         char text[AUDIT_SUBJECT_SIZE];
-        assert_true(slice_is(audit_subject(&scene.page.entries[i].row, text),
-                             subjects[i]));
+        assert_true(slice_is(audit_subject(&scene.page.entries[i].row, text), subjects[i]));
     }
     encoder_close(&reach);
     scene_end(&scene);
@@ -463,9 +443,8 @@ static void test_retention_crowds_nobody_out(void **state)
         fixture_commit(&scene.fixture);
         arena_close(&scene.fixture.arena);
     }
-    struct audit_query subject = {.limit = 9,
-                                  .action = slice_text("topic.create"),
-                                  .subject = slice_text("topic/t0")};
+    struct audit_query subject = {
+        .limit = 9, .action = slice_text("topic.create"), .subject = slice_text("topic/t0")};
     do {
         found += look(&scene, &subject)->count;
         subject.before = scene.page.next;

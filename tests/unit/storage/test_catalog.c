@@ -42,23 +42,20 @@ static void make_topic(uint32_t id, const char *name)
 {
     command_topic_create_encode(
         &entry, 1000,
-        &(struct topic_options){.name = slice_text(name),
-                                .origin_host = slice_text("h")});
+        &(struct topic_options){.name = slice_text(name), .origin_host = slice_text("h")});
     apply(id);
 }
 
 static struct publisher_options options_of(const char *target)
 {
-    return (struct publisher_options){.target = slice_text(target),
-                                      .type = PUBLISHER_HTTP};
+    return (struct publisher_options){.target = slice_text(target), .type = PUBLISHER_HTTP};
 }
 
 static void make(uint32_t id, uint32_t topic_id, const char *target)
 {
     command_publisher_create_encode(
         &entry, 1000,
-        &(struct command_publisher_create){.topic_id = topic_id,
-                                           .options = options_of(target)});
+        &(struct command_publisher_create){.topic_id = topic_id, .options = options_of(target)});
     apply(id);
 }
 
@@ -66,8 +63,7 @@ static void change(uint32_t id, const char *target)
 {
     command_publisher_update_encode(
         &entry, 1000,
-        &(struct command_publisher_update){.publisher_id = id,
-                                           .options = options_of(target)});
+        &(struct command_publisher_update){.publisher_id = id, .options = options_of(target)});
     apply(id);
 }
 
@@ -96,8 +92,8 @@ static void test_found_in_every_spelling(void **state)
     assert_int_equal(at(1, "HTTP://H:80/x#y", 1), 0);
     assert_int_equal(at(1, "http://h/y", 0), 0);
     assert_int_equal(at(2, "http://h/x", 0), 0);
-    const struct publisher_options pubsub = {
-        .type = PUBLISHER_PUBSUB, .target = slice_text("http://h/x")};
+    const struct publisher_options pubsub = {.type = PUBLISHER_PUBSUB,
+                                             .target = slice_text("http://h/x")};
     assert_null(catalog_publisher_same(catalog, 1, &pubsub, 0));
 }
 
@@ -139,12 +135,9 @@ static void test_several_at_one_place(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_found_in_every_spelling,
-                                        open_catalog, close_catalog),
-        cmocka_unit_test_setup_teardown(test_it_follows_changes, open_catalog,
-                                        close_catalog),
-        cmocka_unit_test_setup_teardown(test_several_at_one_place, open_catalog,
-                                        close_catalog),
+        cmocka_unit_test_setup_teardown(test_found_in_every_spelling, open_catalog, close_catalog),
+        cmocka_unit_test_setup_teardown(test_it_follows_changes, open_catalog, close_catalog),
+        cmocka_unit_test_setup_teardown(test_several_at_one_place, open_catalog, close_catalog),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* What is applied while a commit is under way: what waits for its end, what does
- * not, and that nothing is lost. */
+/* What is applied while a commit is under way: what waits for its end, what does not, and that
+ * nothing is lost. */
 #include "fixture.h"
 
 #include "base/bounds.h"
@@ -9,8 +9,8 @@
 static void open_with_publisher(struct fixture *fixture, struct encoder *entry)
 {
     struct topic_options topic = fixture_topic("orders");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://a/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://a/")};
     uint32_t count;
     fixture_open(fixture);
     command_topic_create_encode(entry, 1000, &topic);
@@ -22,15 +22,12 @@ static void open_with_publisher(struct fixture *fixture, struct encoder *entry)
 static void encode_delivery(struct encoder *entry, uint64_t position)
 {
     encode_messages(entry, 2000 + position, 1, 1, "{}");
-    encode_grant(entry, 2000 + position, 1, position, position, 1, &position,
-                 1);
+    encode_grant(entry, 2000 + position, 1, position, position, 1, &position, 1);
     if (position > 1)
-        encode_outcome(entry, 2000 + position, 1, position - 1,
-                       DELIVERY_DELIVERED, 200, 0);
+        encode_outcome(entry, 2000 + position, 1, position - 1, DELIVERY_DELIVERED, 200, 0);
 }
 
-static void deliver(struct fixture *fixture, struct encoder *entry,
-                    uint64_t position)
+static void deliver(struct fixture *fixture, struct encoder *entry, uint64_t position)
 {
     uint32_t count;
     encode_delivery(entry, position);
@@ -59,8 +56,7 @@ static void expect_whole(struct fixture *fixture)
     struct view *view;
     expect_ok(view_begin(fixture->store, &view, &error), &error);
     expect_ok(verify_all(view, &report, &error), &error);
-    assert_true(
-        state_hash_equal(report.hash, store_state_hash(fixture->store)));
+    assert_true(state_hash_equal(report.hash, store_state_hash(fixture->store)));
     view_end(view);
 }
 
@@ -89,8 +85,7 @@ static void test_publishing_and_delivery_do_not_wait(void **state)
     fixture_close(&fixture);
 }
 
-static int publish_once(struct fixture *fixture, uint64_t time_ms,
-                        const char *key)
+static int publish_once(struct fixture *fixture, uint64_t time_ms, const char *key)
 {
     struct encoder entry = {0};
     const struct idempotency request = fixture_request(key, "body");
@@ -100,8 +95,8 @@ static int publish_once(struct fixture *fixture, uint64_t time_ms,
     return code;
 }
 
-/* A repeated request is found, whether its first one is in the last commit, in
- * the one under way, or came since; and only it waits. */
+/* A repeated request is found, whether its first one is in the last commit, in the one under way,
+ * or came since; and only it waits. */
 static void test_a_repeated_request_waits(void **state)
 {
     static const char *const repeated[] = {"old", "now", "new"};
@@ -149,8 +144,8 @@ static void test_expired_keys_go_during_a_commit(void **state)
     assert_int_equal(store_committed_index(fixture.store), 3);
     assert_false(store_hash_known(fixture.store));
     end_commit(&fixture);
-    assert_true(state_hash_equal(store_state_hash(fixture.store),
-                                 store_state_hash(peaceful.store)));
+    assert_true(
+        state_hash_equal(store_state_hash(fixture.store), store_state_hash(peaceful.store)));
     fixture_commit(&fixture);
     expect_whole(&fixture);
     encoder_close(&entry);

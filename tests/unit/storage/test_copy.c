@@ -24,16 +24,14 @@ static void send_store(struct store *store, struct encoder *stream)
     struct error error = {0};
     struct view *view;
     expect_ok(view_begin(store, &view, &error), &error);
-    expect_ok(copy_send(view, 77, slice_text("here"), gather, stream, &error),
-              &error);
+    expect_ok(copy_send(view, 77, slice_text("here"), gather, stream, &error), &error);
     view_end(view);
 }
 
 /* A store with something in every database, and its copy. */
 static void begin(struct story *story, struct encoder *stream)
 {
-    struct command_circuit circuit = {.publisher_id = 1,
-                                      .circuit = {.state = CIRCUIT_OPEN}};
+    struct command_circuit circuit = {.publisher_id = 1, .circuit = {.state = CIRCUIT_OPEN}};
     story_begin_all(story);
     story_add_newest(story);
     command_circuit_encode(&story->entry, 2000, &circuit);
@@ -51,13 +49,11 @@ static void end(struct story *story, struct encoder *stream)
 
 /* ---- Taking ---- */
 
-static int try_copy(struct slice stream, const char *directory,
-                    struct error *error)
+static int try_copy(struct slice stream, const char *directory, struct error *error)
 {
     struct copy_loader *loader;
     *error = (struct error){0};
-    expect_ok(copy_loader_new(directory, FIXTURE_MAP_BYTES, &loader, error),
-              error);
+    expect_ok(copy_loader_new(directory, FIXTURE_MAP_BYTES, &loader, error), error);
     int rc = copy_loader_take(loader, stream, error);
     if (rc == 0)
         rc = copy_loader_finish(loader, error);
@@ -74,29 +70,24 @@ static void expect_refused(struct slice stream, int code, const char *words)
         fail_msg("'%s' says nothing of '%s'", error.text, words);
 }
 
-static void load_in_pieces(struct slice stream, const char *directory,
-                           uint64_t seed)
+static void load_in_pieces(struct slice stream, const char *directory, uint64_t seed)
 {
     struct error error = {0};
     struct copy_loader *loader;
-    expect_ok(copy_loader_new(directory, FIXTURE_MAP_BYTES, &loader, &error),
-              &error);
+    expect_ok(copy_loader_new(directory, FIXTURE_MAP_BYTES, &loader, &error), &error);
     assert_null(copy_loader_head(loader));
     while (stream.length > 0) {
         size_t piece = 1 + random_below(&seed, 300);
         if (piece > stream.length)
             piece = stream.length;
         assert_false(copy_loader_ended(loader));
-        expect_ok(
-            copy_loader_take(loader, slice_of(stream.data, piece), &error),
-            &error);
+        expect_ok(copy_loader_take(loader, slice_of(stream.data, piece), &error), &error);
         stream = slice_of(stream.data + piece, stream.length - piece);
     }
     assert_true(copy_loader_ended(loader));
     assert_int_equal(copy_loader_head(loader)->created_ms, 77);
     assert_true(slice_is(copy_loader_head(loader)->origin, "here"));
-    assert_true(
-        slice_is(copy_loader_head(loader)->version, POSTOFFICE_VERSION));
+    assert_true(slice_is(copy_loader_head(loader)->version, POSTOFFICE_VERSION));
     expect_ok(copy_loader_finish(loader, &error), &error);
     copy_loader_free(loader);
 }
@@ -112,8 +103,7 @@ static void expect_same_records(struct store *a, struct store *b)
         int rc[2];
         uint32_t records = 0;
         for (int j = 0; j < 2; j++) {
-            expect_ok(cursor_open(&views[j]->transaction, (enum database)i,
-                                  &cursors[j], &error),
+            expect_ok(cursor_open(&views[j]->transaction, (enum database)i, &cursors[j], &error),
                       &error);
             rc[j] = cursor_seek(&cursors[j], slice_of(NULL, 0), &error);
         }
@@ -146,14 +136,13 @@ static void test_a_copy_is_the_same_store(void **state)
     struct error error = {0};
     struct view *view;
     struct verify_report report;
-    expect_ok(store_open(copy.directory, &options, &copy.store, &error),
-              &error);
+    expect_ok(store_open(copy.directory, &options, &copy.store, &error), &error);
     expect_ok(view_begin(copy.store, &view, &error), &error);
     expect_ok(verify_all(view, &report, &error), &error);
     view_end(view);
     assert_int_equal(store_applied_index(copy.store), story.fixture.index);
-    assert_true(state_hash_equal(store_state_hash(copy.store),
-                                 store_state_hash(story.fixture.store)));
+    assert_true(
+        state_hash_equal(store_state_hash(copy.store), store_state_hash(story.fixture.store)));
     expect_same_records(story.fixture.store, copy.store);
 
     /* And it goes on where the first one was. */
@@ -164,8 +153,8 @@ static void test_a_copy_is_the_same_store(void **state)
         assert_int_equal(fixture_apply_one(both[i], &story.entry).code, 0);
         fixture_commit(both[i]);
     }
-    assert_true(state_hash_equal(store_state_hash(copy.store),
-                                 store_state_hash(story.fixture.store)));
+    assert_true(
+        state_hash_equal(store_state_hash(copy.store), store_state_hash(story.fixture.store)));
     fixture_close(&copy);
     end(&story, &stream);
 }
@@ -177,8 +166,7 @@ static void test_the_level_is_kept(void **state)
     struct encoder stream = {0};
     struct fixture copy = {0};
     struct store_options options = {.map_bytes = FIXTURE_MAP_BYTES};
-    struct command_level level = {.level = FEATURE_LEVEL_KNOWN,
-                                  .version = slice_text("9.9.9")};
+    struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("9.9.9")};
     struct cluster_identity identity;
     struct error error = {0};
     struct view *view;
@@ -190,8 +178,7 @@ static void test_the_level_is_kept(void **state)
     send_store(story.fixture.store, &stream);
     fixture_make_directory(copy.directory);
     load_in_pieces(encoder_slice(&stream), copy.directory, 8);
-    expect_ok(store_open(copy.directory, &options, &copy.store, &error),
-              &error);
+    expect_ok(store_open(copy.directory, &options, &copy.store, &error), &error);
     expect_ok(view_begin(copy.store, &view, &error), &error);
     expect_ok(query_identity(view, &identity, &error), &error);
     assert_int_equal(identity.level, FEATURE_LEVEL_KNOWN);
@@ -234,10 +221,9 @@ static void test_records_may_be_larger_than_frames(void **state)
     assert_true(stream.length > 70 << 20);
     fixture_make_directory(copy.directory);
     expect_ok(try_copy(encoder_slice(&stream), copy.directory, &error), &error);
-    expect_ok(store_open(copy.directory, &options, &copy.store, &error),
-              &error);
-    assert_true(state_hash_equal(store_state_hash(copy.store),
-                                 store_state_hash(story.fixture.store)));
+    expect_ok(store_open(copy.directory, &options, &copy.store, &error), &error);
+    assert_true(
+        state_hash_equal(store_state_hash(copy.store), store_state_hash(story.fixture.store)));
     fixture_close(&copy);
     end(&story, &stream);
 }
@@ -300,8 +286,7 @@ static void test_a_missing_frame_is_found(void **state)
 static void test_other_files_are_refused(void **state)
 {
     (void)state;
-    expect_refused(slice_text("{\"this\": \"is something else\"}"), ERR_CORRUPT,
-                   "is not a copy");
+    expect_refused(slice_text("{\"this\": \"is something else\"}"), ERR_CORRUPT, "is not a copy");
     expect_refused(slice_text(""), ERR_CORRUPT, "cut off after 0 bytes");
 }
 
@@ -317,25 +302,23 @@ static void forge(struct forged *forged, struct copy_head head)
 {
     struct error error = {0};
     *forged = (struct forged){.head = head};
-    expect_ok(copy_writer_begin(&forged->writer, gather, &forged->stream,
-                                &forged->head, &error),
+    expect_ok(copy_writer_begin(&forged->writer, gather, &forged->stream, &forged->head, &error),
               &error);
 }
 
 /* A record as the store has it; with `flip` its check is another's. */
-static void forge_record(struct forged *forged, enum database database,
-                         const char *key, const char *content, uint8_t flip)
+static void forge_record(struct forged *forged, enum database database, const char *key,
+                         const char *content, uint8_t flip)
 {
     struct error error = {0};
     struct encoder value = {0};
     encoder_bytes(&value, slice_text(content));
-    encoder_u64(&value, state_hash_term((uint8_t)database, slice_text(key),
-                                        slice_text(content))
-                                .low ^
-                            flip);
-    expect_ok(copy_writer_add(&forged->writer, database, slice_text(key),
-                              encoder_slice(&value), &error),
-              &error);
+    encoder_u64(&value,
+                state_hash_term((uint8_t)database, slice_text(key), slice_text(content)).low ^
+                    flip);
+    expect_ok(
+        copy_writer_add(&forged->writer, database, slice_text(key), encoder_slice(&value), &error),
+        &error);
     encoder_close(&value);
 }
 
@@ -351,8 +334,7 @@ static void expect_forged(struct forged *forged, int code, const char *words)
 static void test_newer_copies_are_named(void **state)
 {
     struct forged forged;
-    struct copy_head head = {.version = slice_text("7.8.9"),
-                             .level = FEATURE_LEVEL_KNOWN + 1};
+    struct copy_head head = {.version = slice_text("7.8.9"), .level = FEATURE_LEVEL_KNOWN + 1};
     (void)state;
     forge(&forged, head);
     expect_forged(&forged, ERR_VERSION, "made by version 7.8.9");
@@ -364,8 +346,7 @@ static void test_newer_copies_are_named(void **state)
     encoder_u32(&payload, COPY_FORMAT + 1);
     encoder_string(&payload, slice_text("8.0.0"));
     encoder_u8(&payload, 1);
-    struct copy_frame frame = {.length = (uint32_t)payload.length,
-                               .kind = COPY_FRAME_HEAD};
+    struct copy_frame frame = {.length = (uint32_t)payload.length, .kind = COPY_FRAME_HEAD};
     copy_frame_encode(header, &frame, 0, payload.data);
     encoder_bytes(&stream, slice_text(COPY_MAGIC));
     encoder_bytes(&stream, slice_of(header, sizeof header));
@@ -409,8 +390,7 @@ static void test_the_bytes_are_frozen(void **state)
 {
     struct error error = {0};
     struct forged forged;
-    struct state_hash term =
-        state_hash_term(DATABASE_TOPIC, slice_text("k"), slice_text("v"));
+    struct state_hash term = state_hash_term(DATABASE_TOPIC, slice_text("k"), slice_text("v"));
     struct copy_head head = {.version = slice_text("0.2.0"),
                              .applied = 5,
                              .hash = term,
@@ -426,8 +406,7 @@ static void test_the_bytes_are_frozen(void **state)
     copy_writer_close(&forged.writer);
     expect_ok(try_copy(encoder_slice(&forged.stream), NULL, &error), &error);
     assert_int_equal(forged.stream.length, 182);
-    struct state_hash hash =
-        state_hash_term(0, slice_text(""), encoder_slice(&forged.stream));
+    struct state_hash hash = state_hash_term(0, slice_text(""), encoder_slice(&forged.stream));
     assert_int_equal(hash.high, 0x613efe833834da11);
     assert_int_equal(hash.low, 0xce08575ac60dd876);
     encoder_close(&forged.stream);
@@ -442,9 +421,8 @@ static void test_a_used_directory_is_refused(void **state)
     struct error error = {0};
     (void)state;
     fixture_open(&fixture);
-    assert_int_equal(
-        copy_loader_new(fixture.directory, FIXTURE_MAP_BYTES, &loader, &error),
-        ERR_EXISTS);
+    assert_int_equal(copy_loader_new(fixture.directory, FIXTURE_MAP_BYTES, &loader, &error),
+                     ERR_EXISTS);
     fixture_close(&fixture);
 }
 
@@ -466,13 +444,10 @@ static void test_an_unfinished_store_is_none(void **state)
     stream.length = 0;
     send_store(story.fixture.store, &stream);
     fixture_make_directory(copy.directory);
-    expect_ok(
-        copy_loader_new(copy.directory, FIXTURE_MAP_BYTES, &loader, &error),
-        &error);
+    expect_ok(copy_loader_new(copy.directory, FIXTURE_MAP_BYTES, &loader, &error), &error);
     expect_ok(copy_loader_take(loader, encoder_slice(&stream), &error), &error);
     copy_loader_free(loader);
-    assert_int_equal(store_open(copy.directory, &options, &copy.store, &error),
-                     ERR_CORRUPT);
+    assert_int_equal(store_open(copy.directory, &options, &copy.store, &error), ERR_CORRUPT);
     assert_non_null(strstr(error.text, "lacks the format"));
     copy.store = NULL;
     fixture_close(&copy);
@@ -494,9 +469,9 @@ static void test_the_receivers_error_ends_it(void **state)
     int calls = 0;
     (void)state;
     begin(&story, &stream);
-    assert_int_equal(copy_send(story_look(&story), 1, slice_of(NULL, 0),
-                               refuse_third, &calls, &error),
-                     ERR_CANCELLED);
+    assert_int_equal(
+        copy_send(story_look(&story), 1, slice_of(NULL, 0), refuse_third, &calls, &error),
+        ERR_CANCELLED);
     assert_int_equal(calls, 3);
     assert_string_equal(error.text, "no more");
     end(&story, &stream);
@@ -519,8 +494,7 @@ static void test_progress_is_told(void **state)
     expect_ok(copy_loader_take(loader, encoder_slice(&stream), &error), &error);
     struct copy_progress progress = copy_loader_progress(loader);
     assert_int_equal(progress.bytes, stream.length);
-    assert_in_range(progress.about, stream.length - (1 << 20),
-                    stream.length + (1 << 20));
+    assert_in_range(progress.about, stream.length - (1 << 20), stream.length + (1 << 20));
     /* All but those of `meta`. */
     assert_int_equal(progress.records, story_records(&story) - 3);
     copy_loader_free(loader);

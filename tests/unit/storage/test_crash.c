@@ -1,9 +1,8 @@
 /* kill -9 in the middle of commits.
  *
- * A child applies entries that follow from their index alone and tells each
- * durable index through a pipe. It is killed at some moment; then the store
- * must hold at least what was told, exactly whole entries, and the very state
- * that a store has which took those entries in peace. */
+ * A child applies entries that follow from their index alone and tells each durable index through a
+ * pipe. It is killed at some moment; then the store must hold at least what was told, exactly whole
+ * entries, and the very state that a store has which took those entries in peace. */
 #include "fixture.h"
 
 #include <signal.h>
@@ -14,15 +13,15 @@
 
 enum { ROUNDS = 12, ENTRIES_MAX = 100000 };
 
-/* Topic and publisher first; then messages, a grant of what the entry before
- * brought, and outcomes of some of it. */
+/* Topic and publisher first; then messages, a grant of what the entry before brought, and outcomes
+ * of some of it. */
 static void encode_entry(struct encoder *out, uint64_t index)
 {
     enum { BATCH = 8 };
     if (index == 1) {
         struct topic_options topic = fixture_topic("orders");
-        struct command_publisher_create create = {
-            .topic_id = 1, .options = fixture_publisher("http://a/")};
+        struct command_publisher_create create = {.topic_id = 1,
+                                                  .options = fixture_publisher("http://a/")};
         command_topic_create_encode(out, 1000, &topic);
         command_publisher_create_encode(out, 1000, &create);
         return;
@@ -37,8 +36,7 @@ static void encode_entry(struct encoder *out, uint64_t index)
         open[i] = from + i;
     encode_grant(out, time_ms, 1, from, from + BATCH - 1, BATCH, open, BATCH);
     for (uint64_t i = 0; i < BATCH; i++)
-        encode_outcome(out, time_ms, 1, from + i,
-                       i == 3 ? DELIVERY_RETRYING : DELIVERY_DELIVERED,
+        encode_outcome(out, time_ms, 1, from + i, i == 3 ? DELIVERY_RETRYING : DELIVERY_DELIVERED,
                        i == 3 ? 500 : 200, time_ms + 50);
 }
 
@@ -53,12 +51,10 @@ static void child_main(const char *directory, int told)
     uint32_t count;
     if (store_open(directory, &options, &store, &error) != 0)
         _exit(1);
-    for (uint64_t index = store_applied_index(store) + 1; index < ENTRIES_MAX;
-         index++) {
+    for (uint64_t index = store_applied_index(store) + 1; index < ENTRIES_MAX; index++) {
         entry.length = 0;
         encode_entry(&entry, index);
-        if (store_apply(store, index, encoder_slice(&entry), &arena, &results,
-                        &count, &error) != 0)
+        if (store_apply(store, index, encoder_slice(&entry), &arena, &results, &count, &error) != 0)
             _exit(2);
         arena_close(&arena);
         if (index % 3 == 0)
@@ -72,8 +68,8 @@ static void child_main(const char *directory, int told)
     _exit(5);
 }
 
-/* Lets the child run until it has told so many indexes, kills it, and returns
- * the last one that it told. */
+/* Lets the child run until it has told so many indexes, kills it, and returns the last one that it
+ * told. */
 static uint64_t run_and_kill(const char *directory, uint32_t tells)
 {
     int pipes[2];
@@ -126,14 +122,12 @@ static void test_killed_commits_leave_whole_entries(void **state)
         struct store *store;
         struct view *view;
         struct verify_report report;
-        uint64_t durable =
-            run_and_kill(directory, 1 + random_below(&random, 40));
+        uint64_t durable = run_and_kill(directory, 1 + random_below(&random, 40));
         expect_ok(store_open(directory, &options, &store, &error), &error);
         uint64_t applied = store_applied_index(store);
         assert_true(applied >= durable);
         apply_upto(&peaceful, applied);
-        assert_true(state_hash_equal(store_state_hash(store),
-                                     store_state_hash(peaceful.store)));
+        assert_true(state_hash_equal(store_state_hash(store), store_state_hash(peaceful.store)));
         expect_ok(view_begin(store, &view, &error), &error);
         expect_ok(verify_all(view, &report, &error), &error);
         view_end(view);

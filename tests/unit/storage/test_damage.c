@@ -16,8 +16,8 @@ static void fill(struct fixture *fixture)
 {
     struct encoder entry = {0};
     struct topic_options topic = fixture_topic("find-this-topic-name");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://find-this/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://find-this/")};
     uint64_t open[] = {1, 2, 3};
     uint32_t count;
     fixture_open(fixture);
@@ -56,12 +56,10 @@ static void test_a_flipped_payload_bit_is_named(void **state)
     fixture_flip(&fixture, slice_text(payload), 10);
     expect_ok(try_open(&fixture, &error), &error);
     expect_ok(view_begin(fixture.store, &view, &error), &error);
-    assert_int_equal(query_message(view, 1, &fixture.arena, &message, &error),
-                     ERR_CORRUPT);
+    assert_int_equal(query_message(view, 1, &fixture.arena, &message, &error), ERR_CORRUPT);
     assert_non_null(strstr(error.text, "database msg"));
     assert_non_null(strstr(error.text, "0000000000000001"));
-    assert_int_equal(query_feed(view, 1, 2, 10, 1000, &fixture.arena, &items,
-                                &count, &error),
+    assert_int_equal(query_feed(view, 1, 2, 10, 1000, &fixture.arena, &items, &count, &error),
                      ERR_CORRUPT);
     assert_int_equal(verify_all(view, &report, &error), ERR_CORRUPT);
     assert_non_null(strstr(error.text, "database msg"));
@@ -97,13 +95,12 @@ static void test_a_flipped_row_stops_apply(void **state)
     fill(&fixture);
     store_close(fixture.store);
     fixture.store = NULL;
-    fixture_flip(&fixture, slice_text("sorry"),
-                 0); /* In `exc`, and in `hot`. */
+    fixture_flip(&fixture, slice_text("sorry"), 0); /* In `exc`, and in `hot`. */
     int rc = try_open(&fixture, &error);
     if (rc == 0) {
         encode_positions(&entry, COMMAND_INTENT, 3000, 1, 2);
-        rc = store_apply(fixture.store, 2, encoder_slice(&entry),
-                         &fixture.arena, &results, &count, &error);
+        rc = store_apply(fixture.store, 2, encoder_slice(&entry), &fixture.arena, &results, &count,
+                         &error);
     }
     assert_int_equal(rc, ERR_CORRUPT);
     assert_non_null(strstr(error.text, "checksum"));
@@ -111,8 +108,8 @@ static void test_a_flipped_row_stops_apply(void **state)
     fixture_close(&fixture);
 }
 
-/* A file without its end is an error somewhere, never a dead process. Pages
- * that were free are not missed. */
+/* A file without its end is an error somewhere, never a dead process. Pages that were free are not
+ * missed. */
 static void test_a_cut_file_is_survived(void **state)
 {
     struct error error = {0};
@@ -213,8 +210,7 @@ static void flip_first(const char *directory, enum database database)
 
 static void test_every_database_is_verified(void **state)
 {
-    struct command_circuit circuit = {.publisher_id = 1,
-                                      .circuit = {.state = CIRCUIT_OPEN}};
+    struct command_circuit circuit = {.publisher_id = 1, .circuit = {.state = CIRCUIT_OPEN}};
     (void)state;
     for (int i = 0; i < DATABASE_COUNT; i++) {
         struct story story;
@@ -237,8 +233,7 @@ static void test_every_database_is_verified(void **state)
             rc = verify_all(view, &report, &error);
             view_end(view);
         }
-        snprintf(words, sizeof words, "database %s,",
-                 database_name((enum database)i));
+        snprintf(words, sizeof words, "database %s,", database_name((enum database)i));
         assert_int_equal(rc, ERR_CORRUPT);
         assert_non_null(strstr(error.text, words));
         encoder_close(&story.entry);

@@ -15,8 +15,7 @@ static void begin(struct story *story, uint32_t messages, uint32_t granted)
     story_begin(story, ORDERING_NONE, POISON_DEAD_LETTER);
     story_publish(story, none, messages);
     if (granted > 0)
-        assert_int_equal(story_grant(story, 1, granted, all, granted, NULL, 0),
-                         0);
+        assert_int_equal(story_grant(story, 1, granted, all, granted, NULL, 0), 0);
 }
 
 static void test_a_dead_letter_is_redriven(void **state)
@@ -28,8 +27,7 @@ static void test_a_dead_letter_is_redriven(void **state)
     uint64_t next_due;
     (void)state;
     begin(&story, 1, 1);
-    assert_int_equal(story_decide(&story, COMMAND_RETRY, 1400, 1).code,
-                     ERR_BUSY);
+    assert_int_equal(story_decide(&story, COMMAND_RETRY, 1400, 1).code, ERR_BUSY);
     story_outcome(&story, 1500, 1, DELIVERY_DEAD);
     assert_int_equal(story_explain(&story, 1, 1600).reason, REASON_DEAD);
     assert_int_equal(story_decide(&story, COMMAND_RETRY, 1700, 1).count, 1);
@@ -39,8 +37,7 @@ static void test_a_dead_letter_is_redriven(void **state)
     assert_int_equal(got.attempts, 1);
     assert_int_equal(got.budget_from, 1);
     assert_int_equal(got.history_count, 1);
-    expect_ok(query_due(story_look(&story), 1,
-                        (struct due_range){.upto_ms = 1700}, 9, 99,
+    expect_ok(query_due(story_look(&story), 1, (struct due_range){.upto_ms = 1700}, 9, 99,
                         story_arena(&story), &items, &count, &next_due, &error),
               &error);
     assert_int_equal(count, 1);
@@ -50,24 +47,21 @@ static void test_a_dead_letter_is_redriven(void **state)
     got = story_delivery(&story, 1);
     assert_int_equal(got.state, DELIVERY_DELIVERED);
     assert_int_equal(got.attempts, 2);
-    assert_int_equal(story_decide(&story, COMMAND_RETRY, 1900, 1).code,
-                     ERR_CONFLICT);
+    assert_int_equal(story_decide(&story, COMMAND_RETRY, 1900, 1).code, ERR_CONFLICT);
     story_end(&story);
 }
 
 static void test_held_attempts_do_not_count(void **state)
 {
     struct story story;
-    struct outcome outcome = {.position = 1,
-                              .state = DELIVERY_RETRYING,
-                              .uncounted = true,
-                              .held = true,
-                              .next_attempt_ms = 2000,
-                              .attempt = {.class = ATTEMPT_HTTP_4XX,
-                                          .status = 429,
-                                          .response = slice_text("slow")}};
-    struct command_outcomes outcomes = {
-        .publisher_id = 1, .count = 1, .outcomes = &outcome};
+    struct outcome outcome = {
+        .position = 1,
+        .state = DELIVERY_RETRYING,
+        .uncounted = true,
+        .held = true,
+        .next_attempt_ms = 2000,
+        .attempt = {.class = ATTEMPT_HTTP_4XX, .status = 429, .response = slice_text("slow")}};
+    struct command_outcomes outcomes = {.publisher_id = 1, .count = 1, .outcomes = &outcome};
     (void)state;
     begin(&story, 1, 1);
     for (uint32_t i = 1; i <= 3; i++) {
@@ -106,9 +100,9 @@ static void test_a_discard_before_its_turn(void **state)
     assert_int_equal(got.counts.backlog, 2);
     assert_int_equal(got.counts.discarded, 1);
     assert_int_equal(story_explain(&story, 2, 1600).reason, REASON_DISCARDED);
-    expect_ok(query_ahead(story_look(&story), 1, 0, 9, 99, story_arena(&story),
-                          &items, &count, &error),
-              &error);
+    expect_ok(
+        query_ahead(story_look(&story), 1, 0, 9, 99, story_arena(&story), &items, &count, &error),
+        &error);
     assert_int_equal(count, 3);
     assert_true(items[1].discarded);
     assert_int_equal(story_grant(&story, 1, 3, open, 2, NULL, 0), ERR_STALE);
@@ -135,21 +129,19 @@ static void test_a_discard_before_its_turn(void **state)
 }
 
 /* The first message. */
-static struct command_result discard_at_all(struct story *story,
-                                            uint64_t time_ms)
+static struct command_result discard_at_all(struct story *story, uint64_t time_ms)
 {
     struct command_decision decision = {.message_id = 1};
     command_decision_encode(&story->entry, COMMAND_DISCARD, time_ms, &decision);
     return story_tell(story);
 }
 
-/* What one publisher is being sent is not discarded, whatever another one has
- * discarded before. */
+/* What one publisher is being sent is not discarded, whatever another one has discarded before. */
 static void test_a_discard_tells_what_is_under_way(void **state)
 {
     struct story story;
-    struct command_publisher_create other = {
-        .topic_id = 1, .options = fixture_publisher("http://other/")};
+    struct command_publisher_create other = {.topic_id = 1,
+                                             .options = fixture_publisher("http://other/")};
     (void)state;
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     command_publisher_create_encode(&story.entry, 1000, &other);
@@ -167,10 +159,8 @@ static void test_a_discard_tells_what_is_under_way(void **state)
 static void test_all_dead_are_redriven_step_by_step(void **state)
 {
     struct story story;
-    struct command_decision_step step = {.publisher_id = 1,
-                                         .state = DELIVERY_DEAD,
-                                         .upto = UINT64_MAX,
-                                         .rows_max = 4};
+    struct command_decision_step step = {
+        .publisher_id = 1, .state = DELIVERY_DEAD, .upto = UINT64_MAX, .rows_max = 4};
     (void)state;
     begin(&story, 6, 6);
     for (uint64_t p = 1; p <= 6; p++)
@@ -198,17 +188,16 @@ static void test_a_circuit_outlives_its_leader(void **state)
     struct story story;
     struct error error = {0};
     struct pipeline_view pipeline;
-    struct command_circuit circuit = {
-        .publisher_id = 1,
-        .circuit = {.state = CIRCUIT_OPEN,
-                    .since_ms = 1500,
-                    .failures = 5,
-                    .step = 3,
-                    .next_probe_ms = 9000,
-                    .error = {.number = 4,
-                              .class = ATTEMPT_CONNECT,
-                              .response = slice_text("refused")}},
-        .throttled_until_ms = UINT64_MAX};
+    struct command_circuit circuit = {.publisher_id = 1,
+                                      .circuit = {.state = CIRCUIT_OPEN,
+                                                  .since_ms = 1500,
+                                                  .failures = 5,
+                                                  .step = 3,
+                                                  .next_probe_ms = 9000,
+                                                  .error = {.number = 4,
+                                                            .class = ATTEMPT_CONNECT,
+                                                            .response = slice_text("refused")}},
+                                      .throttled_until_ms = UINT64_MAX};
     (void)state;
     begin(&story, 1, 0);
     command_circuit_encode(&story.entry, 1500, &circuit);
@@ -217,8 +206,7 @@ static void test_a_circuit_outlives_its_leader(void **state)
     view_end(story.view);
     story.view = NULL;
     fixture_reopen(&story.fixture);
-    expect_ok(query_pipeline(story_look(&story), 1, story_arena(&story),
-                             &pipeline, &error),
+    expect_ok(query_pipeline(story_look(&story), 1, story_arena(&story), &pipeline, &error),
               &error);
     assert_int_equal(pipeline.circuit.state, CIRCUIT_OPEN);
     assert_int_equal(pipeline.circuit.failures, 5);
@@ -247,15 +235,13 @@ static void test_secrets_rotate(void **state)
     begin(&story, 1, 0);
     story.options.secret = slice_text("one");
     assert_int_equal(story_update(&story, 1500, false), 0);
-    assert_int_equal(
-        story_publisher(&story).publisher.options.previous_secret.length, 0);
+    assert_int_equal(story_publisher(&story).publisher.options.previous_secret.length, 0);
     story.options.secret = slice_text("two");
     assert_int_equal(story_update(&story, 2000, true), 0);
     struct publisher_view got = story_publisher(&story);
     assert_true(slice_is(got.publisher.options.secret, "two"));
     assert_true(slice_is(got.publisher.options.previous_secret, "one"));
-    assert_int_equal(got.publisher.options.previous_secret_until_ms,
-                     2000 + SECRET_OVERLAP_MS);
+    assert_int_equal(got.publisher.options.previous_secret_until_ms, 2000 + SECRET_OVERLAP_MS);
     assert_int_equal(got.publisher.options.older_secret.length, 0);
     assert_int_equal(got.publisher.updated_ms, 2000);
     /* Who rotates again, since no answer has come, cuts nobody off. */
@@ -264,8 +250,7 @@ static void test_secrets_rotate(void **state)
     got = story_publisher(&story);
     assert_true(slice_is(got.publisher.options.previous_secret, "two"));
     assert_true(slice_is(got.publisher.options.older_secret, "one"));
-    assert_int_equal(got.publisher.options.older_secret_until_ms,
-                     2000 + SECRET_OVERLAP_MS);
+    assert_int_equal(got.publisher.options.older_secret_until_ms, 2000 + SECRET_OVERLAP_MS);
     story.options.secret = slice_text("four");
     assert_int_equal(story_update(&story, 4000, true), 0);
     got = story_publisher(&story);
@@ -284,8 +269,7 @@ static void test_secrets_rotate(void **state)
 static void test_a_pause_knows_who(void **state)
 {
     struct story story;
-    struct command_pause pause = {
-        .publisher_id = 1, .paused = true, .reason = slice_text("gone")};
+    struct command_pause pause = {.publisher_id = 1, .paused = true, .reason = slice_text("gone")};
     (void)state;
     begin(&story, 1, 0);
     const struct author boss = {.who = slice_text("boss")};
@@ -317,9 +301,7 @@ static struct replay replay_of(struct story *story, uint32_t id)
 {
     struct error error = {0};
     struct replay replay;
-    expect_ok(query_replay(story_look(story), id, story_arena(story), &replay,
-                           &error),
-              &error);
+    expect_ok(query_replay(story_look(story), id, story_arena(story), &replay, &error), &error);
     return replay;
 }
 
@@ -341,19 +323,15 @@ static void test_what_was_delivered_is_sent_again(void **state)
     struct replay job = replay_of(&story, id);
     assert_int_equal(job.upto, 4); /* The others come by themselves. */
     assert_int_equal(job.state, REPLAY_RUNNING);
-    expect_ok(query_replay_feed(story_look(&story), &job, job.cursor, 9, 99,
-                                story_arena(&story), &items, &count, &upto,
-                                &error),
+    expect_ok(query_replay_feed(story_look(&story), &job, job.cursor, 9, 99, story_arena(&story),
+                                &items, &count, &upto, &error),
               &error);
     assert_int_equal(count, 2);
     assert_int_equal(upto, 4);
     positions[0] = items[0].position;
     positions[1] = items[1].position;
-    struct command_replay_step step = {.replay_id = id,
-                                       .from = job.cursor,
-                                       .upto = upto,
-                                       .count = 2,
-                                       .positions = positions};
+    struct command_replay_step step = {
+        .replay_id = id, .from = job.cursor, .upto = upto, .count = 2, .positions = positions};
     command_replay_step_encode(&story.entry, 2100, &step);
     assert_int_equal(story_tell(&story).count, 2);
     command_replay_step_encode(&story.entry, 2100, &step);
@@ -398,8 +376,8 @@ static void test_a_cancelled_replay_makes_no_more_steps(void **state)
     story_end(&story);
 }
 
-/* The first outcome of a full run is taken out, another one takes its room,
- * and then it comes back. */
+/* The first outcome of a full run is taken out, another one takes its room, and then it comes
+ * back. */
 static void test_a_replay_leaves_other_outcomes_alone(void **state)
 {
     struct story story;
@@ -413,9 +391,8 @@ static void test_a_replay_leaves_other_outcomes_alone(void **state)
     }
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     story_publish(&story, keys, RUN_OUTCOMES_MAX + 1);
-    assert_int_equal(story_grant(&story, 1, RUN_OUTCOMES_MAX + 1, positions,
-                                 RUN_OUTCOMES_MAX + 1, NULL, 0),
-                     0);
+    assert_int_equal(
+        story_grant(&story, 1, RUN_OUTCOMES_MAX + 1, positions, RUN_OUTCOMES_MAX + 1, NULL, 0), 0);
     for (uint64_t p = 1; p <= RUN_OUTCOMES_MAX; p++)
         story_outcome(&story, 1500, p, DELIVERY_DELIVERED);
     uint32_t id = replay_start(&story, 1, 1, DELIVERY_DELIVERED);
@@ -448,11 +425,8 @@ static void test_a_replay_discards_only_what_it_is_for(void **state)
     command_replay_start_encode(&story.entry, 2000, &start);
     uint32_t id = (uint32_t)story_tell(&story).id;
     assert_int_equal(story_decide(&story, COMMAND_RETRY, 2050, 1).count, 1);
-    struct command_replay_step step = {.replay_id = id,
-                                       .from = 1,
-                                       .upto = 3,
-                                       .count = 2,
-                                       .positions = positions};
+    struct command_replay_step step = {
+        .replay_id = id, .from = 1, .upto = 3, .count = 2, .positions = positions};
     command_replay_step_encode(&story.entry, 2100, &step);
     assert_int_equal(story_tell(&story).count, 1);
     assert_int_equal(story_delivery(&story, 1).state, DELIVERY_RETRYING);
@@ -488,18 +462,16 @@ static long peak_kib(void)
     return usage.ru_maxrss;
 }
 
-/* All jobs that there ever were are looked at: once, and not once for each
- * publisher that goes, which would take 400 MB here. */
+/* All jobs that there ever were are looked at: once, and not once for each publisher that goes,
+ * which would take 400 MB here. */
 static void test_many_publishers_go_with_many_replays(void **state)
 {
     enum { PUBLISHERS = 200, REPLAYS = 500, FILTER = 4096 };
     static const uint8_t filter[FILTER];
     struct story story;
     struct command_publisher_create create = {.topic_id = 1};
-    struct command_replay_start start = {.publisher_id = 1,
-                                         .any_state = true,
-                                         .upto = 1,
-                                         .filter = slice_of(filter, FILTER)};
+    struct command_replay_start start = {
+        .publisher_id = 1, .any_state = true, .upto = 1, .filter = slice_of(filter, FILTER)};
     struct command_topic_delete deletion = {.topic_id = 1, .force = true};
     char target[32];
     uint32_t count;
@@ -529,8 +501,7 @@ static void test_old_replays_are_forgotten(void **state)
     struct error error = {0};
     struct replay *replays;
     uint32_t count;
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN,
-                                        .version = slice_text("0")};
+    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     (void)state;
     begin(&story, 2, 2);
     story_outcome(&story, 1500, 1, DELIVERY_DELIVERED);
@@ -543,8 +514,8 @@ static void test_old_replays_are_forgotten(void **state)
     command_level_encode(&story.entry, 2100, &level);
     story_tell(&story);
     uint32_t last = replay_start(&story, 1, 100, DELIVERY_DELIVERED);
-    expect_ok(query_replays(story_look(&story), false, 0, 2 * BOUND_REPLAYS,
-                            story_arena(&story), &replays, &count, &error),
+    expect_ok(query_replays(story_look(&story), false, 0, 2 * BOUND_REPLAYS, story_arena(&story),
+                            &replays, &count, &error),
               &error);
     assert_int_equal(count, BOUND_REPLAYS);
     assert_int_equal(replays[0].id, running);

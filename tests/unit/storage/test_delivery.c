@@ -1,5 +1,5 @@
-/* What became of messages, told as short stories. The random model knows the
- * rules; these say what they are for. */
+/* What became of messages, told as short stories. The random model knows the rules; these say what
+ * they are for. */
 #include "fixture.h"
 
 #include "base/bounds.h"
@@ -13,12 +13,11 @@ struct story {
 };
 
 /* Topic 1, publisher 1 at its start, and so many messages. */
-static void begin(struct story *story, uint32_t messages,
-                  enum guarantee guarantee)
+static void begin(struct story *story, uint32_t messages, enum guarantee guarantee)
 {
     struct topic_options topic = fixture_topic("orders");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://a/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://a/")};
     uint32_t count;
     *story = (struct story){0};
     fixture_open(&story->fixture);
@@ -43,8 +42,7 @@ static struct command_result tell(struct story *story)
     return fixture_apply_one(&story->fixture, &story->entry);
 }
 
-static struct command_result grant_all(struct story *story, uint64_t from,
-                                       uint64_t upto)
+static struct command_result grant_all(struct story *story, uint64_t from, uint64_t upto)
 {
     uint64_t open[BOUND_OPEN_POSITIONS + 1];
     uint32_t count = (uint32_t)(upto - from + 1);
@@ -68,9 +66,7 @@ static struct delivery delivery_of(struct story *story, uint64_t id)
 {
     struct error error = {0};
     struct message_view message;
-    expect_ok(
-        query_message(look(story), id, &story->fixture.arena, &message, &error),
-        &error);
+    expect_ok(query_message(look(story), id, &story->fixture.arena, &message, &error), &error);
     assert_int_equal(message.delivery_count, 1);
     return message.deliveries[0];
 }
@@ -79,9 +75,7 @@ static struct publisher_counts counts_of(struct story *story)
 {
     struct error error = {0};
     struct publisher_view publisher;
-    expect_ok(query_publisher(look(story), 1, &story->fixture.arena, &publisher,
-                              &error),
-              &error);
+    expect_ok(query_publisher(look(story), 1, &story->fixture.arena, &publisher, &error), &error);
     return publisher.counts;
 }
 
@@ -137,27 +131,25 @@ static void test_a_retry_keeps_its_history(void **state)
     assert_true(slice_is(counts_of(&story).last_error.response, "sorry"));
     struct view *view = look(&story);
     expect_ok(query_due(view, 1, (struct due_range){.upto_ms = 2499}, 10, 1000,
-                        &story.fixture.arena, &items, &count, &next_due_ms,
-                        &error),
+                        &story.fixture.arena, &items, &count, &next_due_ms, &error),
               &error);
     assert_int_equal(count, 0);
     assert_int_equal(next_due_ms, 2500);
     expect_ok(query_due(view, 1, (struct due_range){.upto_ms = 2500}, 10, 1000,
-                        &story.fixture.arena, &items, &count, &next_due_ms,
-                        &error),
+                        &story.fixture.arena, &items, &count, &next_due_ms, &error),
               &error);
     assert_int_equal(count, 1);
     assert_int_equal(items[0].attempts, 1);
     /* It was tried at 1499; by a clock that was set back since, in future. */
     struct due_range rest = {2500, UINT64_MAX, 1400, 1500};
-    expect_ok(query_due(view, 1, rest, 10, 1000, &story.fixture.arena, &items,
-                        &count, &next_due_ms, &error),
+    expect_ok(query_due(view, 1, rest, 10, 1000, &story.fixture.arena, &items, &count, &next_due_ms,
+                        &error),
               &error);
     assert_int_equal(count, 0);
     assert_int_equal(next_due_ms, 0);
     rest.now_ms = 1450;
-    expect_ok(query_due(view, 1, rest, 10, 1000, &story.fixture.arena, &items,
-                        &count, &next_due_ms, &error),
+    expect_ok(query_due(view, 1, rest, 10, 1000, &story.fixture.arena, &items, &count, &next_due_ms,
+                        &error),
               &error);
     assert_int_equal(count, 1);
     encode_positions(&story.entry, COMMAND_INTENT, 2500, 1, 1);
@@ -215,8 +207,8 @@ static void test_a_takeover_leaves_doubt(void **state)
 /* The receiver may have processed the message and answered too late. */
 static void test_an_attempt_without_an_answer_leaves_doubt(void **state)
 {
-    static const enum attempt_class classes[] = {
-        ATTEMPT_TIMEOUT, ATTEMPT_PROTOCOL, ATTEMPT_CONNECT};
+    static const enum attempt_class classes[] = {ATTEMPT_TIMEOUT, ATTEMPT_PROTOCOL,
+                                                 ATTEMPT_CONNECT};
     (void)state;
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++) {
         bool doubt = classes[i] != ATTEMPT_CONNECT;
@@ -231,15 +223,12 @@ static void test_an_attempt_without_an_answer_leaves_doubt(void **state)
                                   .state = DELIVERY_RETRYING,
                                   .next_attempt_ms = 1800,
                                   .attempt = {.class = classes[i]}};
-        struct command_outcomes outcomes = {
-            .publisher_id = 1, .count = 1, .outcomes = &outcome};
+        struct command_outcomes outcomes = {.publisher_id = 1, .count = 1, .outcomes = &outcome};
         command_outcomes_encode(&story.entry, 1700, &outcomes);
         tell(&story);
         assert_int_equal(delivery_of(&story, 1).maybe_duplicate, doubt);
-        expect_ok(query_due(look(&story), 1,
-                            (struct due_range){.upto_ms = 1800}, 9, 999,
-                            &story.fixture.arena, &items, &count, &next_ms,
-                            &error),
+        expect_ok(query_due(look(&story), 1, (struct due_range){.upto_ms = 1800}, 9, 999,
+                            &story.fixture.arena, &items, &count, &next_ms, &error),
                   &error);
         assert_int_equal(count, 1);
         assert_int_equal(items[0].doubt, doubt);
@@ -293,8 +282,8 @@ static void test_withdrawn_costs_no_attempt(void **state)
     end(&story);
 }
 
-/* A grant may stand behind the messages that it is for, in their entry; it
- * falls with them when they are refused. */
+/* A grant may stand behind the messages that it is for, in their entry; it falls with them when
+ * they are refused. */
 static void test_granted_along_with_the_message(void **state)
 {
     struct story story;
@@ -306,8 +295,7 @@ static void test_granted_along_with_the_message(void **state)
     encode_grant(&story.entry, 1000, 1, 1, 1, 1, &open[0], 1);
     encode_messages(&story.entry, 1000, 9, 1, "{}"); /* No such topic. */
     encode_grant(&story.entry, 1000, 1, 2, 2, 1, &open[1], 1);
-    const struct command_result *results =
-        fixture_apply(&story.fixture, &story.entry, &count);
+    const struct command_result *results = fixture_apply(&story.fixture, &story.entry, &count);
     assert_int_equal(results[1].code, 0);
     assert_int_equal(results[2].code, ERR_NOT_FOUND);
     assert_int_equal(results[3].code, ERR_STALE);
@@ -358,21 +346,15 @@ static void test_the_open_set_is_bounded(void **state)
     struct story story;
     (void)state;
     begin(&story, BOUND_OPEN_POSITIONS + 10, AT_LEAST_ONCE);
-    assert_int_equal(grant_all(&story, 1, BOUND_OPEN_POSITIONS + 1).code,
-                     ERR_CONFLICT);
+    assert_int_equal(grant_all(&story, 1, BOUND_OPEN_POSITIONS + 1).code, ERR_CONFLICT);
     assert_int_equal(grant_all(&story, 1, BOUND_OPEN_POSITIONS).code, 0);
-    assert_int_equal(
-        grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1)
-            .code,
-        ERR_CONFLICT);
+    assert_int_equal(grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1).code,
+                     ERR_CONFLICT);
     fixture_commit(&story.fixture);
     fixture_reopen(&story.fixture);
     encode_outcome(&story.entry, 1500, 1, 700, DELIVERY_DELIVERED, 200, 0);
     assert_int_equal(tell(&story).count, 1);
-    assert_int_equal(
-        grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1)
-            .code,
-        0);
+    assert_int_equal(grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1).code, 0);
     end(&story);
 }
 
@@ -393,9 +375,7 @@ static void test_a_pause_keeps_its_reason(void **state)
     pause.reason = slice_text(""); /* The earlier one stays. */
     command_pause_encode(&story.entry, 1800, &pause);
     tell(&story);
-    expect_ok(
-        query_publisher(look(&story), 1, &story.fixture.arena, &got, &error),
-        &error);
+    expect_ok(query_publisher(look(&story), 1, &story.fixture.arena, &got, &error), &error);
     assert_true(got.publisher.paused);
     assert_int_equal(got.publisher.paused_ms, 1600);
     assert_true(slice_is(got.publisher.pause_reason, "gone"));
@@ -403,9 +383,7 @@ static void test_a_pause_keeps_its_reason(void **state)
     pause.paused = false;
     command_pause_encode(&story.entry, 1800, &pause);
     tell(&story);
-    expect_ok(
-        query_publisher(look(&story), 1, &story.fixture.arena, &got, &error),
-        &error);
+    expect_ok(query_publisher(look(&story), 1, &story.fixture.arena, &got, &error), &error);
     assert_false(got.publisher.paused);
     assert_int_equal(got.publisher.pause_reason.length, 0);
     end(&story);
@@ -417,9 +395,7 @@ static void test_from_now_starts_behind(void **state)
     struct error error = {0};
     struct message_view message;
     struct command_publisher_create create = {
-        .topic_id = 1,
-        .from_now = true,
-        .options = fixture_publisher("http://now/")};
+        .topic_id = 1, .from_now = true, .options = fixture_publisher("http://now/")};
     (void)state;
     begin(&story, 3, AT_LEAST_ONCE);
     command_publisher_create_encode(&story.entry, 1000, &create);
@@ -429,25 +405,23 @@ static void test_from_now_starts_behind(void **state)
     encode_messages(&story.entry, 1000, 1, 1, "{}");
     tell(&story);
     struct view *view = look(&story);
-    expect_ok(query_message(view, 3, &story.fixture.arena, &message, &error),
-              &error);
+    expect_ok(query_message(view, 3, &story.fixture.arena, &message, &error), &error);
     assert_int_equal(message.delivery_count, 1);
-    expect_ok(query_message(view, 4, &story.fixture.arena, &message, &error),
-              &error);
+    expect_ok(query_message(view, 4, &story.fixture.arena, &message, &error), &error);
     assert_int_equal(message.delivery_count, 2);
     end(&story);
 }
 
-/* Changed and deleted by one entry: nothing of it is written, and what else
- * the entry changed is. */
+/* Changed and deleted by one entry: nothing of it is written, and what else the entry changed
+ * is. */
 static void test_deleted_while_changed(void **state)
 {
     struct story story;
     struct error error = {0};
     struct verify_report report;
     struct publisher_view got;
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://b/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://b/")};
     uint64_t open[] = {1, 2};
     uint32_t count;
     (void)state;
@@ -460,25 +434,20 @@ static void test_deleted_while_changed(void **state)
         encode_grant(&story.entry, 1000, id, 1, 2, 2, open, 2);
     command_id_encode(&story.entry, COMMAND_PUBLISHER_DELETE, 1000, 1);
     command_id_encode(&story.entry, COMMAND_PUBLISHER_DELETE, 1000, 3);
-    struct command_result *results =
-        fixture_apply(&story.fixture, &story.entry, &count);
+    struct command_result *results = fixture_apply(&story.fixture, &story.entry, &count);
     for (uint32_t i = 0; i < count; i++)
         assert_int_equal(results[i].code, 0);
     fixture_commit(&story.fixture);
     fixture_reopen(&story.fixture);
     struct view *view = look(&story);
     expect_ok(verify_all(view, &report, &error), &error);
-    expect_ok(query_publisher(view, 2, &story.fixture.arena, &got, &error),
-              &error);
+    expect_ok(query_publisher(view, 2, &story.fixture.arena, &got, &error), &error);
     assert_int_equal(got.counts.open, 2);
-    assert_int_equal(
-        query_publisher(view, 1, &story.fixture.arena, &got, &error),
-        ERR_NOT_FOUND);
+    assert_int_equal(query_publisher(view, 1, &story.fixture.arena, &got, &error), ERR_NOT_FOUND);
     end(&story);
 }
 
-/* The rows of a deleted publisher go in bounded steps, and all of them; what
- * others own stays. */
+/* The rows of a deleted publisher go in bounded steps, and all of them; what others own stays. */
 static void test_purge_takes_every_row(void **state)
 {
     struct story story;
@@ -503,9 +472,7 @@ static void test_purge_takes_every_row(void **state)
     }
     command_id_encode(&story.entry, COMMAND_PUBLISHER_DELETE, 1600, 1);
     tell(&story);
-    expect_ok(query_purges(look(&story), 10, &story.fixture.arena, &ids, &count,
-                           &error),
-              &error);
+    expect_ok(query_purges(look(&story), 10, &story.fixture.arena, &ids, &count, &error), &error);
     assert_int_equal(count, 1);
     assert_int_equal(ids[0], 1);
     do {
@@ -520,15 +487,12 @@ static void test_purge_takes_every_row(void **state)
     /* 196 retries with three rows each, 56 dead with two, and the runs. */
     assert_true(rows > 196 * 3 + 56 * 2);
     assert_true(steps > rows / 50);
-    expect_ok(query_purges(look(&story), 10, &story.fixture.arena, &ids, &count,
-                           &error),
-              &error);
+    expect_ok(query_purges(look(&story), 10, &story.fixture.arena, &ids, &count, &error), &error);
     assert_int_equal(count, 0);
     command_purge_encode(&story.entry, 1700, 1, 50);
     assert_int_equal(tell(&story).code, ERR_NOT_FOUND);
     expect_ok(verify_all(look(&story), &after, &error), &error);
-    /* pub, topic_pub, pub_triple and hot went with the publisher, which the
-     * history tells. */
+    /* pub, topic_pub, pub_triple and hot went with the publisher, which the history tells. */
     assert_int_equal(after.records, before.records - 4 + 1);
     end(&story);
 }
@@ -546,22 +510,17 @@ static void test_feeds_are_bounded(void **state)
     tell(&story);
     struct view *view = look(&story);
     struct arena *arena = &story.fixture.arena;
-    expect_ok(query_feed(view, 1, 50, 7, 1000, arena, &items, &count, &error),
-              &error);
+    expect_ok(query_feed(view, 1, 50, 7, 1000, arena, &items, &count, &error), &error);
     assert_int_equal(count, 7);
     assert_int_equal(items[0].position, 50);
     assert_int_equal(items[6].position, 56);
-    expect_ok(query_feed(view, 1, 101, 7, 1, arena, &items, &count, &error),
-              &error);
+    expect_ok(query_feed(view, 1, 101, 7, 1, arena, &items, &count, &error), &error);
     assert_int_equal(count, 1);
-    expect_ok(query_feed(view, 1, 101, 7, 20, arena, &items, &count, &error),
-              &error);
+    expect_ok(query_feed(view, 1, 101, 7, 20, arena, &items, &count, &error), &error);
     assert_int_equal(count, 2);
-    expect_ok(query_feed(view, 1, 104, 7, 20, arena, &items, &count, &error),
-              &error);
+    expect_ok(query_feed(view, 1, 104, 7, 20, arena, &items, &count, &error), &error);
     assert_int_equal(count, 0);
-    expect_ok(query_feed(view, 9, 1, 7, 20, arena, &items, &count, &error),
-              &error);
+    expect_ok(query_feed(view, 9, 1, 7, 20, arena, &items, &count, &error), &error);
     assert_int_equal(count, 0);
     end(&story);
 }
@@ -578,19 +537,16 @@ static void test_feeds_are_bounded_by_attributes(void **state)
     (void)state;
     memset(value, 'v', sizeof value);
     begin(&story, 1, AT_LEAST_ONCE);
-    attribute_encode(&attributes, slice_text("a"),
-                     slice_of(value, sizeof value));
-    const struct message message = {.topic_id = 1,
-                                    .attributes = encoder_slice(&attributes),
-                                    .payload = slice_text("1")};
+    attribute_encode(&attributes, slice_text("a"), slice_of(value, sizeof value));
+    const struct message message = {
+        .topic_id = 1, .attributes = encoder_slice(&attributes), .payload = slice_text("1")};
     size_t begun = command_messages_begin(&story.entry, 1000, 9);
     for (int i = 0; i < 9; i++)
         message_encode(&story.entry, &message);
     command_end(&story.entry, begun);
     tell(&story);
     encoder_close(&attributes);
-    expect_ok(query_feed(look(&story), 1, 2, 9, 1000, &story.fixture.arena,
-                         &items, &count, &error),
+    expect_ok(query_feed(look(&story), 1, 2, 9, 1000, &story.fixture.arena, &items, &count, &error),
               &error);
     assert_int_equal(count, 2);
     end(&story);
@@ -605,19 +561,15 @@ static void test_outcomes_in_any_order_are_found(void **state)
     grant_all(&story, 1, 900);
     /* Downwards, and every third one later, upwards. */
     for (uint64_t i = 0; i < 900; i++) {
-        uint64_t position =
-            i < 600 ? 900 - (i / 2 * 3 + i % 2) : 1 + (i - 600) * 3;
-        encode_outcome(&story.entry, 1500, 1, position, DELIVERY_DELIVERED, 200,
-                       0);
+        uint64_t position = i < 600 ? 900 - (i / 2 * 3 + i % 2) : 1 + (i - 600) * 3;
+        encode_outcome(&story.entry, 1500, 1, position, DELIVERY_DELIVERED, 200, 0);
         assert_int_equal(tell(&story).count, 1);
     }
     struct view *view = look(&story);
     for (uint64_t p = 1; p <= 900; p++) {
         struct error error = {0};
         struct message_view message;
-        expect_ok(
-            query_message(view, p, &story.fixture.arena, &message, &error),
-            &error);
+        expect_ok(query_message(view, p, &story.fixture.arena, &message, &error), &error);
         assert_int_equal(message.deliveries[0].state, DELIVERY_DELIVERED);
         assert_int_equal(message.deliveries[0].processed_ms, 1500);
     }

@@ -1,5 +1,4 @@
-/* Failures by class and status: what is counted, for how long, and how many
- * kinds of them. */
+/* Failures by class and status: what is counted, for how long, and how many kinds of them. */
 #include "fixture.h"
 
 #include "storage/failure.h"
@@ -26,8 +25,8 @@ static void apply(struct scene *scene)
 static void scene_begin(struct scene *scene, uint32_t messages)
 {
     struct topic_options topic = fixture_topic("orders");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://a/")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://a/")};
     uint64_t open[64];
     assert_in_range(messages, 1, 64);
     *scene = (struct scene){0};
@@ -40,8 +39,7 @@ static void scene_begin(struct scene *scene, uint32_t messages)
     apply(scene);
     for (uint32_t i = 0; i < messages; i++)
         open[i] = i + 1;
-    encode_grant(&scene->entry, begin_ms, 1, 1, messages, messages, open,
-                 messages);
+    encode_grant(&scene->entry, begin_ms, 1, 1, messages, messages, open, messages);
     apply(scene);
 }
 
@@ -52,25 +50,22 @@ static void scene_end(struct scene *scene)
 }
 
 /* One command with an outcome for each position from `first` on. */
-static void settle(struct scene *scene, uint64_t time_ms, uint64_t first,
-                   uint32_t count, enum delivery_state state, uint16_t status,
-                   const char *text)
+static void settle(struct scene *scene, uint64_t time_ms, uint64_t first, uint32_t count,
+                   enum delivery_state state, uint16_t status, const char *text)
 {
     struct outcome outcomes[64] = {0};
     for (uint32_t i = 0; i < count; i++)
-        outcomes[i] = (struct outcome){
-            .position = first + i,
-            .state = state,
-            .next_attempt_ms = state == DELIVERY_RETRYING ? time_ms : 0,
-            .attempt = {.class = status == 0    ? ATTEMPT_TIMEOUT
-                                 : status < 300 ? ATTEMPT_OK
-                                 : status < 500 ? ATTEMPT_HTTP_4XX
-                                                : ATTEMPT_HTTP_5XX,
-                        .status = status,
-                        .started_ms = time_ms,
-                        .response = slice_text(text)}};
-    struct command_outcomes command = {
-        .publisher_id = 1, .count = count, .outcomes = outcomes};
+        outcomes[i] = (struct outcome){.position = first + i,
+                                       .state = state,
+                                       .next_attempt_ms = state == DELIVERY_RETRYING ? time_ms : 0,
+                                       .attempt = {.class = status == 0    ? ATTEMPT_TIMEOUT
+                                                            : status < 300 ? ATTEMPT_OK
+                                                            : status < 500 ? ATTEMPT_HTTP_4XX
+                                                                           : ATTEMPT_HTTP_5XX,
+                                                   .status = status,
+                                                   .started_ms = time_ms,
+                                                   .response = slice_text(text)}};
+    struct command_outcomes command = {.publisher_id = 1, .count = count, .outcomes = outcomes};
     command_outcomes_encode(&scene->entry, time_ms, &command);
     apply(scene);
 }
@@ -81,16 +76,14 @@ static int look_at(struct scene *scene, uint32_t publisher_id, uint64_t now_ms)
     struct view *view;
     fixture_commit(&scene->fixture);
     expect_ok(view_begin(scene->fixture.store, &view, &error), &error);
-    int rc =
-        query_failures(view, publisher_id, now_ms, &scene->fixture.arena,
-                       &scene->found, &scene->count, &scene->since_ms, &error);
+    int rc = query_failures(view, publisher_id, now_ms, &scene->fixture.arena, &scene->found,
+                            &scene->count, &scene->since_ms, &error);
     view_end(view);
     return rc;
 }
 
-static void expect_failure(const struct failure *failure, uint16_t status,
-                           uint64_t attempts, uint64_t dead, uint64_t first_ms,
-                           uint64_t last_ms, const char *text)
+static void expect_failure(const struct failure *failure, uint16_t status, uint64_t attempts,
+                           uint64_t dead, uint64_t first_ms, uint64_t last_ms, const char *text)
 {
     assert_int_equal(failure->status, status);
     assert_int_equal(failure->attempts, attempts);
@@ -113,8 +106,7 @@ static void test_counted_by_class_and_status(void **state)
     assert_int_equal(look_at(&scene, 1, now + 10), 0);
     assert_int_equal(scene.count, 3);
     expect_failure(&scene.found[0], 503, 3, 0, now + 9, now + 9, "");
-    expect_failure(&scene.found[1], 422, 2, 2, now + 5, now + 5,
-                   "no such customer");
+    expect_failure(&scene.found[1], 422, 2, 2, now + 5, now + 5, "no such customer");
     expect_failure(&scene.found[2], 0, 1, 0, now, now, "no answer");
     assert_int_equal(scene.found[2].class, ATTEMPT_TIMEOUT);
     assert_int_equal(scene.since_ms, begin_ms - 24 * HOUR_MS);
@@ -143,11 +135,10 @@ static void test_hours_pass(void **state)
     assert_int_equal(scene.count, 0);
     /* Hours that are over make room. */
     for (uint32_t i = 0; i < 4; i++)
-        settle(&scene, begin_ms + (100 + i) * HOUR_MS, 7 + i, 1, DELIVERY_DEAD,
-               500, "");
+        settle(&scene, begin_ms + (100 + i) * HOUR_MS, 7 + i, 1, DELIVERY_DEAD, 500, "");
     look_at(&scene, 1, begin_ms + 103 * HOUR_MS);
-    expect_failure(scene.found, 500, 4, 4, begin_ms + 100 * HOUR_MS,
-                   begin_ms + 103 * HOUR_MS, "then");
+    expect_failure(scene.found, 500, 4, 4, begin_ms + 100 * HOUR_MS, begin_ms + 103 * HOUR_MS,
+                   "then");
     scene_end(&scene);
 }
 
@@ -157,8 +148,7 @@ static void test_kinds_are_bounded(void **state)
     (void)state;
     scene_begin(&scene, BOUND_FAILURE_KINDS + 2);
     for (uint32_t i = 0; i < BOUND_FAILURE_KINDS + 2; i++)
-        settle(&scene, begin_ms + i, i + 1, 1, DELIVERY_DEAD,
-               (uint16_t)(599 - i), "");
+        settle(&scene, begin_ms + i, i + 1, 1, DELIVERY_DEAD, (uint16_t)(599 - i), "");
     look_at(&scene, 1, begin_ms + 100);
     assert_int_equal(scene.count, BOUND_FAILURE_KINDS);
     for (uint32_t i = 0; i < scene.count; i++)
@@ -192,24 +182,21 @@ static void test_gone_with_the_publisher(void **state)
     command_id_encode(&scene.entry, COMMAND_PUBLISHER_DELETE, begin_ms, 1);
     apply(&scene);
     fixture_commit(&scene.fixture);
-    /* Its own four rows are gone, too; one says what is left to purge, and one
-     * that it was deleted. */
+    /* Its own four rows are gone, too; one says what is left to purge, and one that it was
+     * deleted. */
     assert_int_equal(rows(&scene.fixture), before + 2 * 2 + 1 - 4 + 2);
     assert_int_equal(look_at(&scene, 1, begin_ms), ERR_NOT_FOUND);
     scene_end(&scene);
 }
 
-/* What a newer row looks like must not change: members of two versions read
- * one directory, one after the other. */
+/* What a newer row looks like must not change: members of two versions read one directory, one
+ * after the other. */
 static void test_golden_bytes(void **state)
 {
-    static const uint8_t golden[] = {8, 7, 0,   0,   0, 0, 0, 0, 2, 0,
-                                     0, 0, 'h', 'i', 1, 0, 0, 0, 2, 0,
-                                     0, 0, 3,   0,   0, 0, 4, 0, 0, 0};
-    struct failure_row row = {.last_ms = 0x708,
-                              .text = slice_text("hi"),
-                              .hours = {{1, 2, 3, 4}},
-                              .hour_count = 1};
+    static const uint8_t golden[] = {8, 7, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 'h', 'i', 1,
+                                     0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 4, 0,   0,   0};
+    struct failure_row row = {
+        .last_ms = 0x708, .text = slice_text("hi"), .hours = {{1, 2, 3, 4}}, .hour_count = 1};
     struct failure_row back;
     struct encoder out = {0};
     (void)state;
@@ -219,8 +206,7 @@ static void test_golden_bytes(void **state)
     assert_int_equal(failure_row_decode(encoder_slice(&out), &back), 0);
     assert_int_equal(back.hours[0].dead, 4);
     for (size_t i = 0; i < sizeof golden; i++)
-        assert_int_equal(failure_row_decode(slice_of(golden, i), &back),
-                         ERR_CORRUPT);
+        assert_int_equal(failure_row_decode(slice_of(golden, i), &back), ERR_CORRUPT);
     encoder_close(&out);
 }
 

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 
 /* Checks the next flows: each topic follows its publishers. */
-static void expect_flows(struct story *story, const struct flow *expected,
-                         uint32_t count)
+static void expect_flows(struct story *story, const struct flow *expected, uint32_t count)
 {
     uint32_t found;
     struct flow *flows = flows_take(story->fixture.store, &found);
@@ -26,17 +25,15 @@ static void test_flows(void **state)
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     expect_flows(&story, NULL, 0);
     story_publish(&story, none, 4);
-    expect_flows(
-        &story,
-        (struct flow[]){{.publisher_id = 1, .published = 4, .backlog = 4},
-                        {.topic_id = 1, .published = 4, .backlog = 4}},
-        2);
+    expect_flows(&story,
+                 (struct flow[]){{.publisher_id = 1, .published = 4, .backlog = 4},
+                                 {.topic_id = 1, .published = 4, .backlog = 4}},
+                 2);
     expect_flows(&story, NULL, 0);
     /* The second message is filtered: it leaves the backlog. */
     assert_int_equal(story_grant(&story, 1, 3, open, 2, NULL, 0), 0);
     expect_flows(&story,
-                 (struct flow[]){{.publisher_id = 1, .backlog = 3},
-                                 {.topic_id = 1, .backlog = 3}},
+                 (struct flow[]){{.publisher_id = 1, .backlog = 3}, {.topic_id = 1, .backlog = 3}},
                  2);
     story_outcome(&story, 1500, 1, DELIVERY_DELIVERED);
     story_outcome(&story, 1500, 3, DELIVERY_DEAD);
@@ -58,8 +55,7 @@ static void test_flows(void **state)
     fixture_commit(&story.fixture);
     fixture_reopen(&story.fixture);
     expect_flows(&story,
-                 (struct flow[]){{.publisher_id = 1, .backlog = 1},
-                                 {.topic_id = 1, .backlog = 1}},
+                 (struct flow[]){{.publisher_id = 1, .backlog = 1}, {.topic_id = 1, .backlog = 1}},
                  2);
     story_end(&story);
 }

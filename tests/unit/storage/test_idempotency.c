@@ -1,5 +1,4 @@
-/* Requests under a key: carried out once, remembered for a day of the log's
- * clock, in bounds. */
+/* Requests under a key: carried out once, remembered for a day of the log's clock, in bounds. */
 #include "fixture.h"
 
 #include "storage/view.h"
@@ -29,8 +28,8 @@ static void close_post(struct post *post)
 }
 
 /* One message under the key. */
-static struct command_result publish(struct post *post, uint64_t time_ms,
-                                     const char *key, const char *body)
+static struct command_result publish(struct post *post, uint64_t time_ms, const char *key,
+                                     const char *body)
 {
     struct idempotency request = fixture_request(key, body);
     encode_messages_once(&post->entry, time_ms, &request, 1, 1, "{}");
@@ -55,12 +54,8 @@ static void expect_keys(struct post *post, uint64_t wanted)
     uint64_t times;
     struct view *view = begin_view(post);
     expect_ok(verify_all(view, &report, &error), &error);
-    expect_ok(
-        record_count(&view->transaction, DATABASE_IDEMPOTENCY, &keys, &error),
-        &error);
-    expect_ok(record_count(&view->transaction, DATABASE_IDEMPOTENCY_TIME,
-                           &times, &error),
-              &error);
+    expect_ok(record_count(&view->transaction, DATABASE_IDEMPOTENCY, &keys, &error), &error);
+    expect_ok(record_count(&view->transaction, DATABASE_IDEMPOTENCY_TIME, &times, &error), &error);
     view_end(view);
     assert_int_equal(keys, wanted);
     assert_int_equal(times, wanted);
@@ -72,9 +67,7 @@ static uint64_t messages(struct post *post)
     struct topic *topics;
     uint32_t count;
     struct view *view = begin_view(post);
-    expect_ok(
-        query_topics(view, 0, 1, &post->fixture.arena, &topics, &count, &error),
-        &error);
+    expect_ok(query_topics(view, 0, 1, &post->fixture.arena, &topics, &count, &error), &error);
     view_end(view);
     return topics[0].messages;
 }
@@ -91,8 +84,7 @@ static void test_a_replay_answers_as_the_first_time(void **state)
     fixture_apply_one(&post.fixture, &post.entry);
     for (int i = 0; i < 3; i++) {
         encode_messages_once(&post.entry, BEGIN_MS + 1, &request, 1, 5, "{}");
-        struct command_result result =
-            fixture_apply_one(&post.fixture, &post.entry);
+        struct command_result result = fixture_apply_one(&post.fixture, &post.entry);
         assert_int_equal(result.code, i == 0 ? 0 : ERR_EXISTS);
         assert_int_equal(result.id, 3);
         assert_int_equal(result.count, 5);
@@ -112,8 +104,7 @@ static void test_racing_requests_make_one_message(void **state)
     open_post(&post);
     for (int i = 0; i < 20; i++)
         encode_messages_once(&post.entry, BEGIN_MS, &request, 1, 1, "{}");
-    struct command_result *results =
-        fixture_apply(&post.fixture, &post.entry, &count);
+    struct command_result *results = fixture_apply(&post.fixture, &post.entry, &count);
     assert_int_equal(count, 20);
     for (uint32_t i = 0; i < count; i++) {
         assert_int_equal(results[i].code, i == 0 ? 0 : ERR_EXISTS);
@@ -141,8 +132,8 @@ static void test_another_body_is_a_conflict(void **state)
     close_post(&post);
 }
 
-/* The same key is another one for another caller or on another route; and a
- * key that begins like another is not that one. */
+/* The same key is another one for another caller or on another route; and a key that begins like
+ * another is not that one. */
 static void test_keys_are_scoped(void **state)
 {
     struct post post;
@@ -154,8 +145,7 @@ static void test_keys_are_scoped(void **state)
             request.scope = scope;
             request.route = route;
             encode_messages_once(&post.entry, BEGIN_MS, &request, 1, 1, "{}");
-            assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code,
-                             0);
+            assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code, 0);
         }
     assert_int_equal(publish(&post, BEGIN_MS, "k1", "body").code, 0);
     assert_int_equal(publish(&post, BEGIN_MS, "K", "body").code, 0);
@@ -170,8 +160,7 @@ static void test_a_failure_is_not_remembered(void **state)
     (void)state;
     open_post(&post);
     encode_messages_once(&post.entry, BEGIN_MS, &request, 2, 1, "{}");
-    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code,
-                     ERR_NOT_FOUND);
+    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code, ERR_NOT_FOUND);
     expect_keys(&post, 0);
     struct command_result result = publish(&post, BEGIN_MS, "k", "other");
     assert_int_equal(result.code, 0);
@@ -190,13 +179,11 @@ static void test_nothing_is_remembered_as_well(void **state)
     encode_messages_once(&post.entry, BEGIN_MS, &request, 1, 0, "");
     assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code, 0);
     encode_messages_once(&post.entry, BEGIN_MS, &request, 1, 0, "");
-    struct command_result result =
-        fixture_apply_one(&post.fixture, &post.entry);
+    struct command_result result = fixture_apply_one(&post.fixture, &post.entry);
     assert_int_equal(result.code, ERR_EXISTS);
     assert_int_equal(result.count, 0);
     encode_messages_once(&post.entry, BEGIN_MS, &other, 1, 1, "1");
-    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code,
-                     ERR_CONFLICT);
+    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code, ERR_CONFLICT);
     close_post(&post);
 }
 
@@ -208,8 +195,7 @@ static void test_a_key_counts_for_a_day(void **state)
     (void)state;
     open_post(&post);
     publish(&post, BEGIN_MS, "k", "body");
-    struct command_result result =
-        publish(&post, BEGIN_MS + KEPT_MS - 1, "k", "body");
+    struct command_result result = publish(&post, BEGIN_MS + KEPT_MS - 1, "k", "body");
     assert_int_equal(result.code, ERR_EXISTS);
     /* The replay has not prolonged it; and then any body will do. */
     result = publish(&post, BEGIN_MS + KEPT_MS, "k", "other");
@@ -221,8 +207,8 @@ static void test_a_key_counts_for_a_day(void **state)
     close_post(&post);
 }
 
-/* Four go with each keyed request, whatever comes of it, oldest first; what
- * comes without a key leaves them alone. */
+/* Four go with each keyed request, whatever comes of it, oldest first; what comes without a key
+ * leaves them alone. */
 static void test_the_expired_go_in_small_steps(void **state)
 {
     struct post post;
@@ -271,8 +257,7 @@ static void test_the_bound_refuses_new_keys_only(void **state)
     close_post(&post);
 }
 
-/* An expired key that is still there is renewed, not refused, in a store that
- * is full of such. */
+/* An expired key that is still there is renewed, not refused, in a store that is full of such. */
 static void test_an_expired_key_is_renewed(void **state)
 {
     struct post post;
@@ -306,8 +291,8 @@ static void test_a_key_that_cannot_be_read_stops_the_store(void **state)
     /* The field ends before its key. */
     put_u16(post.entry.data + COMMAND_ENVELOPE_SIZE, 4 + 1 + REQUEST_HASH_SIZE);
     assert_int_equal(store_apply(post.fixture.store, post.fixture.index + 1,
-                                 encoder_slice(&post.entry),
-                                 &post.fixture.arena, &results, &count, &error),
+                                 encoder_slice(&post.entry), &post.fixture.arena, &results, &count,
+                                 &error),
                      ERR_CORRUPT);
     assert_non_null(strstr(error.text, "messages command"));
     close_post(&post);
@@ -327,16 +312,15 @@ static struct command_result recover(struct post *post, uint64_t time_ms,
     return fixture_apply_one(&post->fixture, &post->entry);
 }
 
-static void expect_recovered(struct post *post, const char *origin,
-                             uint32_t count)
+static void expect_recovered(struct post *post, const char *origin, uint32_t count)
 {
     struct error error = {0};
     struct recovered_key *keys;
     uint32_t found;
     struct view *view = begin_view(post);
-    expect_ok(query_recovered(view, (const uint8_t *)origin,
-                              &post->fixture.arena, &keys, &found, &error),
-              &error);
+    expect_ok(
+        query_recovered(view, (const uint8_t *)origin, &post->fixture.arena, &keys, &found, &error),
+        &error);
     view_end(view);
     assert_int_equal(found, count);
     for (uint32_t i = 0; i < found; i++)
@@ -347,24 +331,21 @@ static void expect_recovered(struct post *post, const char *origin,
 static void test_a_recovered_message_is_known_until_forgotten(void **state)
 {
     struct post post;
-    struct command_recovery_forget forget = {.count = RECOVERED,
-                                             .keys = recovered};
+    struct command_recovery_forget forget = {.count = RECOVERED, .keys = recovered};
     (void)state;
     open_post(&post);
     for (uint32_t i = 0; i < RECOVERED; i++)
         assert_int_equal(recover(&post, BEGIN_MS, &recovered[i]).code, 0);
     publish(&post, BEGIN_MS, "k", "body");
     for (uint32_t i = 0; i < RECOVERED; i++)
-        assert_int_equal(
-            recover(&post, BEGIN_MS + 1000ull * KEPT_MS, &recovered[i]).code,
-            ERR_EXISTS);
+        assert_int_equal(recover(&post, BEGIN_MS + 1000ull * KEPT_MS, &recovered[i]).code,
+                         ERR_EXISTS);
     assert_int_equal(messages(&post), RECOVERED + 1);
     expect_recovered(&post, "origin1", 2);
     expect_recovered(&post, "origin2", 1);
     expect_recovered(&post, "origin3", 0);
     command_recovery_forget_encode(&post.entry, BEGIN_MS, &forget);
-    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).count,
-                     RECOVERED);
+    assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).count, RECOVERED);
     command_recovery_forget_encode(&post.entry, BEGIN_MS, &forget);
     assert_int_equal(fixture_apply_one(&post.fixture, &post.entry).code, 0);
     expect_recovered(&post, "origin1", 0);

@@ -1,9 +1,8 @@
 /* Random commands, the store and the naive model side by side.
  *
- * After each entry everything that the queries tell must equal what the
- * arrays say. A second store takes the same entries, also while it commits, and
- * crashes in between: its state hash must be the same. That the comparison
- * notices something: test_twists.c. */
+ * After each entry everything that the queries tell must equal what the arrays say. A second store
+ * takes the same entries, also while it commits, and crashes in between: its state hash must be the
+ * same. That the comparison notices something: test_twists.c. */
 #include "trial.h"
 
 #include <stdlib.h>
@@ -31,17 +30,13 @@ static bool purge(struct trial *trial)
     uint32_t publisher_count;
     uint32_t topic_count;
     expect_ok(view_begin(trial->first.store, &view, &error), &error);
-    expect_ok(
-        query_purges(view, 1, arena, &publishers, &publisher_count, &error),
-        &error);
-    expect_ok(query_topic_purges(view, 1, arena, &topics, &topic_count, &error),
-              &error);
+    expect_ok(query_purges(view, 1, arena, &publishers, &publisher_count, &error), &error);
+    expect_ok(query_topic_purges(view, 1, arena, &topics, &topic_count, &error), &error);
     view_end(view);
     if (publisher_count > 0)
         command_purge_encode(&trial->entry, trial->now_ms, publishers[0], 500);
     else if (topic_count > 0)
-        command_topic_purge_encode(&trial->entry, trial->now_ms, topics[0],
-                                   500);
+        command_topic_purge_encode(&trial->entry, trial->now_ms, topics[0], 500);
     else
         return false;
     assert_int_equal(fixture_apply_one(&trial->first, &trial->entry).code, 0);
@@ -80,8 +75,8 @@ static void test_store_equals_naive_model(void **state)
             expect_whole(&trial->first);
     }
     print_message("%llu messages, %u publishers, %u crashes\n",
-                  (unsigned long long)trial->naive->sequence,
-                  trial->naive->publisher_count, trial->crashes);
+                  (unsigned long long)trial->naive->sequence, trial->naive->publisher_count,
+                  trial->crashes);
     fixture_commit(&trial->second);
     expect_whole(&trial->second);
     expect_nothing_left(trial);

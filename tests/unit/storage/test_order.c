@@ -1,5 +1,5 @@
-/* Orders, told as short stories: what waits behind what, what it costs, and
- * what a change of the order does to what is parked. */
+/* Orders, told as short stories: what waits behind what, what it costs, and what a change of the
+ * order does to what is parked. */
 #include "story.h"
 
 #include "base/bounds.h"
@@ -17,8 +17,7 @@ static void test_strict_stops_behind_a_failure(void **state)
     assert_int_equal(story_grant(&story, 1, 1, first, 1, NULL, 0), 0);
     uint64_t before = story_records(&story);
     story_outcome(&story, 1500, 1, DELIVERY_RETRYING);
-    assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0),
-                     ERR_CONFLICT);
+    assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0), ERR_CONFLICT);
     struct explain why = story_explain(&story, 3, 1600);
     assert_int_equal(why.reason, REASON_WAITING_FOR_ORDER);
     assert_int_equal(why.blocking_id, 1);
@@ -28,8 +27,7 @@ static void test_strict_stops_behind_a_failure(void **state)
     assert_int_equal(story_intent(&story, 2500, 1), 1);
     story_outcome(&story, 2600, 1, DELIVERY_DELIVERED);
     assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0), 0);
-    assert_int_equal(story_explain(&story, 3, 2600).reason,
-                     REASON_WAITING_FOR_ORDER);
+    assert_int_equal(story_explain(&story, 3, 2600).reason, REASON_WAITING_FOR_ORDER);
     story_end(&story);
 }
 
@@ -58,8 +56,7 @@ static void test_poison_may_block(void **state)
     story_publish(&story, same, 2);
     story_grant(&story, 1, 1, first, 1, NULL, 0);
     story_outcome(&story, 1500, 1, DELIVERY_AMBIGUOUS);
-    assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0),
-                     ERR_CONFLICT);
+    assert_int_equal(story_grant(&story, 2, 2, second, 1, NULL, 0), ERR_CONFLICT);
     assert_int_equal(story_explain(&story, 2, 1600).blocking_id, 1);
     story.options.on_poison = POISON_DEAD_LETTER;
     assert_int_equal(story_update(&story, 1700, false), 0);
@@ -97,9 +94,9 @@ static void test_a_key_waits_and_others_go_on(void **state)
     assert_true(why.delivery.parked);
     assert_int_equal(why.delivery.state, DELIVERY_PENDING);
     assert_int_equal(story_publisher(&story).counts.backlog, 4);
-    expect_ok(query_blocked(story_look(&story), 1, 0, 9, story_arena(&story),
-                            &keys, &count, &error),
-              &error);
+    expect_ok(
+        query_blocked(story_look(&story), 1, 0, 9, story_arena(&story), &keys, &count, &error),
+        &error);
     assert_int_equal(count, 1);
     assert_int_equal(keys[0].head, 1);
     assert_int_equal(keys[0].parked, 2);
@@ -108,8 +105,8 @@ static void test_a_key_waits_and_others_go_on(void **state)
     assert_int_equal(story_intent(&story, 2500, 1), 1);
     story_outcome(&story, 2600, 1, DELIVERY_DELIVERED);
     assert_int_equal(story_explain(&story, 2, 2600).reason, REASON_QUEUED);
-    expect_ok(query_parked(story_look(&story), 1, fixture_key(0), 0, 9, 99,
-                           story_arena(&story), &items, &count, &error),
+    expect_ok(query_parked(story_look(&story), 1, fixture_key(0), 0, 9, 99, story_arena(&story),
+                           &items, &count, &error),
               &error);
     assert_int_equal(count, 2);
     assert_int_equal(items[0].position, 2);
@@ -119,9 +116,9 @@ static void test_a_key_waits_and_others_go_on(void **state)
     /* The filter is asked when they are walked. */
     assert_int_equal(story_unpark(&story, 0, 4, 4, 1, 0), 0);
     assert_int_equal(story_delivery(&story, 4).state, DELIVERY_FILTERED);
-    expect_ok(query_blocked(story_look(&story), 1, 0, 9, story_arena(&story),
-                            &keys, &count, &error),
-              &error);
+    expect_ok(
+        query_blocked(story_look(&story), 1, 0, 9, story_arena(&story), &keys, &count, &error),
+        &error);
     assert_int_equal(count, 0);
     story_end(&story);
 }
@@ -134,8 +131,7 @@ static void test_a_held_key_is_not_opened(void **state)
     (void)state;
     begin_blocked(&story);
     story_publish(&story, same, 1);
-    assert_int_equal(story_grant(&story, 5, 5, fifth, 1, NULL, 0),
-                     ERR_CONFLICT);
+    assert_int_equal(story_grant(&story, 5, 5, fifth, 1, NULL, 0), ERR_CONFLICT);
     assert_int_equal(story_grant(&story, 5, 5, NULL, 0, fifth, 1), 0);
     assert_int_equal(story_publisher(&story).counts.parked, 3);
     story_end(&story);
@@ -175,16 +171,13 @@ static void test_parked_ones_survive_a_change_of_order(void **state)
     story_publish(&story, same, 1);
     story.options.ordering = ORDERING_NONE;
     assert_int_equal(story_update(&story, 1700, false), 0);
-    assert_int_equal(story_grant(&story, 5, 5, fifth, 1, NULL, 0),
-                     ERR_CONFLICT);
+    assert_int_equal(story_grant(&story, 5, 5, fifth, 1, NULL, 0), ERR_CONFLICT);
     assert_int_equal(story_explain(&story, 2, 1700).reason, REASON_QUEUED);
-    expect_ok(query_first_blocked(story_look(&story), 1, &first, &error),
-              &error);
+    expect_ok(query_first_blocked(story_look(&story), 1, &first, &error), &error);
     assert_int_equal(first.first_parked, 2);
     /* At once, though 1 still waits; and one by one or together. */
     assert_int_equal(story_unpark(&story, 0, 2, 4, 2, 4), 0);
-    assert_int_equal(query_first_blocked(story_look(&story), 1, &first, &error),
-                     ERR_NOT_FOUND);
+    assert_int_equal(query_first_blocked(story_look(&story), 1, &first, &error), ERR_NOT_FOUND);
     assert_int_equal(story_grant(&story, 5, 5, fifth, 1, NULL, 0), 0);
     assert_int_equal(story_publisher(&story).counts.backlog, 4);
     story_end(&story);
@@ -232,17 +225,16 @@ static void test_what_is_withdrawn_keeps_its_place(void **state)
         encode_positions(&story.entry, COMMAND_WITHDRAW, 1500, 1, p);
         story_tell(&story);
     }
-    assert_int_equal(story_grant(&story, 3, 3, third, 1, NULL, 0),
-                     ERR_CONFLICT);
-    expect_ok(query_blocked(story_look(&story), 1, 0, 9, story_arena(&story),
-                            &blocked, &count, &error),
-              &error);
+    assert_int_equal(story_grant(&story, 3, 3, third, 1, NULL, 0), ERR_CONFLICT);
+    expect_ok(
+        query_blocked(story_look(&story), 1, 0, 9, story_arena(&story), &blocked, &count, &error),
+        &error);
     assert_int_equal(blocked[0].waits, 2);
     assert_int_equal(blocked[0].head, 1);
     assert_int_equal(story_intent(&story, 1600, 1), 1);
-    expect_ok(query_blocked(story_look(&story), 1, 0, 9, story_arena(&story),
-                            &blocked, &count, &error),
-              &error);
+    expect_ok(
+        query_blocked(story_look(&story), 1, 0, 9, story_arena(&story), &blocked, &count, &error),
+        &error);
     assert_int_equal(blocked[0].head, 2);
     assert_int_equal(story_explain(&story, 2, 1600).blocking_id, 1);
     story_end(&story);

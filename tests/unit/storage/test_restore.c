@@ -6,18 +6,14 @@
 
 #include <stdio.h>
 
-static const struct restoration restoration = {.cluster_id = "another cluster",
-                                               .id_space = 99,
-                                               .now_ms = 5000,
-                                               .hold = true};
+static const struct restoration restoration = {
+    .cluster_id = "another cluster", .id_space = 99, .now_ms = 5000, .hold = true};
 
-static struct restored restore(struct story *story,
-                               const struct restoration *how)
+static struct restored restore(struct story *story, const struct restoration *how)
 {
     struct restored restored;
     struct error error = {0};
-    expect_ok(store_restore(story->fixture.store, how, &restored, &error),
-              &error);
+    expect_ok(store_restore(story->fixture.store, how, &restored, &error), &error);
     story->fixture.index = store_applied_index(story->fixture.store);
     return restored;
 }
@@ -66,13 +62,9 @@ static void test_it_stands_still(void **state)
     struct publisher_view publisher = story_publisher(&story);
     assert_true(publisher.publisher.paused);
     assert_true(slice_is(publisher.publisher.pause_reason, RESTORED_REASON));
-    expect_ok(
-        query_topic(story_look(&story), 3, story_arena(&story), &topic, &error),
-        &error);
+    expect_ok(query_topic(story_look(&story), 3, story_arena(&story), &topic, &error), &error);
     assert_false(topic.options.recovery_enabled);
-    expect_ok(query_audit(story_look(&story), &query, story_arena(&story),
-                          &audit, &error),
-              &error);
+    expect_ok(query_audit(story_look(&story), &query, story_arena(&story), &audit, &error), &error);
     assert_true(slice_is(audit.entries[0].row.who, "postoffice restore"));
     story_end(&story); /* Verifies all records, and their sum. */
 }
@@ -128,15 +120,14 @@ static void test_there_must_be_a_cluster(void **state)
     struct error error = {0};
     (void)state;
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
-    assert_int_equal(
-        store_restore(story.fixture.store, &restoration, &restored, &error),
-        ERR_INVALID);
+    assert_int_equal(store_restore(story.fixture.store, &restoration, &restored, &error),
+                     ERR_INVALID);
     encoder_close(&story.entry);
     fixture_close(&story.fixture);
 }
 
-/* A clock that was ten years ahead for a moment no longer decides when messages
- * expire and keys are forgotten. */
+/* A clock that was ten years ahead for a moment no longer decides when messages expire and keys are
+ * forgotten. */
 static void test_the_clock_is_set_back(void **state)
 {
     static const uint64_t year_ms = 365ull * 24 * 3600 * 1000;
@@ -151,8 +142,7 @@ static void test_the_clock_is_set_back(void **state)
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     command_init_encode(&story.entry, 3000, &init);
     story_tell(&story);
-    encode_messages_once(&story.entry, now_ms + 10 * year_ms, &request, 1, 1,
-                         "1");
+    encode_messages_once(&story.entry, now_ms + 10 * year_ms, &request, 1, 1, "1");
     assert_int_equal(story_tell(&story).code, 0);
     assert_int_equal(story_grant(&story, 1, 1, &(uint64_t){1}, 1, NULL, 0), 0);
     story_outcome(&story, now_ms, 1, DELIVERY_DELIVERED);
@@ -169,9 +159,7 @@ static void test_the_clock_is_set_back(void **state)
     assert_int_equal(story_tell(&story).count, 1);
     struct topic topic;
     struct error error = {0};
-    expect_ok(
-        query_topic(story_look(&story), 1, story_arena(&story), &topic, &error),
-        &error);
+    expect_ok(query_topic(story_look(&story), 1, story_arena(&story), &topic, &error), &error);
     assert_int_equal(topic.gone, 1);
     story_end(&story);
 }

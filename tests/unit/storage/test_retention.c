@@ -1,5 +1,5 @@
-/* Messages that come later, and messages that go: schedules, retention, topics
- * that are deleted. Short stories. */
+/* Messages that come later, and messages that go: schedules, retention, topics that are deleted.
+ * Short stories. */
 #include "story.h"
 
 #include "base/bounds.h"
@@ -9,11 +9,10 @@ static const uint64_t all[] = {1, 2, 3, 4, 5, 6};
 
 /* ---- Schedules ---- */
 
-static struct command_result release(struct story *story, uint64_t time_ms,
-                                     uint64_t upto_ms, uint32_t count_max)
+static struct command_result release(struct story *story, uint64_t time_ms, uint64_t upto_ms,
+                                     uint32_t count_max)
 {
-    struct command_release command = {
-        .topic_id = 1, .upto_ms = upto_ms, .count_max = count_max};
+    struct command_release command = {.topic_id = 1, .upto_ms = upto_ms, .count_max = count_max};
     command_release_encode(&story->entry, time_ms, &command);
     return story_tell(story);
 }
@@ -38,9 +37,9 @@ static void test_scheduled_messages_come_when_they_are_due(void **state)
     struct publisher_view got = story_publisher(&story);
     assert_int_equal(got.counts.backlog, 1);
     assert_int_equal(got.counts.scheduled, 2);
-    expect_ok(query_schedules(story_look(&story), 0, 9, story_arena(&story),
-                              &schedules, &count, &error),
-              &error);
+    expect_ok(
+        query_schedules(story_look(&story), 0, 9, story_arena(&story), &schedules, &count, &error),
+        &error);
     assert_int_equal(count, 1);
     assert_int_equal(schedules[0].first_due_ms, 3000);
     /* Never early, whatever the proposer names. */
@@ -50,9 +49,9 @@ static void test_scheduled_messages_come_when_they_are_due(void **state)
     assert_int_equal(result.count, 1);
     assert_int_equal(result.position, 4);
     assert_int_equal(release(&story, 6000, 6000, 9).position, 5);
-    expect_ok(query_feed(story_look(&story), 1, 0, 9, 99, story_arena(&story),
-                         &items, &count, &error),
-              &error);
+    expect_ok(
+        query_feed(story_look(&story), 1, 0, 9, 99, story_arena(&story), &items, &count, &error),
+        &error);
     assert_int_equal(count, 3);
     assert_int_equal(items[1].message.id, early);
     assert_int_equal(items[2].message.id, late);
@@ -61,8 +60,7 @@ static void test_scheduled_messages_come_when_they_are_due(void **state)
     assert_int_equal(story_delivery(&story, late).state, DELIVERY_PENDING);
     assert_int_equal(story_publisher(&story).counts.backlog, 3);
     /* It is known by its id. */
-    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 6000, late).count,
-                     1);
+    assert_int_equal(story_decide(&story, COMMAND_DISCARD, 6000, late).count, 1);
     assert_int_equal(story_delivery(&story, late).state, DELIVERY_DISCARDED);
     story_end(&story);
 }
@@ -77,15 +75,14 @@ static void test_a_release_between_messages(void **state)
     (void)state;
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     uint64_t id = story_schedule(&story, 1000, 2000, -1);
-    struct command_release command = {
-        .topic_id = 1, .upto_ms = 3000, .count_max = 9};
+    struct command_release command = {.topic_id = 1, .upto_ms = 3000, .count_max = 9};
     encode_messages(&story.entry, 3000, 1, 2, "\"before\"");
     command_release_encode(&story.entry, 3000, &command);
     encode_messages(&story.entry, 3000, 1, 2, "\"behind\"");
     fixture_apply(&story.fixture, &story.entry, &count);
-    expect_ok(query_feed(story_look(&story), 1, 0, 9, 99, story_arena(&story),
-                         &items, &count, &error),
-              &error);
+    expect_ok(
+        query_feed(story_look(&story), 1, 0, 9, 99, story_arena(&story), &items, &count, &error),
+        &error);
     assert_int_equal(count, 5);
     for (uint32_t i = 0; i < 5; i++)
         assert_int_equal(items[i].position, i + 2);
@@ -95,8 +92,7 @@ static void test_a_release_between_messages(void **state)
     story_end(&story);
 }
 
-static struct command_result call_off(struct story *story, uint64_t time_ms,
-                                      uint64_t message_id,
+static struct command_result call_off(struct story *story, uint64_t time_ms, uint64_t message_id,
                                       uint32_t publisher_id)
 {
     const struct command_decision decision = {.message_id = message_id,
@@ -135,8 +131,7 @@ static void test_a_scheduled_message_is_called_off(void **state)
     story_end(&story);
 }
 
-/* Nobody could be told that it is discarded: whoever came later would get it.
- */
+/* Nobody could be told that it is discarded: whoever came later would get it. */
 static void test_a_schedule_for_nobody_stays(void **state)
 {
     struct story story;
@@ -152,11 +147,9 @@ static void test_a_schedule_for_nobody_stays(void **state)
 
 /* ---- Retention ---- */
 
-static struct command_result expire(struct story *story, uint64_t time_ms,
-                                    uint64_t cutoff_ms)
+static struct command_result expire(struct story *story, uint64_t time_ms, uint64_t cutoff_ms)
 {
-    struct command_expire command = {
-        .topic_id = 1, .upto = UINT64_MAX, .cutoff_ms = cutoff_ms};
+    struct command_expire command = {.topic_id = 1, .upto = UINT64_MAX, .cutoff_ms = cutoff_ms};
     command_expire_encode(&story->entry, time_ms, &command);
     return story_tell(story);
 }
@@ -165,9 +158,7 @@ static struct topic topic_of(struct story *story)
 {
     struct error error = {0};
     struct topic topic;
-    expect_ok(
-        query_topic(story_look(story), 1, story_arena(story), &topic, &error),
-        &error);
+    expect_ok(query_topic(story_look(story), 1, story_arena(story), &topic, &error), &error);
     return topic;
 }
 
@@ -188,16 +179,12 @@ static void test_what_is_settled_goes_in_time(void **state)
     story_outcome(&story, 1500, 4, DELIVERY_RETRYING);
     /* The log's clock stands at 9500. */
     assert_int_equal(expire(&story, 9600, 9601).code, ERR_INVALID);
-    struct expirable expirable = {
-        .topic_id = 1, .cutoff_ms = 9000, .bytes_max = UINT64_MAX};
-    expect_ok(query_expirable(story_look(&story), &expirable,
-                              story_arena(&story), &error),
-              &error);
+    struct expirable expirable = {.topic_id = 1, .cutoff_ms = 9000, .bytes_max = UINT64_MAX};
+    expect_ok(query_expirable(story_look(&story), &expirable, story_arena(&story), &error), &error);
     assert_int_equal(expirable.count, 2); /* 1, and 5, which was filtered. */
     assert_int_equal(expirable.next, 0);
     assert_int_equal(expire(&story, 9600, 9000).count, 2);
-    assert_int_equal(query_message(story_look(&story), 1, story_arena(&story),
-                                   &message, &error),
+    assert_int_equal(query_message(story_look(&story), 1, story_arena(&story), &message, &error),
                      ERR_NOT_FOUND);
     struct topic topic = topic_of(&story);
     assert_int_equal(topic.gone, 2);
@@ -223,14 +210,12 @@ static void test_what_is_settled_goes_in_time(void **state)
     topic = topic_of(&story);
     assert_int_equal(topic.bytes, 0);
     assert_int_equal(topic.first_position, 0);
-    /* Nothing is left of them but how many they were, in one row, since it was
-     * in one hour; and why some failed. */
+    /* Nothing is left of them but how many they were, in one row, since it was in one hour; and why
+     * some failed. */
     assert_int_equal(story_records(&story), before + 2);
     struct audit_query ask = {.limit = 9};
     struct audit_page page;
-    expect_ok(query_audit(story_look(&story), &ask, story_arena(&story), &page,
-                          &error),
-              &error);
+    expect_ok(query_audit(story_look(&story), &ask, story_arena(&story), &page, &error), &error);
     assert_int_equal(page.count, 1);
     assert_int_equal(page.entries[0].row.action, AUDIT_TOPIC_EXPIRE);
     assert_true(slice_is(page.entries[0].row.who, "system"));
@@ -241,8 +226,7 @@ static void test_what_is_settled_goes_in_time(void **state)
 static void test_a_topic_has_its_own_rule(void **state)
 {
     struct story story;
-    struct command_topic_update update = {.topic_id = 1,
-                                          .options = fixture_topic("orders")};
+    struct command_topic_update update = {.topic_id = 1, .options = fixture_topic("orders")};
     (void)state;
     story_begin(&story, ORDERING_NONE, POISON_DEAD_LETTER);
     story_publish(&story, none, 1);
@@ -260,12 +244,12 @@ static void test_a_topic_has_its_own_rule(void **state)
     story_end(&story);
 }
 
-/* The topic's newest messages have gone, and an older one is kept, because it
- * is dead at publisher 1. Then comes publisher 2, which wants that one. */
+/* The topic's newest messages have gone, and an older one is kept, because it is dead at publisher
+ * 1. Then comes publisher 2, which wants that one. */
 static void begin_late(struct story *story)
 {
-    const struct command_publisher_create late = {
-        .topic_id = 1, .options = fixture_publisher("http://late")};
+    const struct command_publisher_create late = {.topic_id = 1,
+                                                  .options = fixture_publisher("http://late")};
     story_begin(story, ORDERING_NONE, POISON_DEAD_LETTER);
     story_publish(story, none, 3);
     assert_int_equal(story_grant(story, 1, 3, all, 1, NULL, 0), 0);
@@ -299,8 +283,7 @@ static void test_who_comes_late_counts_right(void **state)
     begin_late(&story);
     encode_messages(&story.entry, 9000, 1, 1, "4");
     encode_grant(&story.entry, 9000, 2, 1, 1, 2, all, 1);
-    struct command_result *results =
-        fixture_apply(&story.fixture, &story.entry, &count);
+    struct command_result *results = fixture_apply(&story.fixture, &story.entry, &count);
     assert_int_equal(results[1].code, ERR_INVALID);
     assert_int_equal(grant_late(&story, 2), ERR_INVALID);
     assert_int_equal(grant_late(&story, 1), 0);
@@ -334,14 +317,12 @@ static void test_a_topic_goes_with_all_it_has(void **state)
     struct command_result result = story_tell(&story);
     assert_int_equal(result.code, 0);
     assert_int_equal(result.count, 1);
-    assert_int_equal(query_message(story_look(&story), 2, story_arena(&story),
-                                   &message, &error),
+    assert_int_equal(query_message(story_look(&story), 2, story_arena(&story), &message, &error),
                      ERR_NOT_FOUND);
     /* The name is free at once. */
     command_topic_create_encode(&story.entry, 2000, &again);
     assert_int_equal(story_tell(&story).id, 2);
-    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story),
-                                 &ids, &count, &error),
+    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story), &ids, &count, &error),
               &error);
     assert_int_equal(count, 1);
     assert_int_equal(ids[0], 1);
@@ -354,12 +335,11 @@ static void test_a_topic_goes_with_all_it_has(void **state)
         command_purge_encode(&story.entry, 2000, 1, 2);
         result = story_tell(&story);
     } while (result.code == 0 && result.count == 2);
-    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story),
-                                 &ids, &count, &error),
+    expect_ok(query_topic_purges(story_look(&story), 9, story_arena(&story), &ids, &count, &error),
               &error);
     assert_int_equal(count, 0);
-    /* meta's two, global, the new topic and its name; and what has happened to
-     * both topics and the publisher. */
+    /* meta's two, global, the new topic and its name; and what has happened to both topics and the
+     * publisher. */
     assert_int_equal(story_records(&story), 5 + 4);
     story_end(&story);
 }

@@ -5,16 +5,14 @@
 
 /* ---- Positions ---- */
 
-static void expect_log_run(const struct log_pair *pairs, uint32_t count,
-                           size_t size)
+static void expect_log_run(const struct log_pair *pairs, uint32_t count, size_t size)
 {
     struct encoder out = {0};
     struct log_run run;
     assert_int_equal(log_run_fit(pairs, count, SIZE_MAX), count);
     log_run_encode(&out, pairs, count);
     assert_int_equal(out.length, size);
-    assert_int_equal(
-        log_run_decode(pairs[0].position, encoder_slice(&out), &run), 0);
+    assert_int_equal(log_run_decode(pairs[0].position, encoder_slice(&out), &run), 0);
     assert_int_equal(run.count, count);
     for (uint32_t i = 0; i < count; i++) {
         struct log_pair got = log_run_pair(&run, i);
@@ -24,9 +22,8 @@ static void expect_log_run(const struct log_pair *pairs, uint32_t count,
         assert_int_equal(log_run_find(&run, pairs[i].position + 1), i + 1);
     }
     for (size_t cut = 0; cut < out.length; cut++)
-        assert_int_equal(
-            log_run_decode(pairs[0].position, slice_of(out.data, cut), &run),
-            ERR_CORRUPT);
+        assert_int_equal(log_run_decode(pairs[0].position, slice_of(out.data, cut), &run),
+                         ERR_CORRUPT);
     encoder_close(&out);
 }
 
@@ -49,8 +46,7 @@ static void test_positions_are_split(void **state)
     (void)state;
     for (uint32_t i = 0; i < RUN_POSITIONS_MAX + 5; i++)
         pairs[i] = (struct log_pair){10 + i, 10 + i};
-    assert_int_equal(log_run_fit(pairs, RUN_POSITIONS_MAX + 5, SIZE_MAX),
-                     RUN_POSITIONS_MAX);
+    assert_int_equal(log_run_fit(pairs, RUN_POSITIONS_MAX + 5, SIZE_MAX), RUN_POSITIONS_MAX);
     pairs[3].position = pairs[0].position + UINT32_MAX + 1ull;
     assert_int_equal(log_run_fit(pairs, 4, SIZE_MAX), 3);
     pairs[3].position--;
@@ -91,8 +87,7 @@ static void test_bad_message_runs_are_corrupt(void **state)
     assert_int_equal(message_run_place(&run, 0).length, 4);
     assert_int_equal(message_run_place(&run, 1).length, 6);
     for (size_t cut = 0; cut < sizeof bytes; cut++)
-        assert_int_equal(message_run_decode(slice_of(bytes, cut), &run),
-                         ERR_CORRUPT);
+        assert_int_equal(message_run_decode(slice_of(bytes, cut), &run), ERR_CORRUPT);
     put_u32(bytes + 4, 11); /* Ends behind the next one. */
     assert_int_equal(message_run_decode(whole, &run), ERR_CORRUPT);
     put_u32(bytes, UINT32_MAX);
@@ -144,8 +139,7 @@ static void test_outcomes_come_back_in_order(void **state)
     }
     assert_null(outcome_run_find(&got, 102));
     for (size_t cut = 0; cut < out.length; cut++)
-        assert_int_equal(outcome_run_decode(100, slice_of(out.data, cut), &got),
-                         ERR_CORRUPT);
+        assert_int_equal(outcome_run_decode(100, slice_of(out.data, cut), &got), ERR_CORRUPT);
     encoder_close(&out);
 }
 

@@ -23,8 +23,7 @@ static void test_every_record_is_read(void **state)
         struct scrub scrub = {0};
         int rc;
         unsigned count = 1;
-        while ((rc = scrub_step(story.fixture.store, &scrub, steps[i],
-                                &error)) == 0)
+        while ((rc = scrub_step(story.fixture.store, &scrub, steps[i], &error)) == 0)
             count++;
         assert_int_equal(rc, ERR_END);
         assert_int_equal(scrub.records, all_records(&story));
@@ -58,8 +57,7 @@ static void damage(struct store *store, enum database database)
     struct transaction transaction;
     struct cursor cursor;
     struct key key = {0};
-    expect_ok(transaction_begin(store->environment, true, &transaction, &error),
-              &error);
+    expect_ok(transaction_begin(store->environment, true, &transaction, &error), &error);
     expect_ok(cursor_open(&transaction, database, &cursor, &error), &error);
     expect_ok(cursor_seek(&cursor, slice_of(NULL, 0), &error), &error);
     while (cursor_next(&cursor, &error) == 0)
@@ -71,8 +69,8 @@ static void damage(struct store *store, enum database database)
     uint8_t *copy = memory_new(value.length);
     memcpy(copy, value.data, value.length);
     cursor_close(&cursor);
-    expect_ok(record_append(&transaction, database, key_slice(&key),
-                            slice_of(copy, value.length), &error),
+    expect_ok(record_append(&transaction, database, key_slice(&key), slice_of(copy, value.length),
+                            &error),
               &error);
     expect_ok(transaction_commit(&transaction, &error), &error);
     free(copy);
@@ -90,11 +88,9 @@ static void test_damage_is_named_and_passed(void **state)
     uint64_t records = all_records(&story);
     damage(story.fixture.store, DATABASE_MESSAGE);
     damage(story.fixture.store, DATABASE_TOKEN);
-    while ((rc = scrub_step(story.fixture.store, &scrub, 1 << 20, &error)) !=
-           ERR_END) {
+    while ((rc = scrub_step(story.fixture.store, &scrub, 1 << 20, &error)) != ERR_END) {
         assert_int_equal(rc, ERR_CORRUPT);
-        assert_non_null(strstr(error.text, found == 0 ? "database msg, key ff"
-                                                      : "database token"));
+        assert_non_null(strstr(error.text, found == 0 ? "database msg, key ff" : "database token"));
         found++;
     }
     assert_int_equal(found, 2);

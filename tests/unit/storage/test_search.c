@@ -1,10 +1,8 @@
-/* Searches with the index, at every stage of its life, against a plain look at
- * all messages.
+/* Searches with the index, at every stage of its life, against a plain look at all messages.
  *
- * A history of random commands goes on; the index follows in steps, or lags, is
- * closed and opened, thrown away and damaged, and messages and topics go.
- * Whatever its state, each random question must get the answer that the plain
- * look gives, page by page. */
+ * A history of random commands goes on; the index follows in steps, or lags, is closed and opened,
+ * thrown away and damaged, and messages and topics go. Whatever its state, each random question
+ * must get the answer that the plain look gives, page by page. */
 #include "fixture.h"
 
 #include "base/bounds.h"
@@ -54,16 +52,13 @@ static void apply(struct world *world)
 static void index_open_here(struct world *world)
 {
     struct error error = {0};
-    expect_ok(index_open(world->index_directory, FIXTURE_MAP_BYTES,
-                         &world->index, &error),
-              &error);
+    expect_ok(index_open(world->index_directory, FIXTURE_MAP_BYTES, &world->index, &error), &error);
 }
 
 static void make_topic(struct world *world, uint32_t place)
 {
     char name[16];
-    struct command_publisher_create create = {
-        .options = fixture_publisher("http://target/")};
+    struct command_publisher_create create = {.options = fixture_publisher("http://target/")};
     snprintf(name, sizeof name, "t%u", ++world->topic_count);
     struct topic_options topic = fixture_topic(name);
     struct encoder fields = {0};
@@ -101,8 +96,7 @@ static void world_close(struct world *world)
     fixture_close(&world->fixture);
 }
 
-static const char *const values[] = {"1", "\"1\"", "\"x\\u0041\"", "[1]",
-                                     "null"};
+static const char *const values[] = {"1", "\"1\"", "\"x\\u0041\"", "[1]", "null"};
 
 static void publish(struct world *world)
 {
@@ -120,8 +114,7 @@ static void publish(struct world *world)
             attribute_encode(&attributes, slice_text("kind"),
                              slice_text(below(world, 2) ? "a" : "b"));
         attribute_encode(&attributes, slice_text("n"), slice_text(number));
-        struct message message = {.topic_id =
-                                      world->topics[below(world, TOPICS)],
+        struct message message = {.topic_id = world->topics[below(world, TOPICS)],
                                   .payload = slice_text(payload),
                                   .attributes = encoder_slice(&attributes)};
         if (below(world, 3) == 0)
@@ -137,8 +130,7 @@ static void publish(struct world *world)
 
 static void release(struct world *world)
 {
-    struct command_release command = {.topic_id =
-                                          world->topics[below(world, TOPICS)],
+    struct command_release command = {.topic_id = world->topics[below(world, TOPICS)],
                                       .upto_ms = world->now_ms,
                                       .count_max = 1 + below(world, 20)};
     command_release_encode(&world->entry, world->now_ms, &command);
@@ -150,10 +142,8 @@ static void discard(struct world *world)
 {
     world->now_ms += below(world, 20);
     for (uint32_t i = 0; i < 8; i++) {
-        struct command_decision decision = {.message_id =
-                                                1 + below(world, 5000)};
-        command_decision_encode(&world->entry, COMMAND_DISCARD, world->now_ms,
-                                &decision);
+        struct command_decision decision = {.message_id = 1 + below(world, 5000)};
+        command_decision_encode(&world->entry, COMMAND_DISCARD, world->now_ms, &decision);
     }
     apply(world);
 }
@@ -161,9 +151,8 @@ static void discard(struct world *world)
 static void expire(struct world *world)
 {
     for (uint32_t i = 0; i < TOPICS; i++) {
-        struct command_expire command = {.topic_id = world->topics[i],
-                                         .upto = UINT64_MAX,
-                                         .cutoff_ms = world->now_ms - 100};
+        struct command_expire command = {
+            .topic_id = world->topics[i], .upto = UINT64_MAX, .cutoff_ms = world->now_ms - 100};
         command_expire_encode(&world->entry, world->now_ms, &command);
     }
     apply(world);
@@ -172,11 +161,9 @@ static void expire(struct world *world)
 static void delete_topic(struct world *world)
 {
     uint32_t place = below(world, TOPICS);
-    struct command_topic_delete deletion = {.topic_id = world->topics[place],
-                                            .force = true};
+    struct command_topic_delete deletion = {.topic_id = world->topics[place], .force = true};
     command_topic_delete_encode(&world->entry, world->now_ms, &deletion);
-    command_topic_purge_encode(&world->entry, world->now_ms,
-                               world->topics[place], 1000);
+    command_topic_purge_encode(&world->entry, world->now_ms, world->topics[place], 1000);
     apply(world);
     make_topic(world, place);
 }
@@ -203,8 +190,7 @@ static void step(struct world *world)
     struct error error = {0};
     bool more = true;
     while (more)
-        expect_ok(index_step(world->index, world->fixture.store, &more, &error),
-                  &error);
+        expect_ok(index_step(world->index, world->fixture.store, &more, &error), &error);
 }
 
 static void sweep(struct world *world)
@@ -212,13 +198,10 @@ static void sweep(struct world *world)
     struct error error = {0};
     bool more = true;
     while (more)
-        expect_ok(
-            index_sweep(world->index, world->fixture.store, &more, &error),
-            &error);
+        expect_ok(index_sweep(world->index, world->fixture.store, &more, &error), &error);
 }
 
-static void index_path(const struct world *world, const char *name,
-                       char path[100])
+static void index_path(const struct world *world, const char *name, char path[100])
 {
     snprintf(path, 100, "%s/%s", world->index_directory, name);
 }
@@ -307,8 +290,7 @@ static void ask_term(struct world *world, struct question *question)
                                      slice_text(question->texts[at])};
         break;
     default:
-        *term = (struct search_term){SEARCH_FIELD,
-                                     slice_text(fields[below(world, 4)]),
+        *term = (struct search_term){SEARCH_FIELD, slice_text(fields[below(world, 4)]),
                                      slice_text(wanted[below(world, 5)])};
     }
 }
@@ -332,8 +314,7 @@ static void ask(struct world *world, struct question *question)
     if (below(world, 5) == 0)
         query->received_to_ms = FIRST_MS + below(world, 3000);
     if (below(world, 4) == 0) {
-        query->states =
-            below(world, 2) ? 1u << DELIVERY_DISCARDED : 1u << below(world, 3);
+        query->states = below(world, 2) ? 1u << DELIVERY_DISCARDED : 1u << below(world, 3);
         if (below(world, 2) == 0)
             query->states |= 1u << below(world, 8);
     }
@@ -352,8 +333,7 @@ static void ask(struct world *world, struct question *question)
 
 /* ---- The plain look ---- */
 
-static bool has_term(const struct message *message,
-                     const struct search_term *term)
+static bool has_term(const struct message *message, const struct search_term *term)
 {
     struct slice attributes = message->attributes;
     struct slice name;
@@ -364,21 +344,18 @@ static bool has_term(const struct message *message,
     uint32_t count;
     if (term->kind == SEARCH_ATTRIBUTE) {
         while (attribute_next(&attributes, &name, &value) == 0)
-            if (slice_equal(name, term->name) &&
-                slice_equal(value, term->value))
+            if (slice_equal(name, term->name) && slice_equal(value, term->value))
                 return true;
         return false;
     }
-    assert_int_equal(json_pointer_split(term->name, &arena, 9, &tokens, &count),
-                     0);
-    bool has = field_find(message->payload, tokens, count, &found) &&
-               field_equals(&found, term->value);
+    assert_int_equal(json_pointer_split(term->name, &arena, 9, &tokens, &count), 0);
+    bool has =
+        field_find(message->payload, tokens, count, &found) && field_equals(&found, term->value);
     arena_close(&arena);
     return has;
 }
 
-static bool is_within_reach(const struct message_query *query,
-                            const struct message *message)
+static bool is_within_reach(const struct message_query *query, const struct message *message)
 {
     for (uint32_t i = 0; i < query->reach_count; i++)
         if (query->reach[i] == message->topic_id)
@@ -395,37 +372,31 @@ static struct search_cursor place_of(const struct message_query *query,
     uint64_t latest = 0;
     bool fits =
         !processed && (query->states == 0 ||
-                       ((query->states >> DELIVERY_SCHEDULED & 1u) != 0 &&
-                        view->position == 0));
+                       ((query->states >> DELIVERY_SCHEDULED & 1u) != 0 && view->position == 0));
     for (uint32_t i = 0; i < query->term_count; i++)
         if (!has_term(message, &query->terms[i]))
             return (struct search_cursor){0};
     if ((query->topic_id != 0 && query->topic_id != message->topic_id) ||
         !is_within_reach(query, message) ||
         (query->key.length > 0 && !slice_equal(query->key, message->key)) ||
-        (query->text.length > 0 &&
-         memmem(message->payload.data, message->payload.length,
-                query->text.data, query->text.length) == NULL) ||
+        (query->text.length > 0 && memmem(message->payload.data, message->payload.length,
+                                          query->text.data, query->text.length) == NULL) ||
         message->received_ms < query->received_from_ms ||
-        (query->received_to_ms != 0 &&
-         message->received_ms > query->received_to_ms))
+        (query->received_to_ms != 0 && message->received_ms > query->received_to_ms))
         return (struct search_cursor){0};
     for (uint32_t i = 0; i < view->delivery_count; i++) {
         const struct delivery *delivery = &view->deliveries[i];
         if (query->states != 0 && (query->states >> delivery->state & 1u) == 0)
             continue;
         fits |= !processed;
-        if (delivery->processed_ms != 0 &&
-            delivery->processed_ms >= query->processed_from_ms &&
+        if (delivery->processed_ms != 0 && delivery->processed_ms >= query->processed_from_ms &&
             delivery->processed_ms > latest)
             latest = delivery->processed_ms;
     }
     if (processed)
-        return latest == 0
-                   ? (struct search_cursor){0}
-                   : (struct search_cursor){.ms = latest, .id = view->position};
-    return fits ? (struct search_cursor){.id = message->id}
-                : (struct search_cursor){0};
+        return latest == 0 ? (struct search_cursor){0}
+                           : (struct search_cursor){.ms = latest, .id = view->position};
+    return fits ? (struct search_cursor){.id = message->id} : (struct search_cursor){0};
 }
 
 struct answer {
@@ -454,16 +425,14 @@ static struct shelf read_all(struct view *view, uint64_t last_id)
     struct shelf shelf = {0};
     shelf.messages = arena_take(&shelf.arena, last_id * sizeof *shelf.messages);
     for (uint64_t id = 1; id <= last_id; id++) {
-        int rc = query_message(view, id, &shelf.arena,
-                               &shelf.messages[shelf.count], NULL);
+        int rc = query_message(view, id, &shelf.arena, &shelf.messages[shelf.count], NULL);
         assert_true(rc == 0 || rc == ERR_NOT_FOUND);
         shelf.count += rc == 0;
     }
     return shelf;
 }
 
-static uint32_t plain_look(const struct shelf *shelf,
-                           const struct message_query *query,
+static uint32_t plain_look(const struct shelf *shelf, const struct message_query *query,
                            struct answer *answers)
 {
     uint32_t count = 0;
@@ -482,25 +451,21 @@ static uint32_t plain_look(const struct shelf *shelf,
     return count;
 }
 
-static void compare(struct world *world, struct view *view,
-                    struct message_query *query, const struct answer *answers,
-                    uint32_t count)
+static void compare(struct world *world, struct view *view, struct message_query *query,
+                    const struct answer *answers, uint32_t count)
 {
     uint32_t at = 0;
     for (uint32_t pages = 0;; pages++) {
         struct arena arena = {0};
         struct error error = {0};
         struct message_page page;
-        expect_ok(
-            query_messages(view, world->index, query, &arena, &page, &error),
-            &error);
+        expect_ok(query_messages(view, world->index, query, &arena, &page, &error), &error);
         assert_true(page.count <= query->limit);
         for (uint32_t i = 0; i < page.count; i++, at++) {
             assert_true(at < count);
             assert_int_equal(page.messages[i].message.id, answers[at].id);
         }
-        assert_true(page.cut || page.next.id == 0 ||
-                    page.count == query->limit);
+        assert_true(page.cut || page.next.id == 0 || page.count == query->limit);
         arena_close(&arena);
         if (page.next.id == 0)
             break;
@@ -517,8 +482,7 @@ static void questions(struct world *world)
     fixture_commit(&world->fixture);
     expect_ok(view_begin(world->fixture.store, &view, &error), &error);
     struct shelf shelf = read_all(view, world->last_id);
-    struct answer *answers =
-        arena_take(&shelf.arena, (shelf.count + 1) * sizeof *answers);
+    struct answer *answers = arena_take(&shelf.arena, (shelf.count + 1) * sizeof *answers);
     for (uint32_t i = 0; i < QUESTIONS; i++) {
         struct question question;
         ask(world, &question);
@@ -558,9 +522,7 @@ static uint32_t looks_of(struct world *world, struct message_query query)
     query.looks_max = 1;
     expect_ok(view_begin(world->fixture.store, &view, &error), &error);
     do {
-        expect_ok(
-            query_messages(view, world->index, &query, &arena, &page, &error),
-            &error);
+        expect_ok(query_messages(view, world->index, &query, &arena, &page, &error), &error);
         query.cursor = page.next;
         pages++;
     } while (page.next.id != 0);
@@ -573,8 +535,7 @@ static uint32_t looks_of(struct world *world, struct message_query query)
 static void test_the_index_spares_looks(void **state)
 {
     struct world world;
-    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"),
-                               slice_text("77")};
+    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"), slice_text("77")};
     struct message_query query = {.terms = &term, .term_count = 1};
     (void)state;
     world_open(&world, random_seed(5));
@@ -602,8 +563,7 @@ static void test_the_index_spares_looks(void **state)
 static void test_a_field_that_is_added_later_spares_looks(void **state)
 {
     struct world world;
-    struct search_term term = {SEARCH_FIELD, slice_text("/a"),
-                               slice_text("77")};
+    struct search_term term = {SEARCH_FIELD, slice_text("/a"), slice_text("77")};
     struct encoder fields = {0};
     (void)state;
     world_open(&world, random_seed(5));
@@ -611,8 +571,7 @@ static void test_a_field_that_is_added_later_spares_looks(void **state)
                                           .options = fixture_topic("t3")};
     const struct message_query query = {
         .topic_id = update.topic_id, .terms = &term, .term_count = 1};
-    encode_messages(&world.entry, world.now_ms, update.topic_id, 100,
-                    "{\"a\":1}");
+    encode_messages(&world.entry, world.now_ms, update.topic_id, 100, "{\"a\":1}");
     apply(&world);
     fixture_commit(&world.fixture);
     step(&world);
@@ -632,10 +591,8 @@ static void test_a_field_that_is_added_later_spares_looks(void **state)
 static void test_a_page_by_processed_time_ends_with_its_budget(void **state)
 {
     enum { SETTLED = 50 };
-    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"),
-                               slice_text("none has this")};
-    struct message_query query = {
-        .terms = &term, .term_count = 1, .processed_from_ms = 1};
+    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("n"), slice_text("none has this")};
+    struct message_query query = {.terms = &term, .term_count = 1, .processed_from_ms = 1};
     struct world world;
     (void)state;
     world_open(&world, random_seed(9));
@@ -643,24 +600,22 @@ static void test_a_page_by_processed_time_ends_with_its_budget(void **state)
         publish(&world);
     for (uint64_t id = 1; id <= SETTLED; id++) {
         struct command_decision decision = {.message_id = id};
-        command_decision_encode(&world.entry, COMMAND_DISCARD, ++world.now_ms,
-                                &decision);
+        command_decision_encode(&world.entry, COMMAND_DISCARD, ++world.now_ms, &decision);
         apply(&world);
     }
     assert_int_equal(looks_of(&world, query), SETTLED);
     world_close(&world);
 }
 
-/* Each message tells of its deliveries, and a topic may have many publishers
- * with much to say of themselves. */
+/* Each message tells of its deliveries, and a topic may have many publishers with much to say of
+ * themselves. */
 static void test_a_page_fits_into_memory(void **state)
 {
     enum { PUBLISHERS = 300, MESSAGES = 200 };
     static const char description[BOUND_DESCRIPTION] = "long";
     struct topic_options topic = fixture_topic("many");
     struct command_publisher_create create = {.topic_id = TOPICS + 1};
-    struct message_query query = {.topic_id = TOPICS + 1,
-                                  .limit = BOUND_LIST_LIMIT};
+    struct message_query query = {.topic_id = TOPICS + 1, .limit = BOUND_LIST_LIMIT};
     struct error error = {0};
     struct message_page page;
     struct world world;
@@ -682,8 +637,7 @@ static void test_a_page_fits_into_memory(void **state)
     expect_ok(view_begin(world.fixture.store, &view, &error), &error);
     do {
         struct arena arena = {0};
-        expect_ok(query_messages(view, NULL, &query, &arena, &page, &error),
-                  &error);
+        expect_ok(query_messages(view, NULL, &query, &arena, &page, &error), &error);
         assert_true(arena.total < 2 * BOUND_PAGE_BYTES);
         assert_true(page.count > 0);
         assert_int_equal(page.messages[0].delivery_count, PUBLISHERS);
@@ -700,8 +654,7 @@ static void test_a_page_fits_into_memory(void **state)
 static void test_rows_of_what_has_gone_are_swept(void **state)
 {
     struct world world;
-    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("kind"),
-                               slice_text("a")};
+    struct search_term term = {SEARCH_ATTRIBUTE, slice_text("kind"), slice_text("a")};
     struct message_query query = {.terms = &term, .term_count = 1};
     (void)state;
     world_open(&world, random_seed(6));
@@ -710,11 +663,9 @@ static void test_rows_of_what_has_gone_are_swept(void **state)
     step(&world);
     assert_true(looks_of(&world, query) > 20);
     for (uint32_t i = 0; i < TOPICS; i++) {
-        struct command_topic_delete deletion = {.topic_id = world.topics[i],
-                                                .force = true};
+        struct command_topic_delete deletion = {.topic_id = world.topics[i], .force = true};
         command_topic_delete_encode(&world.entry, world.now_ms, &deletion);
-        command_topic_purge_encode(&world.entry, world.now_ms, world.topics[i],
-                                   1000);
+        command_topic_purge_encode(&world.entry, world.now_ms, world.topics[i], 1000);
         apply(&world);
     }
     fixture_commit(&world.fixture);
@@ -729,25 +680,21 @@ static uint64_t term_rows(struct world *world)
     struct transaction transaction;
     struct error error = {0};
     uint64_t count;
-    expect_ok(transaction_begin(world->index->environment, false, &transaction,
-                                &error),
-              &error);
+    expect_ok(transaction_begin(world->index->environment, false, &transaction, &error), &error);
     expect_ok(record_count(&transaction, INDEX_TERM, &count, &error), &error);
     transaction_abort(&transaction);
     return count;
 }
 
-/* Messages with an attribute that no other one has, in a topic without
- * publishers. */
-static void publish_unique(struct world *world, uint32_t topic_id,
-                           uint32_t count, uint64_t schedule_ms)
+/* Messages with an attribute that no other one has, in a topic without publishers. */
+static void publish_unique(struct world *world, uint32_t topic_id, uint32_t count,
+                           uint64_t schedule_ms)
 {
     size_t begun = command_messages_begin(&world->entry, world->now_ms, count);
     for (uint32_t i = 0; i < count; i++) {
         struct encoder attributes = {0};
         char number[20];
-        snprintf(number, sizeof number, "%llu",
-                 (unsigned long long)random_number(&world->random));
+        snprintf(number, sizeof number, "%llu", (unsigned long long)random_number(&world->random));
         attribute_encode(&attributes, slice_text("n"), slice_text(number));
         struct message message = {.topic_id = topic_id,
                                   .payload = slice_text("1"),
@@ -773,9 +720,8 @@ static void test_the_index_stays_as_small_as_what_is_kept(void **state)
     apply(&world);
     publish_unique(&world, topic_id, 1, 1000 * 1000);
     for (int i = 0; i < 20; i++) {
-        struct command_expire expire = {.topic_id = topic_id,
-                                        .upto = UINT64_MAX,
-                                        .cutoff_ms = world.now_ms};
+        struct command_expire expire = {
+            .topic_id = topic_id, .upto = UINT64_MAX, .cutoff_ms = world.now_ms};
         publish_unique(&world, topic_id, A_ROUND, 0);
         step(&world);
         world.now_ms += 1000;

@@ -15,8 +15,7 @@ struct world {
 static void apply(struct world *world)
 {
     uint32_t count;
-    struct command_result *results =
-        fixture_apply(&world->fixture, &world->entry, &count);
+    struct command_result *results = fixture_apply(&world->fixture, &world->entry, &count);
     for (uint32_t i = 0; i < count; i++)
         assert_int_equal(results[i].code, 0);
     arena_close(&world->fixture.arena);
@@ -31,8 +30,8 @@ static void world_open(struct world *world)
     for (int i = 0; i < PUBLISHERS; i++) {
         char target[] = "http://a/";
         target[7] = (char)('a' + i);
-        struct command_publisher_create create = {
-            .topic_id = 1, .options = fixture_publisher(target)};
+        struct command_publisher_create create = {.topic_id = 1,
+                                                  .options = fixture_publisher(target)};
         command_publisher_create_encode(&world->entry, world->now_ms, &create);
     }
     apply(world);
@@ -44,8 +43,8 @@ static void world_close(struct world *world)
     fixture_close(&world->fixture);
 }
 
-/* Published, and delivered to every publisher, but that the first `dead` are dead
- * letters of the first one. */
+/* Published, and delivered to every publisher, but that the first `dead` are dead letters of the
+ * first one. */
 static void deliver_but(struct world *world, uint64_t first, uint32_t dead)
 {
     uint64_t positions[AT_ONCE];
@@ -61,8 +60,8 @@ static void deliver_but(struct world *world, uint64_t first, uint32_t dead)
             outcomes[i].state = id == 1 ? DELIVERY_DEAD : DELIVERY_DELIVERED;
         struct command_outcomes command = {
             .publisher_id = id, .count = AT_ONCE, .outcomes = outcomes};
-        encode_grant(&world->entry, world->now_ms, id, first,
-                     first + AT_ONCE - 1, AT_ONCE, positions, AT_ONCE);
+        encode_grant(&world->entry, world->now_ms, id, first, first + AT_ONCE - 1, AT_ONCE,
+                     positions, AT_ONCE);
         command_outcomes_encode(&world->entry, world->now_ms, &command);
     }
     apply(world);
@@ -83,9 +82,7 @@ static uint64_t settlements(struct world *world)
     uint64_t count = 0;
     int rc;
     expect_ok(view_begin(world->fixture.store, &view, &error), &error);
-    expect_ok(
-        settlement_walk_open(&view->transaction, UINT64_MAX, &walk, &error),
-        &error);
+    expect_ok(settlement_walk_open(&view->transaction, UINT64_MAX, &walk, &error), &error);
     while ((rc = settlement_walk_back(&walk, &item, &error)) == 0)
         count++;
     assert_int_equal(rc, ERR_END);
@@ -149,8 +146,7 @@ static void test_settlements_go_with_their_publisher(void **state)
         deliver(&world, 1 + round * AT_ONCE);
     assert_int_equal(settlements(&world), 20 * AT_ONCE * PUBLISHERS);
     for (uint32_t id = 1; id <= PUBLISHERS; id++) {
-        command_id_encode(&world.entry, COMMAND_PUBLISHER_DELETE, world.now_ms,
-                          id);
+        command_id_encode(&world.entry, COMMAND_PUBLISHER_DELETE, world.now_ms, id);
         command_purge_encode(&world.entry, world.now_ms, id, 1000);
     }
     for (int i = 0; i < 10; i++) { /* A part with each commit. */

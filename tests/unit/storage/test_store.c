@@ -9,8 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static uint32_t make_topic(struct fixture *fixture, struct encoder *entry,
-                           const char *name)
+static uint32_t make_topic(struct fixture *fixture, struct encoder *entry, const char *name)
 {
     struct topic_options options = fixture_topic(name);
     command_topic_create_encode(entry, 1000, &options);
@@ -19,10 +18,8 @@ static uint32_t make_topic(struct fixture *fixture, struct encoder *entry,
     return (uint32_t)result.id;
 }
 
-static struct command_result make_publisher(struct fixture *fixture,
-                                            struct encoder *entry,
-                                            uint32_t topic_id,
-                                            const char *target, bool from_now)
+static struct command_result make_publisher(struct fixture *fixture, struct encoder *entry,
+                                            uint32_t topic_id, const char *target, bool from_now)
 {
     struct command_publisher_create create = {
         .topic_id = topic_id,
@@ -47,8 +44,7 @@ static void expect_whole(struct fixture *fixture)
     struct verify_report report;
     struct view *view = begin_view(fixture);
     expect_ok(verify_all(view, &report, &error), &error);
-    assert_true(
-        state_hash_equal(report.hash, store_state_hash(fixture->store)));
+    assert_true(state_hash_equal(report.hash, store_state_hash(fixture->store)));
     view_end(view);
 }
 
@@ -62,8 +58,7 @@ static void test_identity_is_given_once(void **state)
     struct error error = {0};
     (void)state;
     fixture_open(&fixture);
-    struct command_init init = {.cluster_id = "0123456789abcde",
-                                .id_space = 77};
+    struct command_init init = {.cluster_id = "0123456789abcde", .id_space = 77};
     command_init_encode(&entry, 5, &init);
     init.id_space = 78;
     command_init_encode(&entry, 6, &init);
@@ -91,20 +86,15 @@ static void test_names_and_triples_are_unique(void **state)
     struct topic_options again = fixture_topic("orders");
     command_topic_create_encode(&entry, 1, &again);
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, ERR_EXISTS);
-    struct command_result first =
-        make_publisher(&fixture, &entry, topic, "http://a/", false);
+    struct command_result first = make_publisher(&fixture, &entry, topic, "http://a/", false);
     assert_int_equal(first.code, 0);
-    assert_int_equal(
-        make_publisher(&fixture, &entry, topic, "http://a/", true).code,
-        ERR_EXISTS);
-    assert_int_equal(
-        make_publisher(&fixture, &entry, topic + 1, "http://a/", true).code,
-        ERR_NOT_FOUND);
+    assert_int_equal(make_publisher(&fixture, &entry, topic, "http://a/", true).code, ERR_EXISTS);
+    assert_int_equal(make_publisher(&fixture, &entry, topic + 1, "http://a/", true).code,
+                     ERR_NOT_FOUND);
     /* A deleted one frees its triple; its id never comes back. */
     command_id_encode(&entry, COMMAND_PUBLISHER_DELETE, 1, (uint32_t)first.id);
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, 0);
-    struct command_result second =
-        make_publisher(&fixture, &entry, topic, "http://a/", false);
+    struct command_result second = make_publisher(&fixture, &entry, topic, "http://a/", false);
     assert_int_equal(second.code, 0);
     assert_true(second.id > first.id);
     encoder_close(&entry);
@@ -129,8 +119,7 @@ static void test_invalid_options_are_refused(void **state)
     options = fixture_topic(name + 1);
     command_topic_create_encode(&entry, 1, &options);
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, 0);
-    assert_int_equal(make_publisher(&fixture, &entry, 1, "", false).code,
-                     ERR_INVALID);
+    assert_int_equal(make_publisher(&fixture, &entry, 1, "", false).code, ERR_INVALID);
     encoder_close(&entry);
     fixture_close(&fixture);
 }
@@ -201,10 +190,8 @@ static void test_messages_come_back_unchanged(void **state)
     struct view *view = begin_view(&fixture);
     for (uint64_t id = 1; id <= SIZES; id++) {
         struct message_view got;
-        expect_ok(query_message(view, id, &fixture.arena, &got, &error),
-                  &error);
-        assert_true(
-            slice_equal(got.message.payload, slice_of(payload, sizes[id - 1])));
+        expect_ok(query_message(view, id, &fixture.arena, &got, &error), &error);
+        assert_true(slice_equal(got.message.payload, slice_of(payload, sizes[id - 1])));
         assert_true(slice_equal(got.message.attributes, message.attributes));
         assert_true(slice_is(got.message.key, "k1"));
         assert_true(slice_is(got.message.traceparent, "00-ab"));
@@ -214,11 +201,8 @@ static void test_messages_come_back_unchanged(void **state)
         assert_int_equal(got.message.id, id);
     }
     struct message_view none;
-    assert_int_equal(
-        query_message(view, SIZES + 1, &fixture.arena, &none, &error),
-        ERR_NOT_FOUND);
-    assert_int_equal(query_message(view, 0, &fixture.arena, &none, &error),
-                     ERR_NOT_FOUND);
+    assert_int_equal(query_message(view, SIZES + 1, &fixture.arena, &none, &error), ERR_NOT_FOUND);
+    assert_int_equal(query_message(view, 0, &fixture.arena, &none, &error), ERR_NOT_FOUND);
     view_end(view);
     free(payload);
     encoder_close(&attributes);
@@ -226,8 +210,8 @@ static void test_messages_come_back_unchanged(void **state)
     fixture_close(&fixture);
 }
 
-/* Entries at or below the applied index are skipped, across a reopening too;
- * what was not committed is had again from the log. */
+/* Entries at or below the applied index are skipped, across a reopening too; what was not committed
+ * is had again from the log. */
 static void test_reopening_skips_what_was_applied(void **state)
 {
     struct fixture fixture;
@@ -254,13 +238,12 @@ static void test_reopening_skips_what_was_applied(void **state)
     assert_int_equal(store_applied_index(fixture.store), 2);
     assert_true(state_hash_equal(committed, store_state_hash(fixture.store)));
     for (uint64_t index = 1; index <= 2; index++) {
-        expect_ok(store_apply(fixture.store, index, third, &fixture.arena,
-                              &results, &count, &error),
-                  &error);
+        expect_ok(
+            store_apply(fixture.store, index, third, &fixture.arena, &results, &count, &error),
+            &error);
         assert_int_equal(count, 0);
     }
-    expect_ok(store_apply(fixture.store, 3, third, &fixture.arena, &results,
-                          &count, &error),
+    expect_ok(store_apply(fixture.store, 3, third, &fixture.arena, &results, &count, &error),
               &error);
     assert_int_equal(results[0].id, 4);
     assert_true(state_hash_equal(applied, store_state_hash(fixture.store)));
@@ -350,18 +333,14 @@ static void test_views_stand_still(void **state)
     struct view *uncommitted = begin_view(&fixture);
     fixture_commit(&fixture);
     struct view *fresh = begin_view(&fixture);
-    expect_ok(query_topics(old, 0, 10, &fixture.arena, &topics, &count, &error),
-              &error);
+    expect_ok(query_topics(old, 0, 10, &fixture.arena, &topics, &count, &error), &error);
     assert_int_equal(topics[0].messages, 0);
     assert_int_equal(view_applied_index(old), 1);
     assert_int_equal(view_applied_index(uncommitted), 1);
-    expect_ok(
-        query_topics(fresh, 0, 10, &fixture.arena, &topics, &count, &error),
-        &error);
+    expect_ok(query_topics(fresh, 0, 10, &fixture.arena, &topics, &count, &error), &error);
     assert_int_equal(topics[0].messages, 3);
     assert_int_equal(view_applied_index(fresh), 2);
-    assert_true(state_hash_equal(view_state_hash(fresh),
-                                 store_state_hash(fixture.store)));
+    assert_true(state_hash_equal(view_state_hash(fresh), store_state_hash(fixture.store)));
     view_end(old);
     view_end(uncommitted);
     view_end(fresh);
@@ -369,8 +348,7 @@ static void test_views_stand_still(void **state)
     fixture_close(&fixture);
 }
 
-/* Another process looks at the store while this one is in the middle of an
- * entry's transaction. */
+/* Another process looks at the store while this one is in the middle of an entry's transaction. */
 static void test_another_process_reads(void **state)
 {
     struct fixture ours = {0};
@@ -386,14 +364,12 @@ static void test_another_process_reads(void **state)
         char byte;
         struct store *store;
         struct view *view;
-        if (read(go[0], &byte, 1) != 1 ||
-            store_open(ours.directory, &options, &store, NULL) != 0 ||
+        if (read(go[0], &byte, 1) != 1 || store_open(ours.directory, &options, &store, NULL) != 0 ||
             view_begin(store, &view, NULL) != 0)
             _exit(100);
         _exit((int)view_applied_index(view));
     }
-    expect_ok(store_open(ours.directory, &options, &ours.store, &error),
-              &error);
+    expect_ok(store_open(ours.directory, &options, &ours.store, &error), &error);
     make_topic(&ours, &entry, "orders");
     fixture_commit(&ours);
     encode_messages(&entry, 2000, 1, 3, "{}");
@@ -409,8 +385,8 @@ static void test_another_process_reads(void **state)
     fixture_close(&ours);
 }
 
-/* A command that cannot be read stops the store for good: nothing of its
- * entry is ever committed. */
+/* A command that cannot be read stops the store for good: nothing of its entry is ever
+ * committed. */
 static void test_malformed_entries_stop_the_store(void **state)
 {
     struct fixture fixture;
@@ -427,22 +403,22 @@ static void test_malformed_entries_stop_the_store(void **state)
     size_t begun = command_begin(&entry, COMMAND_GRANT, 1);
     encoder_u8(&entry, 1);
     command_end(&entry, begun);
-    assert_int_equal(store_apply(fixture.store, 2, encoder_slice(&entry),
-                                 &fixture.arena, &results, &count, &error),
+    assert_int_equal(store_apply(fixture.store, 2, encoder_slice(&entry), &fixture.arena, &results,
+                                 &count, &error),
                      ERR_CORRUPT);
     assert_non_null(strstr(error.text, "grant"));
     assert_int_equal(store_commit(fixture.store, &error), ERR_UNAVAILABLE);
-    assert_int_equal(store_apply(fixture.store, 2, slice_of(NULL, 0),
-                                 &fixture.arena, &results, &count, &error),
-                     ERR_UNAVAILABLE);
+    assert_int_equal(
+        store_apply(fixture.store, 2, slice_of(NULL, 0), &fixture.arena, &results, &count, &error),
+        ERR_UNAVAILABLE);
     fixture_reopen(&fixture);
     assert_int_equal(store_applied_index(fixture.store), 1);
     assert_true(state_hash_equal(before, store_state_hash(fixture.store)));
 
     entry.length = 0;
     command_begin(&entry, (enum command_type)99, 1);
-    assert_int_equal(store_apply(fixture.store, 2, encoder_slice(&entry),
-                                 &fixture.arena, &results, &count, &error),
+    assert_int_equal(store_apply(fixture.store, 2, encoder_slice(&entry), &fixture.arena, &results,
+                                 &count, &error),
                      ERR_VERSION);
     encoder_close(&entry);
     fixture_close(&fixture);
@@ -463,14 +439,13 @@ static void test_a_full_map_is_no_space(void **state)
     payload[100000] = '\0';
     fixture_make_directory(fixture.directory);
     struct store_options options = {.map_bytes = 4 << 20};
-    expect_ok(store_open(fixture.directory, &options, &fixture.store, &error),
-              &error);
+    expect_ok(store_open(fixture.directory, &options, &fixture.store, &error), &error);
     make_topic(&fixture, &entry, "orders");
     for (uint64_t index = 2; rc == 0 && index < 100; index++) {
         entry.length = 0;
         encode_messages(&entry, 2000, 1, 1, payload);
-        rc = store_apply(fixture.store, index, encoder_slice(&entry),
-                         &fixture.arena, &results, &count, &error);
+        rc = store_apply(fixture.store, index, encoder_slice(&entry), &fixture.arena, &results,
+                         &count, &error);
         if (rc == 0)
             rc = store_commit(fixture.store, &error);
     }
@@ -522,8 +497,7 @@ static void make_format(const char *directory, uint32_t format)
     MDB_val key = {6, (void *)"format"};
     MDB_val value = {sizeof record, record};
     put_u32(record, format);
-    struct state_hash term =
-        state_hash_term(0, slice_text("format"), slice_of(record, 4));
+    struct state_hash term = state_hash_term(0, slice_text("format"), slice_of(record, 4));
     put_u64(record + 4, term.low);
     assert_int_equal(mdb_env_create(&env), 0);
     mdb_env_set_maxdbs(env, 40);
@@ -545,8 +519,7 @@ static void expect_refused(uint32_t format, const char *words)
     store_close(fixture.store);
     fixture.store = NULL;
     make_format(fixture.directory, format);
-    assert_int_equal(store_open(fixture.directory, &options, &store, &error),
-                     ERR_VERSION);
+    assert_int_equal(store_open(fixture.directory, &options, &store, &error), ERR_VERSION);
     assert_non_null(strstr(error.text, words));
     /* And left alone. */
     make_format(fixture.directory, SCHEMA_FORMAT_OLDEST);
@@ -559,17 +532,14 @@ static void test_other_formats_are_refused(void **state)
     (void)state;
     expect_refused(SCHEMA_FORMAT_NEWEST + 1,
                    "format 10, written by a newer version; this is version");
-    expect_refused(SCHEMA_FORMAT_OLDEST - 1,
-                   "format 5, which only development");
+    expect_refused(SCHEMA_FORMAT_OLDEST - 1, "format 5, which only development");
     expect_refused(1, "format 1, which only development");
 }
 
-static struct command_result raise_level(struct fixture *fixture,
-                                         uint32_t level)
+static struct command_result raise_level(struct fixture *fixture, uint32_t level)
 {
     struct encoder entry = {0};
-    const struct command_level raised = {.level = level,
-                                         .version = slice_text("9.9.9")};
+    const struct command_level raised = {.level = level, .version = slice_text("9.9.9")};
     command_level_encode(&entry, 1000, &raised);
     struct command_result result = fixture_apply_one(fixture, &entry);
     encoder_close(&entry);
@@ -586,8 +556,8 @@ static uint32_t level_of(struct fixture *fixture)
     return identity.level;
 }
 
-/* A store begins at the first level, so that an older program can open it until
- * the level is raised; the state's hash says nothing of it. */
+/* A store begins at the first level, so that an older program can open it until the level is
+ * raised; the state's hash says nothing of it. */
 static void test_feature_level(void **state)
 {
     (void)state;
@@ -595,12 +565,10 @@ static void test_feature_level(void **state)
     struct error error = {0};
     fixture_open(&fixture);
     assert_int_equal(level_of(&fixture), FEATURE_LEVEL_FIRST);
-    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_FIRST).code,
-                     ERR_STALE);
+    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_FIRST).code, ERR_STALE);
     struct state_hash before = store_state_hash(fixture.store);
     assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).code, 0);
-    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).code,
-                     ERR_STALE);
+    assert_int_equal(raise_level(&fixture, FEATURE_LEVEL_KNOWN).code, ERR_STALE);
     expect_ok(store_commit(fixture.store, &error), &error);
     assert_int_equal(level_of(&fixture), FEATURE_LEVEL_KNOWN);
     assert_true(state_hash_equal(before, store_state_hash(fixture.store)));
@@ -623,32 +591,28 @@ static void test_unknown_level_is_fatal(void **state)
                                          .version = slice_text("9.9.9")};
     fixture_open(&fixture);
     command_level_encode(&entry, 1000, &raised);
-    assert_int_equal(
-        store_apply(fixture.store, store_applied_index(fixture.store) + 1,
-                    encoder_slice(&entry), &arena, &results, &count, &error),
-        ERR_VERSION);
-    assert_non_null(strstr(
-        error.text, "by version 9.9.9; this is version " POSTOFFICE_VERSION));
+    assert_int_equal(store_apply(fixture.store, store_applied_index(fixture.store) + 1,
+                                 encoder_slice(&entry), &arena, &results, &count, &error),
+                     ERR_VERSION);
+    assert_non_null(strstr(error.text, "by version 9.9.9; this is version " POSTOFFICE_VERSION));
     encoder_close(&entry);
     arena_close(&arena);
     fixture_close(&fixture);
 }
 
-/* One history, one hash: the formats of all rows are frozen, and apply gives
- * what it gave. Another hash means that nodes of two versions would differ. */
+/* One history, one hash: the formats of all rows are frozen, and apply gives what it gave. Another
+ * hash means that nodes of two versions would differ. */
 static void test_the_state_of_a_history_is_frozen(void **state)
 {
     struct fixture fixture;
     struct encoder entry = {0};
     uint32_t count;
     uint64_t open[] = {1, 2, 4, 5};
-    struct command_init init = {.cluster_id = "0123456789abcde",
-                                .id_space = 77};
+    struct command_init init = {.cluster_id = "0123456789abcde", .id_space = 77};
     struct topic_options topic = fixture_topic("orders");
-    struct command_publisher_create create = {
-        .topic_id = 1, .options = fixture_publisher("http://a/")};
-    struct command_pause pause = {
-        .publisher_id = 2, .paused = true, .reason = slice_text("gone")};
+    struct command_publisher_create create = {.topic_id = 1,
+                                              .options = fixture_publisher("http://a/")};
+    struct command_pause pause = {.publisher_id = 2, .paused = true, .reason = slice_text("gone")};
     (void)state;
     fixture_open(&fixture);
     command_init_encode(&entry, 1000, &init);

@@ -80,8 +80,8 @@ static void test_spans_are_of_one_topic_without_a_gap(void **state)
     term_feed_close(&feed);
 }
 
-/* What is added while a commit is under way belongs to the next one, also when it
- * follows without a gap. */
+/* What is added while a commit is under way belongs to the next one, also when it follows without a
+ * gap. */
 static void test_a_commit_brings_what_was_sealed(void **state)
 {
     struct term_feed feed;
@@ -150,12 +150,10 @@ static void test_beyond_its_bound_it_says_that_it_lacks_some(void **state)
         commit(&feed);
     }
     assert_false(term_feed_take(&feed, &batch));
-    assert_int_equal(batch.span_count * sizeof *batch.spans,
-                     BOUND_TERM_FEED_BYTES);
+    assert_int_equal(batch.span_count * sizeof *batch.spans, BOUND_TERM_FEED_BYTES);
     term_batch_close(&batch);
     add_many(&feed, &id, 2 * BOUND_TERM_FEED_BYTES);
-    assert_true(feed.pending.span_capacity * sizeof *batch.spans <=
-                4 * BOUND_TERM_FEED_BYTES);
+    assert_true(feed.pending.span_capacity * sizeof *batch.spans <= 4 * BOUND_TERM_FEED_BYTES);
     commit(&feed);
     assert_false(term_feed_take(&feed, &batch));
     assert_int_equal(batch.span_count, 0);
@@ -196,9 +194,7 @@ static void house_open(struct house *house)
     command_topic_create_encode(&house->entry, 1000, &rich);
     fixture_apply(&house->fixture, &house->entry, &count);
     fixture_commit(&house->fixture);
-    expect_ok(
-        index_open(house->directory, FIXTURE_MAP_BYTES, &house->index, &error),
-        &error);
+    expect_ok(index_open(house->directory, FIXTURE_MAP_BYTES, &house->index, &error), &error);
     encoder_close(&fields);
 }
 
@@ -213,8 +209,7 @@ static void house_close(struct house *house)
 static void publish(struct house *house, uint32_t topic_id, uint32_t messages)
 {
     uint32_t count;
-    encode_messages(&house->entry, 2000, topic_id, messages,
-                    "{\"a\":\"find this payload\"}");
+    encode_messages(&house->entry, 2000, topic_id, messages, "{\"a\":\"find this payload\"}");
     fixture_apply(&house->fixture, &house->entry, &count);
     fixture_commit(&house->fixture);
 }
@@ -230,8 +225,8 @@ static int step(struct house *house)
     return rc;
 }
 
-/* Bodies that were spoiled in the meantime are noticed by whoever reads them:
- * of a topic with indexed fields, that is the index. */
+/* Bodies that were spoiled in the meantime are noticed by whoever reads them: of a topic with
+ * indexed fields, that is the index. */
 static void test_the_index_reads_no_message_in_vain(void **state)
 {
     struct house house;
@@ -272,14 +267,13 @@ static void test_the_index_comes_to_the_end(void **state)
     house_close(&house);
 }
 
-/* One step ends in the middle of messages that both the store and the feed
- * tell of: what was read is not taken from the feed again. */
+/* One step ends in the middle of messages that both the store and the feed tell of: what was read
+ * is not taken from the feed again. */
 static void test_no_term_is_taken_twice(void **state)
 {
     enum { STEP = 8192, KEYED = 20 };
     struct house house;
-    struct message keyed = {
-        .topic_id = PLAIN, .key = slice_text("k"), .payload = slice_text("{}")};
+    struct message keyed = {.topic_id = PLAIN, .key = slice_text("k"), .payload = slice_text("{}")};
     (void)state;
     house_open(&house);
     assert_int_equal(step(&house), 0);

@@ -40,8 +40,7 @@ static uint64_t bytes_of(uint32_t topic_id)
     struct error error;
     fixture_commit(&fixture);
     expect_ok(view_begin(fixture.store, &view, &error), &error);
-    expect_ok(query_topic(view, topic_id, &fixture.arena, &topic, &error),
-              &error);
+    expect_ok(query_topic(view, topic_id, &fixture.arena, &topic, &error), &error);
     view_end(view);
     return topic.bytes;
 }
@@ -64,8 +63,7 @@ static void test_limit(void **state)
     fixture_commit(&fixture);
     fixture_reopen(&fixture);
     assert_int_equal(publish(topic, 1), ERR_NO_SPACE);
-    struct command_topic_update update = {.topic_id = topic,
-                                          .options = fixture_topic("tight")};
+    struct command_topic_update update = {.topic_id = topic, .options = fixture_topic("tight")};
     update.options.max_backlog_bytes = 4 * one;
     command_topic_update_encode(&entry, 1000, &update);
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, 0);
@@ -81,8 +79,7 @@ static void test_limit_under_a_key(void **state)
     struct idempotency request = fixture_request("k", "body");
     encode_messages_once(&entry, 1000, &request, topic, 1, "1");
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, ERR_NO_SPACE);
-    struct command_topic_update update = {.topic_id = topic,
-                                          .options = fixture_topic("tight")};
+    struct command_topic_update update = {.topic_id = topic, .options = fixture_topic("tight")};
     command_topic_update_encode(&entry, 1000, &update);
     assert_int_equal(fixture_apply_one(&fixture, &entry).code, 0);
     encode_messages_once(&entry, 1000, &request, topic, 1, "1");
@@ -93,8 +90,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_limit, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_limit_under_a_key, set_up,
-                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_limit_under_a_key, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* One rule of the naive model is broken at a time, and the comparison with the
- * store must notice. */
+/* One rule of the naive model is broken at a time, and the comparison with the store must
+ * notice. */
 #include "trial.h"
 
 #include "base/memory.h"
@@ -9,8 +9,8 @@
 enum { STEPS = 700, HISTORIES = 8 };
 
 /* What it takes to break some of the rules is rare: several histories. */
-static bool notices(struct trial *trial, enum naive_twist twist, uint64_t seed,
-                    char *words, size_t words_size)
+static bool notices(struct trial *trial, enum naive_twist twist, uint64_t seed, char *words,
+                    size_t words_size)
 {
     bool noticed = false;
     for (uint64_t history = 0; !noticed && history < HISTORIES; history++) {

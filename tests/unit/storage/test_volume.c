@@ -66,8 +66,7 @@ static void apply(struct volume *volume)
 
 static void begin(struct volume *volume, uint32_t level)
 {
-    const struct command_level raised = {.level = level,
-                                         .version = slice_text("0")};
+    const struct command_level raised = {.level = level, .version = slice_text("0")};
     memset(volume, 0, sizeof *volume);
     memset(volume->payload, '1', MESSAGE_BYTES);
     volume->now_ms = begin_ms;
@@ -98,8 +97,7 @@ static void publish(struct volume *volume)
 }
 
 /* As the leader does it. Returns where to continue; 0: nowhere. */
-static uint64_t expire(struct volume *volume, uint32_t topic_id, uint64_t from,
-                       uint64_t cutoff_ms)
+static uint64_t expire(struct volume *volume, uint32_t topic_id, uint64_t from, uint64_t cutoff_ms)
 {
     struct arena arena = {0};
     struct error error = {0};
@@ -112,16 +110,14 @@ static uint64_t expire(struct volume *volume, uint32_t topic_id, uint64_t from,
     expect_ok(query_expirable(view, &expirable, &arena, &error), &error);
     view_end(view);
     arena_close(&arena);
-    const struct command_expire command = {.topic_id = topic_id,
-                                           .from = from,
-                                           .upto = expirable.upto,
-                                           .cutoff_ms = cutoff_ms};
+    const struct command_expire command = {
+        .topic_id = topic_id, .from = from, .upto = expirable.upto, .cutoff_ms = cutoff_ms};
     command_expire_encode(&volume->entry, volume->now_ms, &command);
     return expirable.next;
 }
 
-/* What stands beside the messages that expire is not written again: once they begin to
- * expire, each published byte costs at most half as much again as before. */
+/* What stands beside the messages that expire is not written again: once they begin to expire, each
+ * published byte costs at most half as much again as before. */
 static void test_retention_costs_no_more_than_publishing(void **state)
 {
     struct volume volume;
@@ -172,8 +168,8 @@ static void test_each_topic_may_expire_by_itself(void **state)
     uint64_t now = bytes_written();
     print_message("written for publishing: %llu, for retention: %llu; "
                   "heap: %zu\n",
-                  (unsigned long long)(then - at_first),
-                  (unsigned long long)(now - then), volume.heap_max);
+                  (unsigned long long)(then - at_first), (unsigned long long)(now - then),
+                  volume.heap_max);
     assert_true(now - then < (then - at_first) / 2);
     assert_true(volume.heap_max < 2 * BOUND_MAINTENANCE_BYTES);
     end(&volume);
@@ -213,9 +209,7 @@ static void test_records_fit_a_page(void **state)
     expect_ok(view_begin(volume.fixture.store, &view, &error), &error);
     for (int i = 0; i < DATABASE_COUNT; i++) {
         struct cursor cursor = {0};
-        expect_ok(
-            cursor_open(&view->transaction, (enum database)i, &cursor, &error),
-            &error);
+        expect_ok(cursor_open(&view->transaction, (enum database)i, &cursor, &error), &error);
         int rc = cursor_seek(&cursor, slice_of(NULL, 0), &error);
         for (; rc == 0; rc = cursor_next(&cursor, &error))
             assert_true(cursor.content.length <= RUN_CHUNK_BYTES);

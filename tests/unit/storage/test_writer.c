@@ -1,5 +1,5 @@
-/* The writer with its real threads: entries are applied while commits run, and
- * the state is the same as that of a store which takes them one by one. */
+/* The writer with its real threads: entries are applied while commits run, and the state is the
+ * same as that of a store which takes them one by one. */
 #include "fixture.h"
 
 #include "storage/writer.h"
@@ -15,8 +15,8 @@ static void wake(void *context)
     sem_post(context);
 }
 
-/* Every entry adds as many messages; some under a key, and some of these twice,
- * when only the first request counts. */
+/* Every entry adds as many messages; some under a key, and some of these twice, when only the first
+ * request counts. */
 static void encode_publishing(struct encoder *out, uint64_t index)
 {
     char key[24];
@@ -25,19 +25,19 @@ static void encode_publishing(struct encoder *out, uint64_t index)
     bool keyed = index % 50 == 7; /* No more than FIXTURE_IDEMPOTENCY_KEYS. */
     int times = index % 100 == 7 ? 2 : 1;
     for (int i = 0; i < times; i++)
-        encode_messages_once(out, 1000 + index, keyed ? &request : NULL, 1,
-                             BATCH, "{\"some\":\"payload\"}");
+        encode_messages_once(out, 1000 + index, keyed ? &request : NULL, 1, BATCH,
+                             "{\"some\":\"payload\"}");
 }
 
-/* A topic and a publisher first. Then messages, and the deliveries of those in the
- * entry before, of which one fails now and then. */
+/* A topic and a publisher first. Then messages, and the deliveries of those in the entry before, of
+ * which one fails now and then. */
 static void encode_entry(struct encoder *out, uint64_t index)
 {
     uint64_t time_ms = 1000 + index;
     if (index == 1) {
         struct topic_options topic = fixture_topic("orders");
-        struct command_publisher_create create = {
-            .topic_id = 1, .options = fixture_publisher("http://a/")};
+        struct command_publisher_create create = {.topic_id = 1,
+                                                  .options = fixture_publisher("http://a/")};
         command_topic_create_encode(out, time_ms, &topic);
         command_publisher_create_encode(out, time_ms, &create);
         return;
@@ -52,8 +52,7 @@ static void encode_entry(struct encoder *out, uint64_t index)
     encode_grant(out, time_ms, 1, from, from + BATCH - 1, BATCH, open, BATCH);
     for (uint64_t i = 0; i < BATCH; i++) {
         bool fails = index % 40 == 0 && i == 3;
-        encode_outcome(out, time_ms, 1, from + i,
-                       fails ? DELIVERY_RETRYING : DELIVERY_DELIVERED,
+        encode_outcome(out, time_ms, 1, from + i, fails ? DELIVERY_RETRYING : DELIVERY_DELIVERED,
                        fails ? 500 : 200, time_ms + 50);
     }
 }
@@ -73,8 +72,7 @@ static void run_open(struct run *run)
     *run = (struct run){0};
     sem_init(&run->woken, 0, 0);
     fixture_open(&run->fixture);
-    run->writer = writer_start(run->fixture.store, run->fixture.directory, wake,
-                               &run->woken);
+    run->writer = writer_start(run->fixture.store, run->fixture.directory, wake, &run->woken);
 }
 
 static void run_close(struct run *run)
@@ -104,8 +102,7 @@ static void take_done(struct run *run)
     struct queue_item *next;
     writer_take_done(run->writer, &done);
     while ((next = queue_items_pop(&done)) != NULL) {
-        const struct writer_item *item =
-            container_of(next, struct writer_item, link);
+        const struct writer_item *item = container_of(next, struct writer_item, link);
         assert_int_equal(item->index, ++run->done);
     }
 }
@@ -156,13 +153,11 @@ static void expect_same_state(struct run *run)
     }
     fixture_reopen(&run->fixture);
     assert_int_equal(run->fixture.index, run->pushed);
-    assert_true(state_hash_equal(store_state_hash(peaceful.store),
-                                 store_state_hash(run->fixture.store)));
-    assert_int_equal(store_backlog(run->fixture.store),
-                     store_backlog(peaceful.store));
+    assert_true(
+        state_hash_equal(store_state_hash(peaceful.store), store_state_hash(run->fixture.store)));
+    assert_int_equal(store_backlog(run->fixture.store), store_backlog(peaceful.store));
     /* All were granted but those of the last entry. */
-    assert_in_range(store_backlog(run->fixture.store), BATCH,
-                    BATCH + ENTRIES / 40);
+    assert_in_range(store_backlog(run->fixture.store), BATCH, BATCH + ENTRIES / 40);
     expect_ok(view_begin(run->fixture.store, &view, &error), &error);
     expect_ok(verify_all(view, &report, &error), &error);
     view_end(view);
@@ -188,8 +183,7 @@ static void test_entries_are_applied_while_commits_run(void **state)
     assert_int_equal(statistics.applied_index, run->pushed);
     assert_int_equal(statistics.durable_index, run->pushed);
     assert_true(statistics.commits > 1);
-    assert_true(state_hash_equal(statistics.state_hash,
-                                 store_state_hash(run->fixture.store)));
+    assert_true(state_hash_equal(statistics.state_hash, store_state_hash(run->fixture.store)));
     expect_same_state(run);
     run_close(run);
     free(run);

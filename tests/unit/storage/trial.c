@@ -1,5 +1,4 @@
-/* What an honest leader, an impatient person and a somewhat mistaken program
- * might propose next. */
+/* What an honest leader, an impatient person and a somewhat mistaken program might propose next. */
 #include "trial.h"
 
 #include <stdio.h>
@@ -27,15 +26,14 @@ static uint32_t live_publisher(struct trial *trial)
     uint32_t id = 0;
     for (int i = 0; i < 20; i++) {
         id = any_publisher(trial);
-        if (id <= trial->naive->publisher_count &&
-            trial->naive->publishers[id].exists)
+        if (id <= trial->naive->publisher_count && trial->naive->publishers[id].exists)
             break;
     }
     return id;
 }
 
-/* Positions of a publisher in a status, in order, from a random place on; a
- * few that are wrong among them. */
+/* Positions of a publisher in a status, in order, from a random place on; a few that are wrong
+ * among them. */
 static uint32_t pick(struct trial *trial, uint32_t id, enum naive_status status,
                      uint64_t *positions, uint32_t count_max)
 {
@@ -50,8 +48,7 @@ static uint32_t pick(struct trial *trial, uint32_t id, enum naive_status status,
     if (there > count_max)
         skip = below(trial, there - count_max);
     for (uint64_t p = 1; p <= naive->sequence && count < count_max; p++) {
-        bool hit = naive_wants(naive, id, p) &&
-                   naive->publishers[id].cells[p].status == status;
+        bool hit = naive_wants(naive, id, p) && naive->publishers[id].cells[p].status == status;
         if (hit && skip > 0)
             skip--;
         else if (hit || below(trial, 400) == 0)
@@ -92,8 +89,7 @@ void trial_do_topic(struct trial *trial)
     expect(trial, naive_topic_create(trial->naive, name));
 }
 
-static void random_options(struct trial *trial,
-                           struct publisher_options *options)
+static void random_options(struct trial *trial, struct publisher_options *options)
 {
     options->guarantee = below(trial, 3) == 0 ? AT_MOST_ONCE : AT_LEAST_ONCE;
     options->ordering = (enum ordering)below(trial, 3);
@@ -124,8 +120,7 @@ static void do_update(struct trial *trial)
     struct command_publisher_update update = {.publisher_id = id};
     snprintf(target, sizeof target, "http://%u", below(trial, 4));
     if (id <= trial->naive->publisher_count && below(trial, 3) != 0)
-        snprintf(target, sizeof target, "%s",
-                 trial->naive->publishers[id].target);
+        snprintf(target, sizeof target, "%s", trial->naive->publishers[id].target);
     update.options = fixture_publisher(target[0] == 0 ? "http://gone" : target);
     update.rotate = below(trial, 2) == 0;
     random_options(trial, &update.options);
@@ -139,8 +134,7 @@ static void do_topic_update(struct trial *trial)
     struct naive_topic *topic = naive_topic(trial->naive, id);
     struct command_topic_update update = {
         .topic_id = id,
-        .options = fixture_topic(
-            topic == NULL || below(trial, 5) == 0 ? "x" : topic->name)};
+        .options = fixture_topic(topic == NULL || below(trial, 5) == 0 ? "x" : topic->name)};
     update.options.retention_seconds = below(trial, 3);
     command_topic_update_encode(&trial->entry, trial->now_ms, &update);
     expect(trial, naive_topic_update(trial->naive, &update));
@@ -172,10 +166,8 @@ static void do_circuit(struct trial *trial)
                     .next_probe_ms = trial->now_ms + below(trial, 99999),
                     .error = {.number = 1,
                               .class = ATTEMPT_TIMEOUT,
-                              .response = slice_of(trial->response,
-                                                   below(trial, 400))}},
-        .throttled_until_ms =
-            below(trial, 2) == 0 ? 0 : trial->now_ms + below(trial, 5000000)};
+                              .response = slice_of(trial->response, below(trial, 400))}},
+        .throttled_until_ms = below(trial, 2) == 0 ? 0 : trial->now_ms + below(trial, 5000000)};
     command_circuit_encode(&trial->entry, trial->now_ms, &circuit);
     expect(trial, naive_circuit(trial->naive, &circuit));
 }
@@ -183,12 +175,11 @@ static void do_circuit(struct trial *trial)
 static void do_delete(struct trial *trial)
 {
     uint32_t id = any_publisher(trial);
-    const struct command_publisher_delete deletion = {
-        .publisher_id = id, .if_settled = trial->now_ms % 3 == 0};
+    const struct command_publisher_delete deletion = {.publisher_id = id,
+                                                      .if_settled = trial->now_ms % 3 == 0};
     command_publisher_delete_encode(&trial->entry, trial->now_ms, &deletion);
-    expect(trial, deletion.if_settled
-                      ? naive_publisher_delete_settled(trial->naive, id)
-                      : naive_publisher_delete(trial->naive, id));
+    expect(trial, deletion.if_settled ? naive_publisher_delete_settled(trial->naive, id)
+                                      : naive_publisher_delete(trial->naive, id));
 }
 
 static void do_pause(struct trial *trial)
@@ -206,8 +197,7 @@ static void do_pause(struct trial *trial)
 static struct idempotency any_request(struct trial *trial, char key[8])
 {
     snprintf(key, 8, "k%u", below(trial, 6));
-    struct idempotency request =
-        fixture_request(key, below(trial, 4) == 0 ? "other" : "body");
+    struct idempotency request = fixture_request(key, below(trial, 4) == 0 ? "other" : "body");
     request.scope = below(trial, 8) == 0;
     request.route = below(trial, 3) == 0 ? IDEMPOTENT_BULK : IDEMPOTENT_MESSAGE;
     return request;
@@ -219,8 +209,7 @@ static uint64_t any_schedule(struct trial *trial)
     uint32_t choice = below(trial, 12);
     if (choice > 1)
         return 0;
-    return choice == 0 ? trial->now_ms + below(trial, 3000)
-                       : 1 + trial->now_ms / 2;
+    return choice == 0 ? trial->now_ms + below(trial, 3000) : 1 + trial->now_ms / 2;
 }
 
 void trial_do_messages(struct trial *trial)
@@ -233,32 +222,30 @@ void trial_do_messages(struct trial *trial)
     char key[8];
     struct idempotency request = any_request(trial, key);
     bool once = below(trial, 3) == 0;
-    size_t begun = command_messages_begin_once(&trial->entry, trial->now_ms,
-                                               once ? &request : NULL, count);
+    size_t begun =
+        command_messages_begin_once(&trial->entry, trial->now_ms, once ? &request : NULL, count);
     for (uint32_t i = 0; i < count; i++) {
         messages[i] = (struct message){
             .topic_id = below(trial, 3) != 0 ? one : any_topic(trial),
             .schedule_ms = any_schedule(trial),
-            .payload = slice_of(trial->response,
-                                below(trial, below(trial, 20) == 0
-                                                 ? sizeof trial->response
-                                                 : 300))};
+            .payload =
+                slice_of(trial->response,
+                         below(trial, below(trial, 20) == 0 ? sizeof trial->response : 300))};
         if (below(trial, 3) != 0)
             messages[i].key = fixture_key_text((int)below(trial, FIXTURE_KEYS));
         message_encode(&trial->entry, &messages[i]);
     }
     command_end(&trial->entry, begun);
-    expect(trial,
-           once ? naive_messages_once(trial->naive, &request, messages, count)
-                : naive_messages(trial->naive, messages, count));
+    expect(trial, once ? naive_messages_once(trial->naive, &request, messages, count)
+                       : naive_messages(trial->naive, messages, count));
 }
 
 static void do_release(struct trial *trial)
 {
-    struct command_release release = {
-        .topic_id = any_topic(trial),
-        .upto_ms = trial->now_ms + below(trial, 4000) - 500 * below(trial, 2),
-        .count_max = below(trial, 8)};
+    struct command_release release = {.topic_id = any_topic(trial),
+                                      .upto_ms = trial->now_ms + below(trial, 4000) -
+                                                 500 * below(trial, 2),
+                                      .count_max = below(trial, 8)};
     if (trial->naive->sequence + 10 > NAIVE_MESSAGES)
         return;
     command_release_encode(&trial->entry, trial->now_ms, &release);
@@ -271,9 +258,7 @@ static void do_expire(struct trial *trial)
     uint64_t clock = trial->naive->clock_ms;
     struct command_expire expire = {
         .topic_id = topic,
-        .from = below(trial, 2) == 0
-                    ? 0
-                    : naive_first_position(trial->naive, topic),
+        .from = below(trial, 2) == 0 ? 0 : naive_first_position(trial->naive, topic),
         .upto = below(trial, 2) == 0 ? UINT64_MAX : trial->naive->sequence / 2,
         .cutoff_ms = clock - below(trial, 4000)};
     if (expire.cutoff_ms > clock || below(trial, 20) == 0)
@@ -314,10 +299,9 @@ static bool draft_add(struct trial *trial, struct draft *draft, uint64_t p)
     grant->examined++;
     if (publisher->cells[p].status == NAIVE_DISCARDED) {
         draft->discarded[grant->discarded_count++] = p;
-    } else if (keyed && (has(draft->parked_keys, grant->parked_count, key) ||
-                         naive_held(naive, id, key) ||
-                         (has(draft->open_keys, grant->open_count, key) &&
-                          below(trial, 2) == 0))) {
+    } else if (keyed &&
+               (has(draft->parked_keys, grant->parked_count, key) || naive_held(naive, id, key) ||
+                (has(draft->open_keys, grant->open_count, key) && below(trial, 2) == 0))) {
         draft->parked_keys[grant->parked_count] = key;
         draft->parked[grant->parked_count++] = p;
     } else if (below(trial, 4) != 0) {
@@ -331,8 +315,7 @@ static bool draft_add(struct trial *trial, struct draft *draft, uint64_t p)
 static void open_first_parked(struct draft *draft)
 {
     struct command_grant *grant = &draft->grant;
-    if (grant->parked_count == 0 || grant->open_keys == NULL ||
-        grant->open_count == LIST_MAX ||
+    if (grant->parked_count == 0 || grant->open_keys == NULL || grant->open_count == LIST_MAX ||
         (grant->open_count > 0 && draft->open[0] < draft->parked[0]))
         return;
     size_t opened = grant->open_count++ * sizeof draft->open[0];
@@ -345,14 +328,13 @@ static void open_first_parked(struct draft *draft)
     memmove(draft->parked_keys, draft->parked_keys + 1, parked);
 }
 
-/* An honest grant, which a few random changes then make dishonest. The naive
- * model counts positions; apply can only check whether the count may be, so
- * wrong counts are kept to those that it must notice. */
+/* An honest grant, which a few random changes then make dishonest. The naive model counts
+ * positions; apply can only check whether the count may be, so wrong counts are kept to those that
+ * it must notice. */
 static void do_grant(struct trial *trial)
 {
     struct naive *naive = trial->naive;
-    struct draft draft = {
-        .grant = {.publisher_id = live_publisher(trial), .from = 1, .upto = 1}};
+    struct draft draft = {.grant = {.publisher_id = live_publisher(trial), .from = 1, .upto = 1}};
     struct command_grant *grant = &draft.grant;
     grant->open = draft.open;
     grant->open_keys = draft.open_keys;
@@ -366,8 +348,7 @@ static void do_grant(struct trial *trial)
         uint64_t upto = grant->from + below(trial, 60);
         grant->upto = grant->from - 1;
         for (uint64_t p = grant->from; p <= upto && p <= last; p++) {
-            if (naive_wants(naive, grant->publisher_id, p) &&
-                !draft_add(trial, &draft, p))
+            if (naive_wants(naive, grant->publisher_id, p) && !draft_add(trial, &draft, p))
                 break;
             grant->upto = p;
         }
@@ -396,17 +377,14 @@ static void do_unpark(struct trial *trial)
 {
     struct naive *naive = trial->naive;
     uint64_t open[LIST_MAX];
-    struct command_unpark unpark = {.publisher_id = live_publisher(trial),
-                                    .open = open};
+    struct command_unpark unpark = {.publisher_id = live_publisher(trial), .open = open};
     uint32_t id = unpark.publisher_id;
     uint32_t want = 1 + below(trial, 5);
     unpark.key = fixture_key((int)below(trial, FIXTURE_KEYS));
     bool first = below(trial, 2) == 0;
-    for (uint64_t p = 1; naive_find(naive, id) != NULL &&
-                         p <= naive->sequence && unpark.examined < want;
-         p++) {
-        if (!naive_wants(naive, id, p) ||
-            naive->publishers[id].cells[p].status != NAIVE_PARKED)
+    for (uint64_t p = 1;
+         naive_find(naive, id) != NULL && p <= naive->sequence && unpark.examined < want; p++) {
+        if (!naive_wants(naive, id, p) || naive->publishers[id].cells[p].status != NAIVE_PARKED)
             continue;
         uint64_t key = naive->messages[naive->at[p]].key;
         if (unpark.examined == 0 && first)
@@ -436,8 +414,7 @@ static void do_unpark(struct trial *trial)
 static void one_of_those(struct trial *trial, struct command_decision *decision)
 {
     static const enum naive_status statuses[] = {
-        NAIVE_AMBIGUOUS, NAIVE_AMBIGUOUS, NAIVE_DEAD,
-        NAIVE_WAITING,   NAIVE_PARKED,    NAIVE_DISCARDED,
+        NAIVE_AMBIGUOUS, NAIVE_AMBIGUOUS, NAIVE_DEAD, NAIVE_WAITING, NAIVE_PARKED, NAIVE_DISCARDED,
     };
     uint64_t position;
     uint32_t id = live_publisher(trial);
@@ -453,8 +430,8 @@ static uint64_t one_scheduled(struct trial *trial)
     const struct naive *naive = trial->naive;
     uint64_t from = below(trial, (uint32_t)naive->sequence + 1);
     for (uint64_t id = from + 1; id <= naive->sequence; id++)
-        if (naive->messages[id].topic_id != 0 &&
-            naive->messages[id].position == 0 && !naive->messages[id].gone)
+        if (naive->messages[id].topic_id != 0 && naive->messages[id].position == 0 &&
+            !naive->messages[id].gone)
             return id;
     return 1;
 }
@@ -462,8 +439,8 @@ static uint64_t one_scheduled(struct trial *trial)
 static void do_decision(struct trial *trial)
 {
     bool discard = below(trial, 2) == 0;
-    struct command_decision decision = {
-        .message_id = 1 + below(trial, (uint32_t)trial->naive->sequence + 1)};
+    struct command_decision decision = {.message_id =
+                                            1 + below(trial, (uint32_t)trial->naive->sequence + 1)};
     /* Often one of the last. */
     if (below(trial, 2) == 0 && trial->naive->sequence > 50)
         decision.message_id = trial->naive->sequence - below(trial, 50);
@@ -472,13 +449,11 @@ static void do_decision(struct trial *trial)
     if (below(trial, 2) == 0)
         one_of_those(trial, &decision);
     if (below(trial, 6) == 0)
-        decision =
-            (struct command_decision){.message_id = one_scheduled(trial)};
+        decision = (struct command_decision){.message_id = one_scheduled(trial)};
     if (trial->naive->sequence == NAIVE_MESSAGES)
         return;
-    command_decision_encode(&trial->entry,
-                            discard ? COMMAND_DISCARD : COMMAND_RETRY,
-                            trial->now_ms, &decision);
+    command_decision_encode(&trial->entry, discard ? COMMAND_DISCARD : COMMAND_RETRY, trial->now_ms,
+                            &decision);
     expect(trial, naive_decision(trial->naive, discard, &decision));
 }
 
@@ -488,16 +463,13 @@ static void do_decision_step(struct trial *trial)
     struct command_decision_step step = {
         .publisher_id = live_publisher(trial),
         .state = (enum delivery_state)(2 + below(trial, 4)),
-        .from = below(trial, 3) == 0
-                    ? below(trial, (uint32_t)trial->naive->sequence + 1)
-                    : 0,
+        .from = below(trial, 3) == 0 ? below(trial, (uint32_t)trial->naive->sequence + 1) : 0,
         .upto = UINT64_MAX,
         .rows_max = 1 + below(trial, 6)};
     if (below(trial, 20) == 0)
         step.state = DELIVERY_DELIVERED;
-    command_decision_step_encode(
-        &trial->entry, discard ? COMMAND_DISCARD_STEP : COMMAND_RETRY_STEP,
-        trial->now_ms, &step);
+    command_decision_step_encode(&trial->entry, discard ? COMMAND_DISCARD_STEP : COMMAND_RETRY_STEP,
+                                 trial->now_ms, &step);
     expect(trial, naive_decision_step(trial->naive, discard, &step));
 }
 
@@ -505,17 +477,16 @@ static void do_decision_step(struct trial *trial)
 
 static void do_replay_start(struct trial *trial)
 {
-    struct command_replay_start start = {
-        .publisher_id = live_publisher(trial),
-        .from = below(trial, (uint32_t)trial->naive->sequence + 1),
-        .any_state = below(trial, 2) == 0,
-        .wanted = (enum delivery_state)below(trial, 8)};
+    struct command_replay_start start = {.publisher_id = live_publisher(trial),
+                                         .from = below(trial, (uint32_t)trial->naive->sequence + 1),
+                                         .any_state = below(trial, 2) == 0,
+                                         .wanted = (enum delivery_state)below(trial, 8)};
     start.upto = start.from + below(trial, 300);
     start.detailed = below(trial, 3) != 0;
     if (start.detailed)
-        start.request = (struct replay_request){
-            .action = below(trial, 2) == 0 ? REPLAY_DISCARD : REPLAY_SEND,
-            .states = below(trial, 2) == 0 ? 0 : below(trial, 256)};
+        start.request =
+            (struct replay_request){.action = below(trial, 2) == 0 ? REPLAY_DISCARD : REPLAY_SEND,
+                                    .states = below(trial, 2) == 0 ? 0 : below(trial, 256)};
     if (trial->naive->replay_count == NAIVE_REPLAYS)
         return;
     command_replay_start_encode(&trial->entry, trial->now_ms, &start);
@@ -526,8 +497,7 @@ static void do_replay_start(struct trial *trial)
 static uint32_t any_replay(struct trial *trial)
 {
     uint32_t id = trial->naive->replay_count;
-    while (id > 1 && (trial->naive->replays[id].state != REPLAY_RUNNING ||
-                      below(trial, 4) == 0))
+    while (id > 1 && (trial->naive->replays[id].state != REPLAY_RUNNING || below(trial, 4) == 0))
         id--;
     return below(trial, 10) == 0 ? id + 1 : id;
 }
@@ -567,16 +537,14 @@ static void do_replay_cancel(struct trial *trial)
 
 /* ---- Outcomes ---- */
 
-static struct attempt random_attempt(struct trial *trial,
-                                     enum delivery_state state)
+static struct attempt random_attempt(struct trial *trial, enum delivery_state state)
 {
     struct attempt attempt = {
         .number = 1 + below(trial, 100), /* The store knows better. */
         .started_ms = trial->now_ms,
         .duration_ms = below(trial, 1000),
         .maybe_duplicate = below(trial, 6) == 0,
-        .response = slice_of(trial->response,
-                             below(trial, 4) == 0 ? below(trial, 5000) : 9),
+        .response = slice_of(trial->response, below(trial, 4) == 0 ? below(trial, 5000) : 9),
     };
     if (state != DELIVERY_DELIVERED) {
         attempt.class = (enum attempt_class)(1 + below(trial, 10));
@@ -590,27 +558,23 @@ static struct attempt random_attempt(struct trial *trial,
 static void do_outcomes(struct trial *trial)
 {
     static const enum delivery_state states[] = {
-        DELIVERY_DELIVERED, DELIVERY_DELIVERED, DELIVERY_RETRYING,
-        DELIVERY_RETRYING,  DELIVERY_RETRYING,  DELIVERY_RETRYING,
-        DELIVERY_DEAD,      DELIVERY_AMBIGUOUS,
+        DELIVERY_DELIVERED, DELIVERY_DELIVERED, DELIVERY_RETRYING, DELIVERY_RETRYING,
+        DELIVERY_RETRYING,  DELIVERY_RETRYING,  DELIVERY_DEAD,     DELIVERY_AMBIGUOUS,
     };
     uint64_t positions[LIST_MAX];
     struct outcome list[LIST_MAX];
-    struct command_outcomes outcomes = {.publisher_id = live_publisher(trial),
-                                        .outcomes = list};
-    outcomes.count = pick(trial, outcomes.publisher_id, NAIVE_OPEN, positions,
-                          1 + below(trial, LIST_MAX));
+    struct command_outcomes outcomes = {.publisher_id = live_publisher(trial), .outcomes = list};
+    outcomes.count =
+        pick(trial, outcomes.publisher_id, NAIVE_OPEN, positions, 1 + below(trial, LIST_MAX));
     bool well = below(trial, 3) == 0;
     for (uint32_t i = 0; i < outcomes.count; i++) {
-        enum delivery_state state =
-            well ? DELIVERY_DELIVERED : states[below(trial, 8)];
-        list[i] = (struct outcome){
-            .position = positions[outcomes.count - 1 - i],
-            .state = state,
-            .attempt = random_attempt(trial, state),
-            .next_attempt_ms = trial->now_ms + below(trial, 2000),
-            .uncounted = below(trial, 5) == 0,
-            .held = state == DELIVERY_RETRYING && below(trial, 3) == 0};
+        enum delivery_state state = well ? DELIVERY_DELIVERED : states[below(trial, 8)];
+        list[i] = (struct outcome){.position = positions[outcomes.count - 1 - i],
+                                   .state = state,
+                                   .attempt = random_attempt(trial, state),
+                                   .next_attempt_ms = trial->now_ms + below(trial, 2000),
+                                   .uncounted = below(trial, 5) == 0,
+                                   .held = state == DELIVERY_RETRYING && below(trial, 3) == 0};
     }
     command_outcomes_encode(&trial->entry, trial->now_ms, &outcomes);
     expect(trial, naive_outcomes(trial->naive, &outcomes));
@@ -619,15 +583,12 @@ static void do_outcomes(struct trial *trial)
 static void do_positions(struct trial *trial, enum command_type type)
 {
     uint64_t positions[LIST_MAX];
-    struct command_positions list = {.publisher_id = live_publisher(trial),
-                                     .positions = positions};
+    struct command_positions list = {.publisher_id = live_publisher(trial), .positions = positions};
     bool intent = type == COMMAND_INTENT;
-    list.count =
-        pick(trial, list.publisher_id, intent ? NAIVE_WAITING : NAIVE_OPEN,
-             positions, 1 + below(trial, intent ? LIST_MAX : 6));
+    list.count = pick(trial, list.publisher_id, intent ? NAIVE_WAITING : NAIVE_OPEN, positions,
+                      1 + below(trial, intent ? LIST_MAX : 6));
     command_positions_encode(&trial->entry, type, trial->now_ms, &list);
-    expect(trial, intent ? naive_intent(trial->naive, &list)
-                         : naive_withdraw(trial->naive, &list));
+    expect(trial, intent ? naive_intent(trial->naive, &list) : naive_withdraw(trial->naive, &list));
 }
 
 static void do_intent(struct trial *trial)
@@ -649,8 +610,7 @@ static void do_takeover(struct trial *trial)
 
 static void do_purge(struct trial *trial)
 {
-    command_purge_encode(&trial->entry, trial->now_ms, any_publisher(trial),
-                         1 + below(trial, 50));
+    command_purge_encode(&trial->entry, trial->now_ms, any_publisher(trial), 1 + below(trial, 50));
     trial->any_result[trial->expected_count++] = true;
 }
 
@@ -658,14 +618,12 @@ static const struct {
     operation *run;
     uint32_t weight;
 } operations[] = {
-    {trial_do_topic, 2},  {do_publisher, 4},       {do_delete, 1},
-    {do_pause, 6},        {trial_do_messages, 30}, {do_grant, 40},
-    {do_outcomes, 50},    {do_intent, 40},         {do_withdraw, 6},
-    {do_takeover, 1},     {do_purge, 2},           {do_update, 6},
-    {do_topic_update, 2}, {do_topic_delete, 1},    {do_topic_purge, 1},
-    {do_circuit, 2},      {do_release, 8},         {do_expire, 5},
-    {do_unpark, 30},      {do_decision, 16},       {do_decision_step, 4},
-    {do_replay_start, 3}, {do_replay_step, 9},     {do_replay_cancel, 1},
+    {trial_do_topic, 2},     {do_publisher, 4},    {do_delete, 1},      {do_pause, 6},
+    {trial_do_messages, 30}, {do_grant, 40},       {do_outcomes, 50},   {do_intent, 40},
+    {do_withdraw, 6},        {do_takeover, 1},     {do_purge, 2},       {do_update, 6},
+    {do_topic_update, 2},    {do_topic_delete, 1}, {do_topic_purge, 1}, {do_circuit, 2},
+    {do_release, 8},         {do_expire, 5},       {do_unpark, 30},     {do_decision, 16},
+    {do_decision_step, 4},   {do_replay_start, 3}, {do_replay_step, 9}, {do_replay_cancel, 1},
 };
 
 void trial_do_any(struct trial *trial)

@@ -1,7 +1,7 @@
 /* trial.h - random commands: the store's, twice, and the naive model's.
  *
- * An operation encodes one command into the entry and notes what the naive
- * model says its result must be. */
+ * An operation encodes one command into the entry and notes what the naive model says its result
+ * must be. */
 #ifndef POSTOFFICE_TESTS_STORAGE_TRIAL_H
 #define POSTOFFICE_TESTS_STORAGE_TRIAL_H
 
@@ -39,8 +39,8 @@ void trial_do_topic(struct trial *trial);
 
 void trial_open(struct trial *trial, uint64_t seed, enum naive_twist twist);
 void trial_close(struct trial *trial);
-/* The next entry. False: the naive model and the store differ, in these words;
- * `deep` compares more. */
+/* The next entry. False: the naive model and the store differ, in these words; `deep` compares
+ * more. */
 bool trial_step(struct trial *trial, bool deep, char *words, size_t words_size);
 
 #endif

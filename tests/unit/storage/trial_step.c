@@ -9,11 +9,10 @@
 /* Half of a trial, more or less, is that of an older version. */
 static void maybe_raise_level(struct trial *trial)
 {
-    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN,
-                                        .version = slice_text("0")};
+    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     const struct naive *naive = trial->naive;
-    bool needed = naive->twist == TWIST_KEY_OUTLIVES_TOPIC &&
-                  naive->topic_count > 0 && !naive->has_level_4;
+    bool needed =
+        naive->twist == TWIST_KEY_OUTLIVES_TOPIC && naive->topic_count > 0 && !naive->has_level_4;
     if (trial_below(trial, 1000) != 0 && !needed)
         return;
     trial->naive->has_level_4 = true;
@@ -44,8 +43,7 @@ static void make_entry(struct trial *trial)
     }
 }
 
-static bool results_equal(struct trial *trial,
-                          const struct command_result *results, uint32_t count,
+static bool results_equal(struct trial *trial, const struct command_result *results, uint32_t count,
                           char *words, size_t words_size)
 {
     assert_int_equal(count, trial->expected_count);
@@ -53,17 +51,16 @@ static bool results_equal(struct trial *trial,
         const struct command_result *got = &results[i];
         const struct command_result *want = &trial->expected[i];
         if (trial->any_result[i] ||
-            (got->code == want->code && got->count == want->count &&
-             got->id == want->id && got->position == want->position &&
-             got->topic_id == want->topic_id && got->time_ms == want->time_ms))
+            (got->code == want->code && got->count == want->count && got->id == want->id &&
+             got->position == want->position && got->topic_id == want->topic_id &&
+             got->time_ms == want->time_ms))
             continue;
         snprintf(words, words_size,
                  "result %u: store code %d count %u id %llu at %llu, naive "
                  "model code %d count %u id %llu at %llu",
                  i, got->code, got->count, (unsigned long long)got->id,
                  (unsigned long long)got->position, want->code, want->count,
-                 (unsigned long long)want->id,
-                 (unsigned long long)want->position);
+                 (unsigned long long)want->id, (unsigned long long)want->position);
         return false;
     }
     return true;
@@ -73,8 +70,8 @@ static bool results_equal(struct trial *trial,
 
 static void keep(struct trial *trial, struct slice entry)
 {
-    trial->kept = memory_grow(trial->kept, &trial->kept_capacity,
-                              trial->kept_count, sizeof *trial->kept);
+    trial->kept =
+        memory_grow(trial->kept, &trial->kept_capacity, trial->kept_count, sizeof *trial->kept);
     struct encoder copy = {0};
     encoder_bytes(&copy, entry);
     trial->kept[trial->kept_count++] = copy;
@@ -131,15 +128,14 @@ bool trial_step(struct trial *trial, bool deep, char *words, size_t words_size)
     make_entry(trial);
     struct encoder copy = {0};
     encoder_bytes(&copy, encoder_slice(&trial->entry));
-    struct command_result *results =
-        fixture_apply(&trial->first, &copy, &count);
+    struct command_result *results = fixture_apply(&trial->first, &copy, &count);
     encoder_close(&copy);
     bool equal = results_equal(trial, results, count, words, words_size);
     fixture_commit(&trial->first);
     if (equal) {
         expect_ok(view_begin(trial->first.store, &view, &error), &error);
-        equal = naive_equals(trial->naive, view, &trial->first.arena, deep,
-                             &trial->random, words, words_size);
+        equal = naive_equals(trial->naive, view, &trial->first.arena, deep, &trial->random, words,
+                             words_size);
         view_end(view);
     }
     arena_close(&trial->first.arena);

@@ -27,27 +27,23 @@ static struct sockaddr_storage address_of(const char *text, uint16_t port)
     return storage;
 }
 
-static const char *refuses(const struct address_policy *policy,
-                           const char *text)
+static const char *refuses(const struct address_policy *policy, const char *text)
 {
     struct sockaddr_storage address = address_of(text, 80);
     return address_policy_refuses(policy, (struct sockaddr *)&address);
 }
 
-static void expect(const struct address_policy *policy, const char *text,
-                   const char *words)
+static void expect(const struct address_policy *policy, const char *text, const char *words)
 {
     const char *got = refuses(policy, text);
-    if ((got == NULL) != (words == NULL) ||
-        (got != NULL && strstr(got, words) == NULL))
+    if ((got == NULL) != (words == NULL) || (got != NULL && strstr(got, words) == NULL))
         fail_msg("%s: %s, expected %s", text, got == NULL ? "allowed" : got,
                  words == NULL ? "allowed" : words);
 }
 
 static const struct address_policy open_policy = {.loopback = true};
 static const struct address_policy served_policy = {.loopback = false};
-static const struct address_policy strict_policy = {.strict = true,
-                                                    .loopback = true};
+static const struct address_policy strict_policy = {.strict = true, .loopback = true};
 
 static void test_refused_by_default(void **state)
 {
@@ -94,9 +90,9 @@ static void test_refused_by_default(void **state)
 
 static void test_loopback(void **state)
 {
-    static const char *const all[] = {
-        "127.0.0.1",   "127.255.0.9",        "::1",          "::ffff:127.0.0.1",
-        "::127.0.0.1", "64:ff9b::127.0.0.1", "2002:7f00:1::"};
+    static const char *const all[] = {"127.0.0.1",        "127.255.0.9", "::1",
+                                      "::ffff:127.0.0.1", "::127.0.0.1", "64:ff9b::127.0.0.1",
+                                      "2002:7f00:1::"};
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         expect(&open_policy, all[i], NULL);
@@ -107,15 +103,14 @@ static void test_loopback(void **state)
 
 static void test_private_ranges(void **state)
 {
-    static const char *const all[] = {
-        "10.0.0.1",        "172.16.0.1",        "172.31.255.255",
-        "192.168.9.9",     "100.64.0.1",        "198.18.0.1",
-        "fc00::1",         "fdff::1",           "fec0::1",
-        "::ffff:10.1.1.1", "64:ff9b::10.0.0.1", "2002:c0a8:101::1"};
-    static const char *const public[] = {
-        "1.1.1.1",     "172.15.255.255", "172.32.0.1",      "11.0.0.1",
-        "192.169.0.1", "100.128.0.1",    "9.9.9.9",         "2606:4700::1111",
-        "2a00::1",     "::ffff:8.8.8.8", "64:ff9b::8.8.8.8"};
+    static const char *const all[] = {"10.0.0.1",        "172.16.0.1",        "172.31.255.255",
+                                      "192.168.9.9",     "100.64.0.1",        "198.18.0.1",
+                                      "fc00::1",         "fdff::1",           "fec0::1",
+                                      "::ffff:10.1.1.1", "64:ff9b::10.0.0.1", "2002:c0a8:101::1"};
+    static const char *const public[] = {"1.1.1.1",        "172.15.255.255",  "172.32.0.1",
+                                         "11.0.0.1",       "192.169.0.1",     "100.128.0.1",
+                                         "9.9.9.9",        "2606:4700::1111", "2a00::1",
+                                         "::ffff:8.8.8.8", "64:ff9b::8.8.8.8"};
     (void)state;
     for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
         expect(&open_policy, all[i], NULL);
@@ -132,14 +127,11 @@ static void test_lists(void **state)
     struct address_policy policy = {.strict = true};
     struct error error = {0};
     (void)state;
-    assert_int_equal(
-        address_range_parse("10.1.0.0/16", &policy.allow[0], &error), 0);
+    assert_int_equal(address_range_parse("10.1.0.0/16", &policy.allow[0], &error), 0);
     assert_int_equal(address_range_parse("::1", &policy.allow[1], &error), 0);
     policy.allow_count = 2;
-    assert_int_equal(
-        address_range_parse("10.1.2.0/25", &policy.deny[0], &error), 0);
-    assert_int_equal(
-        address_range_parse("2606:4700::/32", &policy.deny[1], &error), 0);
+    assert_int_equal(address_range_parse("10.1.2.0/25", &policy.deny[0], &error), 0);
+    assert_int_equal(address_range_parse("2606:4700::/32", &policy.deny[1], &error), 0);
     policy.deny_count = 2;
     expect(&policy, "10.1.3.4", NULL);
     expect(&policy, "::ffff:10.1.3.4", NULL);
@@ -180,8 +172,7 @@ static void test_invalid_ranges(void **state)
     }
 }
 
-static const char *own_refuses(const struct address_policy *policy,
-                               const char *text, uint16_t port)
+static const char *own_refuses(const struct address_policy *policy, const char *text, uint16_t port)
 {
     struct sockaddr_storage address = address_of(text, port);
     return address_policy_refuses(policy, (struct sockaddr *)&address);
@@ -202,8 +193,7 @@ static void test_own_ports(void **state)
     (void)state;
     assert_true(own(&policy, "127.0.0.1:4001"));
     assert_true(own(&policy, "0.0.0.0:4000"));
-    assert_int_equal(
-        address_range_parse("127.0.0.0/8", &policy.allow[0], &error), 0);
+    assert_int_equal(address_range_parse("127.0.0.0/8", &policy.allow[0], &error), 0);
     policy.allow_count = 1;
     assert_non_null(own_refuses(&policy, "127.0.0.1", 4001));
     assert_non_null(own_refuses(&policy, "::ffff:127.0.0.1", 4001));
@@ -250,11 +240,11 @@ static void test_literals_in_urls(void **state)
         "http://0/",
         "http://0.0.0.0:9/",
     };
-    static const char *const local[] = {
-        "http://127.0.0.1/",      "http://127.1/",         "http://0x7f.1/",
-        "http://2130706433/",     "http://017700000001/",  "http://[::1]:80/",
-        "http://localhost/",      "http://LOCALHOST.:80/", "http://a.localhost",
-        "http://[::ffff:7f00:1]/"};
+    static const char *const local[] = {"http://127.0.0.1/",    "http://127.1/",
+                                        "http://0x7f.1/",       "http://2130706433/",
+                                        "http://017700000001/", "http://[::1]:80/",
+                                        "http://localhost/",    "http://LOCALHOST.:80/",
+                                        "http://a.localhost",   "http://[::ffff:7f00:1]/"};
     static const char *const names[] = {"http://example.org/",
                                         "https://169.254.169.254.example.org/",
                                         "http://localhost.example.org/",
@@ -265,19 +255,15 @@ static void test_literals_in_urls(void **state)
                                         "http:/"};
     (void)state;
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
-        if (address_policy_refuses_url(&open_policy, slice_text(refused[i])) ==
-            NULL)
+        if (address_policy_refuses_url(&open_policy, slice_text(refused[i])) == NULL)
             fail_msg("allowed: %s", refused[i]);
     for (size_t i = 0; i < sizeof local / sizeof *local; i++) {
-        if (address_policy_refuses_url(&served_policy, slice_text(local[i])) ==
-            NULL)
+        if (address_policy_refuses_url(&served_policy, slice_text(local[i])) == NULL)
             fail_msg("allowed: %s", local[i]);
-        assert_null(
-            address_policy_refuses_url(&open_policy, slice_text(local[i])));
+        assert_null(address_policy_refuses_url(&open_policy, slice_text(local[i])));
     }
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        assert_null(
-            address_policy_refuses_url(&strict_policy, slice_text(names[i])));
+        assert_null(address_policy_refuses_url(&strict_policy, slice_text(names[i])));
 }
 
 int main(void)

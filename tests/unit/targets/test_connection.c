@@ -1,5 +1,5 @@
-/* Several deliveries in a row: which connection carries them, and what becomes of them
- * when the receiver ends it. */
+/* Several deliveries in a row: which connection carries them, and what becomes of them when the
+ * receiver ends it. */
 #include "src/targets/http_target.h"
 
 #include <arpa/inet.h>
@@ -50,14 +50,12 @@ static bool read_request(int peer, struct step *step, bool hasty)
     while (end == NULL || step->length < head) {
         /* The next request may already stand behind this one. */
         size_t most = head > step->length ? head - step->length : sizeof bytes;
-        ssize_t got =
-            read(peer, bytes, most < sizeof bytes ? most : sizeof bytes);
+        ssize_t got = read(peer, bytes, most < sizeof bytes ? most : sizeof bytes);
         if (got <= 0)
             return false;
         if (end == NULL && step->length < REQUEST_SIZE - 1) {
             size_t room = REQUEST_SIZE - 1 - step->length;
-            memcpy(step->head + step->length, bytes,
-                   (size_t)got < room ? (size_t)got : room);
+            memcpy(step->head + step->length, bytes, (size_t)got < room ? (size_t)got : room);
         }
         step->length += (size_t)got;
         end = strstr(step->head, "\r\n\r\n");
@@ -77,8 +75,7 @@ static void send_answer(int peer, const struct step *step)
     size_t length = strlen(step->answer);
     size_t most = step->bytewise ? 1 : length;
     for (size_t i = 0; i < length; i += most) {
-        assert_int_equal(send(peer, step->answer + i, most, MSG_NOSIGNAL),
-                         most);
+        assert_int_equal(send(peer, step->answer + i, most, MSG_NOSIGNAL), most);
         if (step->bytewise)
             usleep(100);
     }
@@ -122,23 +119,18 @@ static void receiver_open(struct receiver *receiver)
 {
     const int on = 1;
     const int small = 16 * 1024;
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof address;
     receiver->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(receiver->listener >= 0);
     setsockopt(receiver->listener, IPPROTO_TCP, 1, &on, sizeof on);
     /* So that it does not have what it does not read. */
     setsockopt(receiver->listener, SOL_SOCKET, SO_RCVBUF, &small, sizeof small);
-    assert_int_equal(
-        bind(receiver->listener, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(bind(receiver->listener, (struct sockaddr *)&address, length), 0);
     assert_int_equal(listen(receiver->listener, 4), 0);
-    assert_int_equal(
-        getsockname(receiver->listener, (struct sockaddr *)&address, &length),
-        0);
+    assert_int_equal(getsockname(receiver->listener, (struct sockaddr *)&address, &length), 0);
     receiver->port = ntohs(address.sin_port);
-    assert_int_equal(pthread_create(&receiver->thread, NULL, receive, receiver),
-                     0);
+    assert_int_equal(pthread_create(&receiver->thread, NULL, receive, receiver), 0);
 }
 
 static void receiver_close(struct receiver *receiver)
@@ -164,8 +156,7 @@ struct sender {
     uint16_t status;
 };
 
-static bool allows(void *context, uint32_t epoch, uint32_t publisher_id,
-                   uint64_t token)
+static bool allows(void *context, uint32_t epoch, uint32_t publisher_id, uint64_t token)
 {
     (void)token;
     (void)epoch;
@@ -198,8 +189,8 @@ static void sender_open(struct sender *sender, struct receiver *receiver)
                                             .ca_store = sender->ca_store,
                                             .resolver = sender->resolver};
     sender->target = http_target_new(&parts);
-    sender->target->port = (struct target_port){
-        .context = sender, .allows = allows, .report = report};
+    sender->target->port =
+        (struct target_port){.context = sender, .allows = allows, .report = report};
 }
 
 static void closed(void *context)
@@ -218,17 +209,14 @@ static void sender_close(struct sender *sender)
 }
 
 /* Sends a request, and returns before the loop turns. */
-static void begin_post(struct sender *sender, const char *path, size_t length,
-                       bool fresh)
+static void begin_post(struct sender *sender, const char *path, size_t length, bool fresh)
 {
     char url[96];
     char *payload = malloc(length);
     assert_non_null(payload);
     memset(payload, '1', length);
-    snprintf(url, sizeof url, "http://127.0.0.1:%u%s", sender->receiver->port,
-             path);
-    struct publisher_options options = {.target = slice_text(url),
-                                        .timeout_seconds = 60};
+    snprintf(url, sizeof url, "http://127.0.0.1:%u%s", sender->receiver->port, path);
+    struct publisher_options options = {.target = slice_text(url), .timeout_seconds = 60};
     struct message message = {.id = 42, .payload = slice_of(payload, length)};
     struct shared_message *shared = shared_message_new(42, &message);
     struct delivery_send send = {.epoch = 1,
@@ -245,8 +233,7 @@ static void begin_post(struct sender *sender, const char *path, size_t length,
     free(payload);
 }
 
-static void post_to(struct sender *sender, const char *path, size_t length,
-                    bool fresh)
+static void post_to(struct sender *sender, const char *path, size_t length, bool fresh)
 {
     begin_post(sender, path, length, fresh);
     while (!sender->done)
@@ -258,12 +245,11 @@ static void post(struct sender *sender)
     post_to(sender, "/hook", 10, false);
 }
 
-static void expect(const struct sender *sender, enum target_end end,
-                   uint16_t status)
+static void expect(const struct sender *sender, enum target_end end, uint16_t status)
 {
     if (sender->end != end || sender->status != status)
-        fail_msg("end %d, %s, status %u", (int)sender->end,
-                 attempt_class_text(sender->class), sender->status);
+        fail_msg("end %d, %s, status %u", (int)sender->end, attempt_class_text(sender->class),
+                 sender->status);
 }
 
 /* ---- Tests ---- */
@@ -296,23 +282,21 @@ static void test_one_connection_carries_all(void **state)
     assert_int_equal(receiver.steps[3].connection, 2); /* A fresh one. */
 }
 
-/* Each is answered, and the next request goes over another connection without
- * anything in doubt. */
+/* Each is answered, and the next request goes over another connection without anything in doubt. */
 static void test_connections_that_cannot_be_kept(void **state)
 {
     (void)state;
     struct receiver receiver = {
-        .steps = {
-            {.answer = OK, .closes = true},
-            {.answer = "HTTP/1.1 200 OK\r\nconnection: close\r\n"
-                       "content-length: 0\r\n\r\n",
-             .closes = true},
-            {.answer = OK "HTTP/1.1 200 OK", .closes = true},
-            {.answer = "HTTP/1.1 200 OK\r\n\r\nuntil the end", .closes = true},
-            {.answer = "HTTP/1.1 413 Too long\r\ncontent-length: 0\r\n\r\n",
-             .hasty = true,
-             .closes = true},
-            {.answer = OK}}};
+        .steps = {{.answer = OK, .closes = true},
+                  {.answer = "HTTP/1.1 200 OK\r\nconnection: close\r\n"
+                             "content-length: 0\r\n\r\n",
+                   .closes = true},
+                  {.answer = OK "HTTP/1.1 200 OK", .closes = true},
+                  {.answer = "HTTP/1.1 200 OK\r\n\r\nuntil the end", .closes = true},
+                  {.answer = "HTTP/1.1 413 Too long\r\ncontent-length: 0\r\n\r\n",
+                   .hasty = true,
+                   .closes = true},
+                  {.answer = OK}}};
     struct sender sender;
     sender_open(&sender, &receiver);
     for (int i = 0; i < 6; i++) {
@@ -329,8 +313,7 @@ static void test_connections_that_cannot_be_kept(void **state)
 static void test_one_that_breaks_leaves_doubt(void **state)
 {
     (void)state;
-    struct receiver receiver = {
-        .steps = {{.answer = OK}, {.answer = "", .closes = true}}};
+    struct receiver receiver = {.steps = {{.answer = OK}, {.answer = "", .closes = true}}};
     struct sender sender;
     sender_open(&sender, &receiver);
     post(&sender);
@@ -346,8 +329,7 @@ static void test_one_that_was_closed_silently_is_not_used(void **state)
 {
     (void)state;
     struct receiver receiver = {
-        .steps = {{.answer = OK, .lingers = true, .closes = true},
-                  {.answer = OK}}};
+        .steps = {{.answer = OK, .lingers = true, .closes = true}, {.answer = OK}}};
     struct sender sender;
     sender_open(&sender, &receiver);
     post(&sender);
@@ -370,8 +352,7 @@ static void test_an_early_success_waits_for_the_request(void **state)
     (void)state;
     for (int i = 0; i < 2; i++) {
         struct receiver receiver = {
-            .steps = {{.answer = OK, .hasty = true, .patient = true},
-                      {.answer = OK}}};
+            .steps = {{.answer = OK, .hasty = true, .patient = true}, {.answer = OK}}};
         struct sender sender;
         sender_open(&sender, &receiver);
         post_to(&sender, paths[i], LENGTH, false);
@@ -384,18 +365,16 @@ static void test_an_early_success_waits_for_the_request(void **state)
     }
 }
 
-/* The receiver has only the beginning, though it says 200. The shorter request fits
- * into the socket's buffer, of which libcurl knows nothing. */
+/* The receiver has only the beginning, though it says 200. The shorter request fits into the
+ * socket's buffer, of which libcurl knows nothing. */
 static void test_half_a_request_is_no_success(void **state)
 {
     static const size_t lengths[] = {200 * 1000, 12 << 20, 12 << 20};
-    static const char *const answers[] = {
-        OK, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n"};
+    static const char *const answers[] = {OK, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n"};
     (void)state;
     for (int i = 0; i < 6; i++) {
         struct receiver receiver = {
-            .steps = {
-                {.answer = answers[i % 2], .hasty = true, .closes = true}}};
+            .steps = {{.answer = answers[i % 2], .hasty = true, .closes = true}}};
         struct sender sender;
         sender_open(&sender, &receiver);
         post_to(&sender, paths[i / 4], lengths[i / 2], false);
@@ -408,9 +387,8 @@ static void test_half_a_request_is_no_success(void **state)
 /* The server's idle limit ends just when the request comes: it has not read it. */
 static void test_a_connection_that_the_receiver_gives_up(void **state)
 {
-    static const char timeout[] =
-        "HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n"
-        "content-length: 0\r\n\r\n";
+    static const char timeout[] = "HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n"
+                                  "content-length: 0\r\n\r\n";
     (void)state;
     struct receiver receiver = {.steps = {{.answer = OK},
                                           {.answer = timeout, .closes = true},
@@ -475,8 +453,7 @@ static void forget_time(char *head)
 static void test_requests_look_like_those_of_libcurl(void **state)
 {
     (void)state;
-    struct receiver receiver = {
-        .steps = {{.answer = OK, .closes = true}, {.answer = OK}}};
+    struct receiver receiver = {.steps = {{.answer = OK, .closes = true}, {.answer = OK}}};
     struct sender sender;
     sender_open(&sender, &receiver);
     post_to(&sender, "/hook?a=b", 10, false);

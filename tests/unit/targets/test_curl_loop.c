@@ -58,8 +58,7 @@ static void work(void)
     crowd.last_turn = crowd.turns + 1;
 }
 
-static bool allows(struct curl_transfer *transfer,
-                   const struct sockaddr *address)
+static bool allows(struct curl_transfer *transfer, const struct sockaddr *address)
 {
     (void)transfer;
     (void)address;
@@ -94,16 +93,13 @@ static void on_check(uv_check_t *check)
 
 static void listen_here(void)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof address;
     crowd.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_int_equal(
-        bind(crowd.listener, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(bind(crowd.listener, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(listen(crowd.listener, REQUESTS), 0);
     getsockname(crowd.listener, (struct sockaddr *)&address, &length);
-    snprintf(crowd.url, sizeof crowd.url, "http://127.0.0.1:%d/",
-             ntohs(address.sin_port));
+    snprintf(crowd.url, sizeof crowd.url, "http://127.0.0.1:%d/", ntohs(address.sin_port));
 }
 
 static int open_crowd(void **state)
@@ -171,9 +167,8 @@ static void answer_all(void)
 {
     static const char answer[] = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
     for (int i = 0; i < REQUESTS; i++)
-        assert_int_equal(
-            send(crowd.peers[i], answer, sizeof answer - 1, MSG_NOSIGNAL),
-            sizeof answer - 1);
+        assert_int_equal(send(crowd.peers[i], answer, sizeof answer - 1, MSG_NOSIGNAL),
+                         sizeof answer - 1);
     while (crowd.finished < REQUESTS)
         uv_run(&crowd.loop, UV_RUN_NOWAIT);
 }
@@ -213,8 +208,7 @@ static void test_waiting_transfers_can_be_removed(void **state)
     assert_int_equal(crowd.finished, REQUESTS / 2);
 }
 
-#define CROWD_TEST(test)                                                       \
-    cmocka_unit_test_setup_teardown(test, open_crowd, close_crowd)
+#define CROWD_TEST(test) cmocka_unit_test_setup_teardown(test, open_crowd, close_crowd)
 
 int main(void)
 {

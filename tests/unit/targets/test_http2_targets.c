@@ -17,8 +17,7 @@ static void test_remembered_for_an_hour(void **state)
     assert_true(http2_targets_has(&targets, "https://a.example/", 5));
     assert_false(http2_targets_has(&targets, "https://b.example/", 5));
     assert_true(http2_targets_has(&targets, "https://a.example/", hour_ms));
-    assert_false(
-        http2_targets_has(&targets, "https://a.example/", hour_ms + 5));
+    assert_false(http2_targets_has(&targets, "https://a.example/", hour_ms + 5));
 }
 
 int main(void)

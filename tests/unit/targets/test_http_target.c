@@ -32,16 +32,15 @@ static bool request_is_whole(const struct receiver *receiver)
     const char *end = strstr(receiver->request, "\r\n\r\n");
     const char *length = strstr(receiver->request, "Content-Length: ");
     return end != NULL && length != NULL &&
-           receiver->request_length >= (size_t)(end + 4 - receiver->request) +
-                                           strtoul(length + 16, NULL, 10);
+           receiver->request_length >=
+               (size_t)(end + 4 - receiver->request) + strtoul(length + 16, NULL, 10);
 }
 
 static void read_request(struct receiver *receiver, int peer)
 {
     while (!request_is_whole(receiver)) {
-        ssize_t got =
-            read(peer, receiver->request + receiver->request_length,
-                 sizeof receiver->request - 1 - receiver->request_length);
+        ssize_t got = read(peer, receiver->request + receiver->request_length,
+                           sizeof receiver->request - 1 - receiver->request_length);
         if (got <= 0)
             return;
         receiver->request_length += (size_t)got;
@@ -51,8 +50,7 @@ static void read_request(struct receiver *receiver, int peer)
     }
 }
 
-/* Waits for the request without reading it, so that closing resets the
- * connection. */
+/* Waits for the request without reading it, so that closing resets the connection. */
 static void await_request(int peer)
 {
     struct pollfd there = {.fd = peer, .events = POLLIN};
@@ -71,8 +69,7 @@ static void *receive(void *argument)
     else
         read_request(receiver, peer);
     if (receiver->answer != NULL)
-        (void)!send(peer, receiver->answer, strlen(receiver->answer),
-                    MSG_NOSIGNAL);
+        (void)!send(peer, receiver->answer, strlen(receiver->answer), MSG_NOSIGNAL);
     memset(block, 'x', sizeof block);
     memcpy(block, "x: ", 3);
     memcpy(block + sizeof block - 2, "\r\n", 2);
@@ -89,20 +86,15 @@ static void *receive(void *argument)
 
 static void receiver_open(struct receiver *receiver)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t length = sizeof address;
     receiver->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_true(receiver->listener >= 0);
-    assert_int_equal(
-        bind(receiver->listener, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(bind(receiver->listener, (struct sockaddr *)&address, length), 0);
     assert_int_equal(listen(receiver->listener, 4), 0);
-    assert_int_equal(
-        getsockname(receiver->listener, (struct sockaddr *)&address, &length),
-        0);
+    assert_int_equal(getsockname(receiver->listener, (struct sockaddr *)&address, &length), 0);
     receiver->port = ntohs(address.sin_port);
-    assert_int_equal(pthread_create(&receiver->thread, NULL, receive, receiver),
-                     0);
+    assert_int_equal(pthread_create(&receiver->thread, NULL, receive, receiver), 0);
 }
 
 static void receiver_close(struct receiver *receiver)
@@ -126,8 +118,7 @@ struct sender {
     bool impatient; /* Its requests time out soon. */
 };
 
-static bool allows(void *context, uint32_t epoch, uint32_t publisher_id,
-                   uint64_t token)
+static bool allows(void *context, uint32_t epoch, uint32_t publisher_id, uint64_t token)
 {
     (void)token;
     assert_int_equal(epoch, 3);
@@ -144,8 +135,7 @@ static void report(void *context, const struct target_result *result)
     assert_int_equal(result->publisher_id, 5);
     sender->attempt = *attempt;
     sender->token = result->token;
-    snprintf(sender->response, sizeof sender->response, "%.*s",
-             (int)attempt->response.length,
+    snprintf(sender->response, sizeof sender->response, "%.*s", (int)attempt->response.length,
              (const char *)attempt->response.data);
     sender->hold_until_ms = result->hold_until_ms;
     sender->done = true;
@@ -160,10 +150,8 @@ static void closed(void *context)
 static void post(struct sender *sender, const char *url)
 {
     struct publisher_options options = {.target = slice_text(url),
-                                        .timeout_seconds =
-                                            sender->impatient ? 1 : 60};
-    struct message message = {.id = 42,
-                              .payload = slice_text("{\"hello\": 1}")};
+                                        .timeout_seconds = sender->impatient ? 1 : 60};
+    struct message message = {.id = 42, .payload = slice_text("{\"hello\": 1}")};
     struct shared_message *shared = shared_message_new(42, &message);
     struct delivery_send send = {.publisher_id = 5,
                                  .epoch = 3,
@@ -177,11 +165,9 @@ static void post(struct sender *sender, const char *url)
                                             .requests_max = 16,
                                             .policy = &sender->policy,
                                             .ca_store = ca_store_new(NULL),
-                                            .resolver =
-                                                resolver_new(&sender->loop)};
+                                            .resolver = resolver_new(&sender->loop)};
     struct delivery_target *target = http_target_new(&parts);
-    target->port = (struct target_port){
-        .context = sender, .allows = allows, .report = report};
+    target->port = (struct target_port){.context = sender, .allows = allows, .report = report};
     target->send(target, &send, "msg_1");
     shared_message_unref(shared);
     while (!sender->done)
@@ -194,30 +180,25 @@ static void post(struct sender *sender, const char *url)
     assert_int_equal(sender->token, 77);
 }
 
-static void post_to(struct sender *sender, struct receiver *receiver,
-                    const char *scheme)
+static void post_to(struct sender *sender, struct receiver *receiver, const char *scheme)
 {
     char url[64];
-    *sender = (struct sender){.policy = {.loopback = true},
-                              .impatient = receiver->hangs};
+    *sender = (struct sender){.policy = {.loopback = true}, .impatient = receiver->hangs};
     receiver_open(receiver);
-    snprintf(url, sizeof url, "%s://127.0.0.1:%u/hook?a=b", scheme,
-             receiver->port);
+    snprintf(url, sizeof url, "%s://127.0.0.1:%u/hook?a=b", scheme, receiver->port);
     post(sender, url);
     receiver_close(receiver);
 }
 
-static void expect(struct receiver receiver, enum attempt_class class,
-                   uint16_t status, const char *words)
+static void expect(struct receiver receiver, enum attempt_class class, uint16_t status,
+                   const char *words)
 {
     struct sender sender;
     post_to(&sender, &receiver, "http");
     if (sender.attempt.class != class || sender.attempt.status != status ||
         strstr(sender.response, words) == NULL)
-        fail_msg("%s %u \"%s\", expected %s %u \"%s\"",
-                 attempt_class_text(sender.attempt.class),
-                 sender.attempt.status, sender.response,
-                 attempt_class_text(class), status, words);
+        fail_msg("%s %u \"%s\", expected %s %u \"%s\"", attempt_class_text(sender.attempt.class),
+                 sender.attempt.status, sender.response, attempt_class_text(class), status, words);
 }
 
 #define EMPTY "Content-Length: 0\r\n\r\n"
@@ -225,10 +206,8 @@ static void expect(struct receiver receiver, enum attempt_class class,
 static void test_answers(void **state)
 {
     (void)state;
-    expect((struct receiver){.answer = "HTTP/1.1 204 No\r\n\r\n"}, ATTEMPT_OK,
-           204, "");
-    expect((struct receiver){.answer = "HTTP/1.1 299 Odd\r\n" EMPTY},
-           ATTEMPT_OK, 299, "");
+    expect((struct receiver){.answer = "HTTP/1.1 204 No\r\n\r\n"}, ATTEMPT_OK, 204, "");
+    expect((struct receiver){.answer = "HTTP/1.1 299 Odd\r\n" EMPTY}, ATTEMPT_OK, 299, "");
     expect((struct receiver){.answer = "HTTP/1.1 302 Found\r\nLocation: "
                                        "http://127.0.0.1:1/\r\n" EMPTY},
            ATTEMPT_HTTP_3XX, 302, "");
@@ -264,14 +243,12 @@ static void test_retry_after(void **state)
 {
     (void)state;
     struct sender sender;
-    struct receiver busy = {
-        .answer = "HTTP/1.1 503 Busy\r\nretry-AFTER:  7\r\n" EMPTY};
+    struct receiver busy = {.answer = "HTTP/1.1 503 Busy\r\nretry-AFTER:  7\r\n" EMPTY};
     post_to(&sender, &busy, "http");
     assert_int_equal(sender.attempt.status, 503);
     assert_in_range(sender.hold_until_ms, sender.attempt.started_ms + 7000,
                     sender.attempt.started_ms + 9000);
-    struct receiver other = {.answer =
-                                 "HTTP/1.1 500 Oh\r\nRetry-After: 7\r\n" EMPTY};
+    struct receiver other = {.answer = "HTTP/1.1 500 Oh\r\nRetry-After: 7\r\n" EMPTY};
     post_to(&sender, &other, "http");
     assert_int_equal(sender.hold_until_ms, 0);
 }
@@ -280,8 +257,7 @@ static void test_invalid_answers(void **state)
 {
     (void)state;
     expect((struct receiver){.answer = NULL}, ATTEMPT_PROTOCOL, 0, "");
-    expect((struct receiver){.answer = "hello\r\n\r\n"}, ATTEMPT_PROTOCOL, 0,
-           "");
+    expect((struct receiver){.answer = "hello\r\n\r\n"}, ATTEMPT_PROTOCOL, 0, "");
     expect((struct receiver){.answer = "HTTP/1.1 200 OK\r\n"
                                        "Content-Length: 100\r\n\r\nshort"},
            ATTEMPT_PROTOCOL, 0, "");
@@ -291,23 +267,19 @@ static void test_invalid_answers(void **state)
     expect((struct receiver){.answer = "HTTP/1.1 200 OK\r\n"
                                        "Transfer-Encoding: chunked\r\n\r\nzz"},
            ATTEMPT_PROTOCOL, 0, "");
-    expect(
-        (struct receiver){.answer = "HTTP/1.1 200 OK\r\n", .repeat = 1 << 20},
-        ATTEMPT_PROTOCOL, 0, "headers are longer than 64 KiB");
+    expect((struct receiver){.answer = "HTTP/1.1 200 OK\r\n", .repeat = 1 << 20}, ATTEMPT_PROTOCOL,
+           0, "headers are longer than 64 KiB");
 }
 
-/* Some receivers answer after the headers and close: the answer counts although the
- * connection is reset. Repeated, because the reset may arrive with the answer or
- * after it. */
+/* Some receivers answer after the headers and close: the answer counts although the connection is
+ * reset. Repeated, because the reset may arrive with the answer or after it. */
 static void test_an_answer_before_a_reset(void **state)
 {
     (void)state;
     for (int i = 0; i < 30; i++) {
-        expect((struct receiver){.hasty = true,
-                                 .answer = "HTTP/1.1 200 OK\r\n" EMPTY},
-               ATTEMPT_OK, 200, "");
-        expect((struct receiver){.hasty = true,
-                                 .answer = "HTTP/1.1 403 No\r\n" EMPTY},
+        expect((struct receiver){.hasty = true, .answer = "HTTP/1.1 200 OK\r\n" EMPTY}, ATTEMPT_OK,
+               200, "");
+        expect((struct receiver){.hasty = true, .answer = "HTTP/1.1 403 No\r\n" EMPTY},
                ATTEMPT_HTTP_4XX, 403, "");
     }
 }
@@ -320,8 +292,7 @@ static void test_long_answers(void **state)
                                        "Content-Encoding: gzip\r\n\r\n",
                              .repeat = 8 << 20},
            ATTEMPT_OK, 200, "");
-    expect((struct receiver){.answer = "HTTP/1.1 500 Oh\r\n\r\n",
-                             .repeat = 8 << 20},
+    expect((struct receiver){.answer = "HTTP/1.1 500 Oh\r\n\r\n", .repeat = 8 << 20},
            ATTEMPT_HTTP_5XX, 500, "x: xxx");
 }
 

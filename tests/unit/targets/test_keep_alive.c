@@ -34,9 +34,8 @@ static void test_upper_limit(void **state)
 
 static void test_default(void **state)
 {
-    static const char *const values[] = {"",         "max=5",      "timeout",
-                                         "timeout=", "timeout=-1", "timeout=x",
-                                         "=5",       ",,=,"};
+    static const char *const values[] = {
+        "", "max=5", "timeout", "timeout=", "timeout=-1", "timeout=x", "=5", ",,=,"};
     (void)state;
     for (size_t i = 0; i < sizeof values / sizeof *values; i++)
         expect(values[i], KEEP_ALIVE_MS);

@@ -33,24 +33,20 @@ static void test_requests(void **state)
     client.oauth_audience = slice_text("x");
     oauth_request_make(&request, &client);
     assert_int_equal(request.authorization.length, 0);
-    assert_string_equal(encoder_text(&request.form),
-                        "grant_type=client_credentials&audience=x"
-                        "&client_id=a%3Ab&client_secret=c%20d%25");
+    assert_string_equal(encoder_text(&request.form), "grant_type=client_credentials&audience=x"
+                                                     "&client_id=a%3Ab&client_secret=c%20d%25");
     oauth_request_close(&request);
 }
 
 static struct arena arena;
 static struct token_answer answer;
 
-static void read_answer(enum attempt_class class, uint16_t status,
-                        const char *body)
+static void read_answer(enum attempt_class class, uint16_t status, const char *body)
 {
-    const struct attempt attempt = {.class = class,
-                                    .status = status,
-                                    .response =
-                                        slice_text("connection refused")};
-    token_answer_read(&answer, &attempt, slice_text(body), "access_token",
-                      slice_text("s3cret"), &arena);
+    const struct attempt attempt = {
+        .class = class, .status = status, .response = slice_text("connection refused")};
+    token_answer_read(&answer, &attempt, slice_text(body), "access_token", slice_text("s3cret"),
+                      &arena);
 }
 
 static void expect_token(const char *body, uint64_t seconds)
@@ -60,8 +56,8 @@ static void expect_token(const char *body, uint64_t seconds)
     assert_int_equal(answer.seconds, seconds);
 }
 
-static void expect_reason(enum attempt_class class, uint16_t status,
-                          const char *body, const char *why)
+static void expect_reason(enum attempt_class class, uint16_t status, const char *body,
+                          const char *why)
 {
     read_answer(class, status, body);
     assert_int_equal(answer.token.length, 0);
@@ -79,8 +75,7 @@ static void test_tokens(void **state)
     expect_token("{\"access_token\":\"t\"}", 3600);
     expect_token("{\"access_token\":\"t\",\"expires_in\":null}", 3600);
     expect_token("{\"access_token\":\"t\",\"expires_in\":-5}", 3600);
-    expect_token("{\"access_token\":\"t\",\"expires_in\":99999999999999999999}",
-                 86400);
+    expect_token("{\"access_token\":\"t\",\"expires_in\":99999999999999999999}", 86400);
     arena_close(&arena);
 }
 
@@ -92,22 +87,18 @@ static void test_reasons(void **state)
     expect_reason(ATTEMPT_OK, 200, "[]", unusable);
     expect_reason(ATTEMPT_OK, 200, "{\"access_token\":7}", unusable);
     expect_reason(ATTEMPT_OK, 200, "{\"access_token\":\"a\\nb\"}", unusable);
-    expect_reason(ATTEMPT_OK, 200,
-                  "{\"access_token\":\"t\",\"token_type\":\"MAC\"}",
+    expect_reason(ATTEMPT_OK, 200, "{\"access_token\":\"t\",\"token_type\":\"MAC\"}",
                   "the token is of type MAC, not Bearer");
-    expect_reason(ATTEMPT_HTTP_4XX, 401,
-                  "{\"fault\":{\"faultstring\":\"no key\"}}",
+    expect_reason(ATTEMPT_HTTP_4XX, 401, "{\"fault\":{\"faultstring\":\"no key\"}}",
                   "the answer was 401 no key");
-    expect_reason(ATTEMPT_HTTP_4XX, 401, "Bad credentials\n",
-                  "the answer was 401 Bad credentials");
+    expect_reason(ATTEMPT_HTTP_4XX, 401, "Bad credentials\n", "the answer was 401 Bad credentials");
     expect_reason(ATTEMPT_HTTP_4XX, 401, "not s3cret", "the answer was 401");
     expect_reason(ATTEMPT_CONNECT, 0, "", "connection refused");
     expect_reason(ATTEMPT_HTTP_4XX, 401,
                   "{\"error\":\"invalid_client\","
                   "\"error_description\":\"no such client\"}",
                   "the answer was 401 invalid_client no such client");
-    expect_reason(ATTEMPT_HTTP_4XX, 403,
-                  "{\"error\":{\"status\":\"DENIED\",\"message\":\"no\"}}",
+    expect_reason(ATTEMPT_HTTP_4XX, 403, "{\"error\":{\"status\":\"DENIED\",\"message\":\"no\"}}",
                   "the answer was 403 DENIED no");
     expect_reason(ATTEMPT_HTTP_5XX, 502, "<html>", "the answer was 502");
     expect_reason(ATTEMPT_HTTP_4XX, 400,

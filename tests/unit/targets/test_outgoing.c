@@ -26,16 +26,15 @@ static void desk_open(struct desk *desk, const char *payload)
     *desk = (struct desk){0};
     attribute_encode(&desk->attributes, slice_text("kind"), slice_text("a\"b"));
     attribute_encode(&desk->attributes, slice_text("X-Y"), slice_text("1"));
-    desk->message =
-        (struct message){.id = 42,
-                         .received_ms = 1717236000123,
-                         .key = slice_text("k"),
-                         .attributes = encoder_slice(&desk->attributes),
-                         .payload = slice_text(payload)};
+    desk->message = (struct message){.id = 42,
+                                     .received_ms = 1717236000123,
+                                     .key = slice_text("k"),
+                                     .attributes = encoder_slice(&desk->attributes),
+                                     .payload = slice_text(payload)};
     desk->send = (struct delivery_send){
         .options = &desk->options, .topic = slice_text("orders"), .attempt = 3};
-    desk->context = (struct outgoing_context){
-        .public_id = "msg_1", .now_ms = 1000500, .signer = signer_new()};
+    desk->context =
+        (struct outgoing_context){.public_id = "msg_1", .now_ms = 1000500, .signer = signer_new()};
 }
 
 static void desk_close(struct desk *desk)
@@ -54,8 +53,7 @@ static void make(struct desk *desk)
     outgoing_make(&desk->outgoing, &desk->send, &desk->context);
 }
 
-static void expect_body(enum body_format format, const char *payload,
-                        const char *body)
+static void expect_body(enum body_format format, const char *payload, const char *body)
 {
     struct desk desk;
     desk_open(&desk, payload);
@@ -63,8 +61,7 @@ static void expect_body(enum body_format format, const char *payload,
     make(&desk);
     struct slice got = desk.outgoing.body;
     if (!slice_is(got, body))
-        fail_msg("%.*s, expected %s", (int)got.length, (const char *)got.data,
-                 body);
+        fail_msg("%.*s, expected %s", (int)got.length, (const char *)got.data, body);
     desk_close(&desk);
 }
 
@@ -75,8 +72,7 @@ static void test_bodies(void **state)
     expect_body(BODY_PAYLOAD_WITH_ATTRIBUTES, " {\"a\" : [1, 2] }",
                 "{\"a\":[1, 2],\"attributes\":{\"kind\":\"a\\\"b\",\"X-Y\":"
                 "\"1\"}}");
-    expect_body(BODY_PAYLOAD_WITH_ATTRIBUTES,
-                "{\"\\u0061ttributes\":null,\"b\":1e400}",
+    expect_body(BODY_PAYLOAD_WITH_ATTRIBUTES, "{\"\\u0061ttributes\":null,\"b\":1e400}",
                 "{\"b\":1e400,\"attributes\":{\"kind\":\"a\\\"b\",\"X-Y\":"
                 "\"1\"}}");
     expect_body(BODY_PAYLOAD_WITH_ATTRIBUTES, "{}",
@@ -104,8 +100,8 @@ static uint32_t lines_with(const struct desk *desk, const char *prefix)
         found += strncmp(line, prefix, strlen(prefix)) == 0;
         line += strlen(line) + 1;
     }
-    assert_ptr_equal(line, (const char *)desk->outgoing.headers.data +
-                               desk->outgoing.headers.length);
+    assert_ptr_equal(line,
+                     (const char *)desk->outgoing.headers.data + desk->outgoing.headers.length);
     return found;
 }
 
@@ -128,8 +124,7 @@ static void test_headers(void **state)
     desk.message.traceparent = slice_text("00-0af7-b7ad-01");
     desk.options.body_format = BODY_CLOUDEVENTS;
     make(&desk);
-    assert_int_equal(
-        lines_with(&desk, "content-type: application/cloudevents+json"), 1);
+    assert_int_equal(lines_with(&desk, "content-type: application/cloudevents+json"), 1);
     assert_int_equal(lines_with(&desk, "postoffice-maybe-duplicate: true"), 1);
     assert_int_equal(lines_with(&desk, "postoffice-replay: 9"), 1);
     assert_int_equal(lines_with(&desk, "traceparent: 00-0af7-b7ad-01"), 1);
@@ -153,18 +148,15 @@ static void test_cloudevent_attributes_are_valid(void **state)
     attribute_encode(&desk.attributes, slice_text("note"),
                      slice_text("\xc3\xbc\xc2\x85\xef\xbf\xbd\xef\xbf\xbf"
                                 "\xf0\x9f\xbf\xbe\xef\xb7\x90"));
-    attribute_encode(&desk.attributes, slice_text("plain"),
-                     slice_text("100% \xf0\x9f\x98\x80"));
+    attribute_encode(&desk.attributes, slice_text("plain"), slice_text("100% \xf0\x9f\x98\x80"));
     desk.message.attributes = encoder_slice(&desk.attributes);
     desk.message.key = slice_of("k\0\x7f", 3);
     desk.options.body_format = BODY_CLOUDEVENTS;
     make(&desk);
     struct slice body = desk.outgoing.body;
     for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++)
-        if (memmem(body.data, body.length, bodies[i], strlen(bodies[i])) ==
-            NULL)
-            fail_msg("%s is not in %.*s", bodies[i], (int)body.length,
-                     (const char *)body.data);
+        if (memmem(body.data, body.length, bodies[i], strlen(bodies[i])) == NULL)
+            fail_msg("%s is not in %.*s", bodies[i], (int)body.length, (const char *)body.data);
     assert_non_null(memmem(body.data, body.length, "\"data\":\"a\\nb\"", 13));
     desk_close(&desk);
 }
@@ -193,8 +185,7 @@ static void test_credentials_and_own_headers(void **state)
     desk_close(&desk);
 }
 
-/* The old secret signs until it expires, and the signature covers the body that is
- * sent. */
+/* The old secret signs until it expires, and the signature covers the body that is sent. */
 static void test_signatures(void **state)
 {
     (void)state;
@@ -203,19 +194,17 @@ static void test_signatures(void **state)
     struct signature_key keys[SIGNATURE_KEYS] = {0};
     desk_open(&desk, "{\"a\":1}");
     desk.options.secret = slice_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
-    desk.options.previous_secret =
-        slice_text("whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==");
+    desk.options.previous_secret = slice_text("whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==");
     desk.options.previous_secret_until_ms = desk.context.now_ms + 1;
-    desk.options.older_secret =
-        slice_text("whsec_BAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==");
+    desk.options.older_secret = slice_text("whsec_BAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==");
     desk.options.older_secret_until_ms = desk.context.now_ms + 1;
     desk.options.body_format = BODY_ENVELOPE;
     make(&desk);
     signature_key_read(desk.options.secret, &keys[0]);
     signature_key_read(desk.options.previous_secret, &keys[1]);
     signature_key_read(desk.options.older_secret, &keys[2]);
-    size_t length = signer_sign(desk.context.signer, keys, "msg_1", 1000,
-                                desk.outgoing.body, expected + 19);
+    size_t length =
+        signer_sign(desk.context.signer, keys, "msg_1", 1000, desk.outgoing.body, expected + 19);
     expected[19 + length] = '\0';
     assert_int_equal(lines_with(&desk, expected), 1);
     assert_non_null(strstr(expected, " v1,"));
@@ -258,8 +247,7 @@ static void test_header_rules(void **state)
                                          {"expect", "100-continue"}};
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++)
-        assert_null(
-            header_check(slice_text(good[i][0]), slice_text(good[i][1])));
+        assert_null(header_check(slice_text(good[i][0]), slice_text(good[i][1])));
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         if (header_check(slice_text(bad[i][0]), slice_text(bad[i][1])) == NULL)
             fail_msg("allowed: %s", bad[i][0]);
@@ -288,31 +276,19 @@ static void test_retry_after(void **state)
                                        "Sun Nov  6 08:49:30 1993",
                                        "Thu, 01 Jan 1970 00:00:00 GMT"};
     static const char *const none[] = {
-        "",
-        "-1",
-        "soon",
-        "1.5s",
-        ".5",
-        "1.2.3",
-        "12a",
-        "1e3",
-        "06 Nov 1994",
-        "Sun, 06 Nov 1994 08:49:37 GMT and more"};
+        "",      "-1",  "soon", "1.5s",        ".5",
+        "1.2.3", "12a", "1e3",  "06 Nov 1994", "Sun, 06 Nov 1994 08:49:37 GMT and more"};
     (void)state;
     for (size_t i = 0; i < sizeof dates / sizeof *dates; i++)
-        assert_int_equal(retry_after_ms(slice_text(dates[i]), now_ms),
-                         784111777000);
+        assert_int_equal(retry_after_ms(slice_text(dates[i]), now_ms), 784111777000);
     for (size_t i = 0; i < sizeof past / sizeof *past; i++)
-        assert_int_equal(retry_after_ms(slice_text(past[i]), now_ms),
-                         now_ms + 1000);
+        assert_int_equal(retry_after_ms(slice_text(past[i]), now_ms), now_ms + 1000);
     for (size_t i = 0; i < sizeof none / sizeof *none; i++)
         assert_int_equal(retry_after_ms(slice_text(none[i]), now_ms), 0);
     assert_int_equal(retry_after_ms(slice_text("2.0"), now_ms), now_ms + 2000);
     assert_int_equal(retry_after_ms(slice_text("1.01"), now_ms), now_ms + 2000);
-    assert_int_equal(retry_after_ms(slice_text(" 120\r\n"), now_ms),
-                     now_ms + 120000);
-    assert_true(retry_after_ms(slice_text("99999999999999999999"), now_ms) >
-                now_ms + 3600000);
+    assert_int_equal(retry_after_ms(slice_text(" 120\r\n"), now_ms), now_ms + 120000);
+    assert_true(retry_after_ms(slice_text("99999999999999999999"), now_ms) > now_ms + 3600000);
 }
 
 int main(void)

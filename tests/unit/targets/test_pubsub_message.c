@@ -16,8 +16,8 @@ static void add(struct encoder *attributes, const char *name, const char *value)
     attribute_encode(attributes, slice_text(name), slice_text(value));
 }
 
-static void expect_message(const struct encoder *attributes,
-                           struct publisher_options options, const char *wanted)
+static void expect_message(const struct encoder *attributes, struct publisher_options options,
+                           const char *wanted)
 {
     const struct message message = {.id = 42,
                                     .key = slice_text("k\"1"),
@@ -41,8 +41,7 @@ static void test_messages(void **state)
     expect_message(&attributes, (struct publisher_options){0},
                    "{\"data\":\"eyJuIjoxfQ==\",\"attributes\":{\"kind\":"
                    "\"a\\\"b\",\"postoffice-id\":\"msg_1\"}}");
-    expect_message(&attributes,
-                   (struct publisher_options){.ordering = ORDERING_KEY},
+    expect_message(&attributes, (struct publisher_options){.ordering = ORDERING_KEY},
                    "{\"data\":\"eyJuIjoxfQ==\",\"attributes\":{\"kind\":"
                    "\"a\\\"b\",\"postoffice-id\":\"msg_1\"},"
                    "\"orderingKey\":\"k\\\"1\"}");
@@ -70,20 +69,18 @@ static void test_no_room_for_our_attribute(void **state)
     encoder_u8(&out, '\0');
     assert_null(strstr((const char *)out.data, "postoffice"));
     assert_null(pubsub_message_refusal(&send, out.length));
-    assert_non_null(strstr(pubsub_message_refusal(&send, PUBSUB_BODY_BYTES),
-                           "larger than the 10 MiB"));
+    assert_non_null(
+        strstr(pubsub_message_refusal(&send, PUBSUB_BODY_BYTES), "larger than the 10 MiB"));
     encoder_close(&out);
     encoder_close(&attributes);
     shared_message_unref(shared);
 }
 
-static void expect_target(const char *target, const char *project,
-                          const char *topic)
+static void expect_target(const char *target, const char *project, const char *topic)
 {
     struct slice found_project;
     struct slice found_topic;
-    const char *fault =
-        pubsub_target_read(slice_text(target), &found_project, &found_topic);
+    const char *fault = pubsub_target_read(slice_text(target), &found_project, &found_topic);
     assert_true((fault == NULL) == (topic != NULL));
     if (topic != NULL) {
         assert_true(slice_is(found_project, project));
@@ -97,8 +94,7 @@ static void test_targets(void **state)
     (void)state;
     expect_target("orders", "", "orders");
     expect_target("projects/shop/topics/a+b%c~d", "shop", "a+b%c~d");
-    expect_target("projects/example.com:shop/topics/orders", "example.com:shop",
-                  "orders");
+    expect_target("projects/example.com:shop/topics/orders", "example.com:shop", "orders");
     expect_target("ab", NULL, NULL);
     expect_target("1orders", NULL, NULL);
     expect_target("google-orders", NULL, NULL);
@@ -107,13 +103,12 @@ static void test_targets(void **state)
     expect_target("projects//topics/orders", NULL, NULL);
     expect_target("projects/shop/topics/", NULL, NULL);
     pubsub_url_write(&url, "https://h", slice_text("projects/p/topics/a+b%c"));
-    assert_string_equal((const char *)url.data,
-                        "https://h/v1/projects/p/topics/a%2Bb%25c:publish");
+    assert_string_equal((const char *)url.data, "https://h/v1/projects/p/topics/a%2Bb%25c:publish");
     encoder_close(&url);
 }
 
-static void expect_answer(uint16_t status, const char *body,
-                          enum pubsub_fault fault, const char *words)
+static void expect_answer(uint16_t status, const char *body, enum pubsub_fault fault,
+                          const char *words)
 {
     struct encoder out = {0};
     assert_int_equal(pubsub_answer_read(status, slice_text(body), &out), fault);
@@ -134,8 +129,8 @@ static void test_answers(void **state)
                   "{\"error\":{\"status\":\"FAILED_PRECONDITION\","
                   "\"message\":\"KMS key\",\"details\":[{\"a\":1}]}}",
                   PUBSUB_SETUP, "KMS key");
-    expect_answer(400, "{\"error\":{\"status\":\"INVALID_ARGUMENT\"}}",
-                  PUBSUB_INVALID, "refuses the message");
+    expect_answer(400, "{\"error\":{\"status\":\"INVALID_ARGUMENT\"}}", PUBSUB_INVALID,
+                  "refuses the message");
     expect_answer(429, "too many", PUBSUB_SLOW_DOWN, "too many");
     expect_answer(401, "", PUBSUB_CREDENTIALS, "not accepted");
     expect_answer(502, "<html>", PUBSUB_BUSY, "<html>");
@@ -148,9 +143,7 @@ static void test_long_answers_are_cut(void **state)
     struct encoder body = {0};
     struct encoder words = {0};
     (void)state;
-    encoder_print(
-        &body, "{\"error\":{\"status\":\"%09000d\",\"message\":\"%09000d\"}}",
-        0, 0);
+    encoder_print(&body, "{\"error\":{\"status\":\"%09000d\",\"message\":\"%09000d\"}}", 0, 0);
     pubsub_answer_read(502, encoder_slice(&body), &words);
     assert_in_range(words.length, 2000, BOUND_RESPONSE_KEPT - 200);
     words.length = 0;

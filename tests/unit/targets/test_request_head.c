@@ -21,8 +21,7 @@ static void test_plain_urls(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof urls / sizeof *urls; i++) {
         struct slice path = {0};
-        if (!request_head_takes(slice_text(urls[i][0]), &path) ||
-            !slice_is(path, urls[i][1]))
+        if (!request_head_takes(slice_text(urls[i][0]), &path) || !slice_is(path, urls[i][1]))
             fail_msg("%s", urls[i][0]);
     }
 }
@@ -56,8 +55,8 @@ static void test_urls_for_libcurl(void **state)
     }
 }
 
-static void expect(const struct endpoint *endpoint, bool secure,
-                   const struct curl_slist *headers, const char *head)
+static void expect(const struct endpoint *endpoint, bool secure, const struct curl_slist *headers,
+                   const char *head)
 {
     struct encoder made = {0};
     request_head_write(&made, endpoint, secure, slice_text("/a"), headers, 7);
@@ -71,10 +70,8 @@ static void test_heads(void **state)
     const struct endpoint other = {.host = "example.com", .port = 80};
     const struct endpoint usual = {.host = "example.com", .port = 443};
     char lines[][16] = {"x: y;", "empty;", "Expect:", "accept: a/b"};
-    struct curl_slist headers[] = {{lines[0], &headers[1]},
-                                   {lines[1], &headers[2]},
-                                   {lines[2], NULL},
-                                   {lines[3], NULL}};
+    struct curl_slist headers[] = {
+        {lines[0], &headers[1]}, {lines[1], &headers[2]}, {lines[2], NULL}, {lines[3], NULL}};
     expect(&other, true, NULL,
            "POST /a HTTP/1.1\r\nHost: example.com:80\r\nAccept: */*\r\n"
            "Content-Length: 7\r\n\r\n");

@@ -1,6 +1,5 @@
-/* Compares signatures with those of the npm library `standardwebhooks`: recorded
- * ones, and for random bodies if POSTOFFICE_NODE_MODULES names the folder where it
- * is installed. */
+/* Compares signatures with those of the npm library `standardwebhooks`: recorded ones, and for
+ * random bodies if POSTOFFICE_NODE_MODULES names the folder where it is installed. */
 #include "src/delivery/backoff.h"
 #include "src/targets/signature.h"
 
@@ -13,23 +12,21 @@
 #include <cmocka.h>
 
 #define SECRET_ONE "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
-#define SECRET_TWO                                                             \
-    "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMD" \
+#define SECRET_TWO                                                                                 \
+    "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMD"                     \
     "EyMzQ1Njc4OTo7PD0+Pw=="
 
-#define SECRET_TOO_LONG                                                        \
-    "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMD" \
+#define SECRET_TOO_LONG                                                                            \
+    "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMD"                     \
     "EyMzQ1Njc4OTo7PD0+P0A="
 
-static void sign(const char *first, const char *second, const char *id,
-                 uint64_t timestamp, struct slice body,
-                 char value[SIGNATURE_SIZE])
+static void sign(const char *first, const char *second, const char *id, uint64_t timestamp,
+                 struct slice body, char value[SIGNATURE_SIZE])
 {
     struct signature_key keys[SIGNATURE_KEYS] = {0};
     struct signer *signer = signer_new();
     assert_true(first == NULL || signature_key_read(slice_text(first), keys));
-    assert_true(second == NULL ||
-                signature_key_read(slice_text(second), keys + 1));
+    assert_true(second == NULL || signature_key_read(slice_text(second), keys + 1));
     size_t length = signer_sign(signer, keys, id, timestamp, body, value);
     assert_true(length < SIGNATURE_SIZE);
     value[length] = '\0';
@@ -45,21 +42,18 @@ static void test_equal_to_recorded_signatures(void **state)
         const char *body;
         const char *signature;
     } cases[] = {
-        {SECRET_ONE, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1614265330,
-         "{\"test\": 2432232314}",
+        {SECRET_ONE, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1614265330, "{\"test\": 2432232314}",
          "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="},
-        {SECRET_ONE, "msg_1", 0, "",
-         "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws="},
-        {SECRET_TWO, "msg_1", 0, "",
-         "v1,HZL6IFGXxAA5+E6GULAHVKyxB+KD+eUDyD0G8JJ0huU="},
+        {SECRET_ONE, "msg_1", 0, "", "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws="},
+        {SECRET_TWO, "msg_1", 0, "", "v1,HZL6IFGXxAA5+E6GULAHVKyxB+KD+eUDyD0G8JJ0huU="},
         {SECRET_TWO, "msg_x", 1733000000, "{\"\xc3\xa9\":\"\xf0\x9f\x98\x80\"}",
          "v1,EvA6M38Yp+H/a+ryVQRF2NHeVkKEZPSHEO4EirUnZAo="},
     };
     char value[SIGNATURE_SIZE];
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        sign(cases[i].secret, NULL, cases[i].id, cases[i].timestamp,
-             slice_text(cases[i].body), value);
+        sign(cases[i].secret, NULL, cases[i].id, cases[i].timestamp, slice_text(cases[i].body),
+             value);
         assert_string_equal(value, cases[i].signature);
     }
 }
@@ -70,12 +64,10 @@ static void test_both_sign_during_rotation(void **state)
     char value[SIGNATURE_SIZE];
     (void)state;
     sign(SECRET_TWO, SECRET_ONE, "msg_1", 0, slice_text(""), value);
-    assert_string_equal(value,
-                        "v1,HZL6IFGXxAA5+E6GULAHVKyxB+KD+eUDyD0G8JJ0huU= "
-                        "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws=");
+    assert_string_equal(value, "v1,HZL6IFGXxAA5+E6GULAHVKyxB+KD+eUDyD0G8JJ0huU= "
+                               "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws=");
     sign(NULL, SECRET_ONE, "msg_1", 0, slice_text(""), value);
-    assert_string_equal(value,
-                        "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws=");
+    assert_string_equal(value, "v1,ij2G0S51rXTp+PMwqJOjeWFLEpktT32X6cQ9P08rbws=");
     sign(NULL, NULL, "msg_1", 0, slice_text(""), value);
     assert_string_equal(value, "");
 }
@@ -83,8 +75,8 @@ static void test_both_sign_during_rotation(void **state)
 static void test_invalid_secrets(void **state)
 {
     static const char *const good[] = {
-        SECRET_ONE, SECRET_TWO, "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==",
-        "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA"};
+        SECRET_ONE, SECRET_TWO,
+        "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA==", "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGA"};
     static const char *const bad[] = {
         "",
         "whsec_",
@@ -124,9 +116,8 @@ static void test_new_secrets(void **state)
 }
 
 /* Lets the library verify our signature of a random text. */
-static void library_verifies(const char *modules, uint64_t now,
-                             const char *secret, const char *signature,
-                             const char *body, bool expected)
+static void library_verifies(const char *modules, uint64_t now, const char *secret,
+                             const char *signature, const char *body, bool expected)
 {
     char script[4096];
     snprintf(script, sizeof script,

@@ -79,8 +79,7 @@ static void test_url_without_credentials(void **state)
 {
     struct target_proxy proxy = {.needs_lookup = false};
     (void)state;
-    assert_int_equal(
-        target_proxy_set_url(&proxy, "http://proxy.test:3128", NULL), 0);
+    assert_int_equal(target_proxy_set_url(&proxy, "http://proxy.test:3128", NULL), 0);
     assert_string_equal(proxy.name, "proxy.test:3128");
     assert_string_equal(proxy.user, "");
     assert_true(proxy.needs_lookup);
@@ -93,9 +92,7 @@ static void test_url_with_credentials(void **state)
 {
     struct target_proxy proxy = {.needs_lookup = false};
     (void)state;
-    assert_int_equal(
-        target_proxy_set_url(&proxy, "http://me:p%40s%3Aw@10.0.0.1:3128", NULL),
-        0);
+    assert_int_equal(target_proxy_set_url(&proxy, "http://me:p%40s%3Aw@10.0.0.1:3128", NULL), 0);
     assert_string_equal(proxy.name, "10.0.0.1:3128");
     assert_string_equal(proxy.user, "me");
     assert_string_equal(proxy.password, "p@s:w");
@@ -119,8 +116,7 @@ static void test_urls_that_are_none(void **state)
     };
     struct target_proxy proxy = {.needs_lookup = false};
     (void)state;
-    assert_int_equal(target_proxy_set_url(&proxy, "http://old.test:1", NULL),
-                     0);
+    assert_int_equal(target_proxy_set_url(&proxy, "http://old.test:1", NULL), 0);
     for (size_t i = 0; i < sizeof urls / sizeof *urls; i++) {
         struct error error = {0};
         if (target_proxy_set_url(&proxy, urls[i], &error) != ERR_INVALID)
@@ -140,8 +136,7 @@ static void test_what_the_proxy_takes(void **state)
     assert_false(target_proxy_takes(&proxy, &outside));
     assert_true(no_proxy_parse("inside.test", &proxy.direct.entries[0]));
     proxy.direct.count = 1;
-    assert_int_equal(target_proxy_set_url(&proxy, "http://proxy.test:1", NULL),
-                     0);
+    assert_int_equal(target_proxy_set_url(&proxy, "http://proxy.test:1", NULL), 0);
     assert_true(target_proxy_takes(&proxy, &outside));
     assert_false(target_proxy_takes(&proxy, &inside));
 }

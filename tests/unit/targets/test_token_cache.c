@@ -94,8 +94,7 @@ static void test_failed_renewal(void **state)
 
 static void test_backoff(void **state)
 {
-    static const uint64_t waits_ms[] = {2000,  4000,  8000, 16000,
-                                        32000, 60000, 60000};
+    static const uint64_t waits_ms[] = {2000, 4000, 8000, 16000, 32000, 60000, 60000};
     (void)state;
     expect(TOKEN_AWAITED, true);
     for (size_t i = 0; i < sizeof waits_ms / sizeof *waits_ms; i++) {

@@ -1,5 +1,5 @@
-/* Bodies in chunks: sound ones come out whole however they arrive, and what
- * only looks alike is broken. */
+/* Bodies in chunks: sound ones come out whole however they arrive, and what only looks alike is
+ * broken. */
 #include "http/wire/chunked.h"
 
 #include <setjmp.h>
@@ -31,8 +31,7 @@ static struct outcome decode(const char *input, size_t length, size_t split)
         memcpy(outcome.body + outcome.length, part, count);
         outcome.length += count;
         if (outcome.result > 0)
-            assert_memory_equal(part + count,
-                                input + until - (size_t)outcome.result,
+            assert_memory_equal(part + count, input + until - (size_t)outcome.result,
                                 (size_t)outcome.result);
         free(part);
         at = until;
@@ -47,8 +46,8 @@ static void expect(const char *input, const char *body)
         struct outcome outcome = decode(input, length, split);
         if (outcome.result != 0 || outcome.length != strlen(body) ||
             memcmp(outcome.body, body, outcome.length) != 0)
-            fail_msg("%s, split at %zu: result %zd, body '%.*s'", input, split,
-                     outcome.result, (int)outcome.length, outcome.body);
+            fail_msg("%s, split at %zu: result %zd, body '%.*s'", input, split, outcome.result,
+                     (int)outcome.length, outcome.body);
     }
 }
 
@@ -57,8 +56,7 @@ static void expect_broken(const char *input, size_t length)
     for (size_t split = 0; split <= length; split++) {
         struct outcome outcome = decode(input, length, split);
         if (outcome.result != CHUNKED_BROKEN)
-            fail_msg("%s, split at %zu: result %zd", input, split,
-                     outcome.result);
+            fail_msg("%s, split at %zu: result %zd", input, split, outcome.result);
     }
 }
 
@@ -129,8 +127,7 @@ static void test_half_a_body_is_unfinished(void **state)
     static const char input[] = "5;e\r\nhello\r\n0\r\nx: y\r\n\r\n";
     (void)state;
     for (size_t length = 1; length < sizeof input - 1; length++)
-        assert_int_equal(decode(input, length, length).result,
-                         CHUNKED_UNFINISHED);
+        assert_int_equal(decode(input, length, length).result, CHUNKED_UNFINISHED);
 }
 
 static void test_lines_end_somewhere(void **state)

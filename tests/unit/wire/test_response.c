@@ -16,15 +16,13 @@ struct heard {
 
 static size_t on_header(char *bytes, size_t size, size_t count, void *context)
 {
-    encoder_bytes(&((struct heard *)context)->headers,
-                  slice_of(bytes, size * count));
+    encoder_bytes(&((struct heard *)context)->headers, slice_of(bytes, size * count));
     return size * count;
 }
 
 static size_t on_body(char *bytes, size_t size, size_t count, void *context)
 {
-    encoder_bytes(&((struct heard *)context)->body,
-                  slice_of(bytes, size * count));
+    encoder_bytes(&((struct heard *)context)->body, slice_of(bytes, size * count));
     return size * count;
 }
 
@@ -41,8 +39,7 @@ static void read_in_pieces(const struct row *row, size_t most)
 {
     struct heard heard = {{0}, {0}};
     struct response_reader answer = {0};
-    const struct response_port port = {
-        .context = &heard, .header = on_header, .body = on_body};
+    const struct response_port port = {.context = &heard, .header = on_header, .body = on_body};
     struct slice rest = slice_text(row->response);
     enum response_end end = RESPONSE_MORE;
     response_begin(&answer, &port);
@@ -54,9 +51,8 @@ static void read_in_pieces(const struct row *row, size_t most)
     if (end != row->end || answer.status != row->status ||
         (end == RESPONSE_COMPLETE && answer.keeps != row->keeps) ||
         strcmp(encoder_text(&heard.body), row->body) != 0)
-        fail_msg("%s, %zu at a time: end %d, status %u, keeps %d, body \"%s\"",
-                 row->name, most, (int)end, answer.status, answer.keeps,
-                 encoder_text(&heard.body));
+        fail_msg("%s, %zu at a time: end %d, status %u, keeps %d, body \"%s\"", row->name, most,
+                 (int)end, answer.status, answer.keeps, encoder_text(&heard.body));
     assert_true(end != RESPONSE_INVALID || answer.fault != NULL);
     response_free(&answer);
     encoder_close(&heard.headers);
@@ -74,13 +70,11 @@ static void check(const struct row *rows, size_t count)
 static void test_where_responses_end(void **state)
 {
     static const struct row rows[] = {
-        {"a length", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc",
-         RESPONSE_COMPLETE, 200, true, "abc"},
-        {"no body", "HTTP/1.1 204 No Content\r\n\r\n", RESPONSE_COMPLETE, 204, true,
-         ""},
-        {"a length without a body",
-         "HTTP/1.1 304 Not Modified\r\ncontent-length: 7\r\n\r\n", RESPONSE_COMPLETE,
-         304, true, ""},
+        {"a length", "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nabc", RESPONSE_COMPLETE, 200,
+         true, "abc"},
+        {"no body", "HTTP/1.1 204 No Content\r\n\r\n", RESPONSE_COMPLETE, 204, true, ""},
+        {"a length without a body", "HTTP/1.1 304 Not Modified\r\ncontent-length: 7\r\n\r\n",
+         RESPONSE_COMPLETE, 304, true, ""},
         {"chunks",
          "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
          "3\r\nabc\r\nA;x=\"y\"\r\n0123456789\r\n0\r\n\r\n",
@@ -90,16 +84,15 @@ static void test_where_responses_end(void **state)
          "transfer-encoding: gzip, Chunked\r\n\r\n2\r\nab\r\n00\r\nx: "
          "y\r\n\r\n",
          RESPONSE_COMPLETE, 200, true, "ab"},
-        {"the connection's end", "HTTP/1.1 500 Oh\r\n\r\nabc", RESPONSE_MORE,
-         500, false, "abc"},
+        {"the connection's end", "HTTP/1.1 500 Oh\r\n\r\nabc", RESPONSE_MORE, 500, false, "abc"},
         {"interim responses",
          "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nlink: x\r\n"
          "content-length: 5\r\n\r\nHTTP/1.1 201 Made\r\ncontent-length: "
          "1\r\n\r\n"
          "a",
          RESPONSE_COMPLETE, 201, true, "a"},
-        {"another protocol", "HTTP/1.1 101 Switching\r\nupgrade: x\r\n\r\n",
-         RESPONSE_COMPLETE, 101, false, ""},
+        {"another protocol", "HTTP/1.1 101 Switching\r\nupgrade: x\r\n\r\n", RESPONSE_COMPLETE, 101,
+         false, ""},
     };
     (void)state;
     check(rows, sizeof rows / sizeof *rows);
@@ -108,14 +101,13 @@ static void test_where_responses_end(void **state)
 static void test_which_connections_are_kept(void **state)
 {
     static const struct row rows[] = {
-        {"close",
-         "HTTP/1.1 200 OK\r\nconnection: Close\r\ncontent-length: 0\r\n\r\n",
+        {"close", "HTTP/1.1 200 OK\r\nconnection: Close\r\ncontent-length: 0\r\n\r\n",
          RESPONSE_COMPLETE, 200, false, ""},
         {"close among others",
-         "HTTP/1.1 200 OK\r\nconnection: x, close\r\ncontent-length: 0\r\n\r\n",
-         RESPONSE_COMPLETE, 200, false, ""},
-        {"HTTP/1.0", "HTTP/1.0 200 OK\r\ncontent-length: 0\r\n\r\n",
-         RESPONSE_COMPLETE, 200, false, ""},
+         "HTTP/1.1 200 OK\r\nconnection: x, close\r\ncontent-length: 0\r\n\r\n", RESPONSE_COMPLETE,
+         200, false, ""},
+        {"HTTP/1.0", "HTTP/1.0 200 OK\r\ncontent-length: 0\r\n\r\n", RESPONSE_COMPLETE, 200, false,
+         ""},
         {"HTTP/1.0 that keeps it",
          "HTTP/1.0 200 OK\r\nConnection: keep-alive\r\ncontent-length: "
          "0\r\n\r\n",
@@ -128,13 +120,13 @@ static void test_which_connections_are_kept(void **state)
 static void test_lenience(void **state)
 {
     static const struct row rows[] = {
-        {"line feeds alone", "HTTP/1.1 200 OK\ncontent-length: 1\n\na",
-         RESPONSE_COMPLETE, 200, true, "a"},
+        {"line feeds alone", "HTTP/1.1 200 OK\ncontent-length: 1\n\na", RESPONSE_COMPLETE, 200,
+         true, "a"},
         {"chunks with line feeds alone, and blanks after their sizes",
          "HTTP/1.1 200 OK\ntransfer-encoding: chunked\n\n1 \na\n2 x\r\nbc\r\n0\n\n",
          RESPONSE_COMPLETE, 200, true, "abc"},
-        {"no reason", "HTTP/1.1 200\r\ncontent-length:1\r\n\r\na", RESPONSE_COMPLETE,
-         200, true, "a"},
+        {"no reason", "HTTP/1.1 200\r\ncontent-length:1\r\n\r\na", RESPONSE_COMPLETE, 200, true,
+         "a"},
         {"odd headers",
          "HTTP/1.1 200 OK\r\nno colon\r\nx y: z\r\n: \r\n folded\r\n"
          "Content-Length:  1 \r\n\r\na",
@@ -146,8 +138,7 @@ static void test_lenience(void **state)
 
 static void test_invalid_responses(void **state)
 {
-    static const char chunked[] =
-        "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
+    static const char chunked[] = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
     char no_size[128];
     char too_long[128];
     char beyond[128];
@@ -159,12 +150,10 @@ static void test_invalid_responses(void **state)
         {"another protocol", "SSH-2.0", RESPONSE_INVALID, 0, false, ""},
         {"nothing", "\r\n", RESPONSE_INVALID, 0, false, ""},
         {"no status", "HTTP/1.1 OK\r\n", RESPONSE_INVALID, 0, false, ""},
-        {"a status below 100", "HTTP/1.1 020 ?\r\n", RESPONSE_INVALID, 0, false,
-         ""},
-        {"a negative length", "HTTP/1.1 200 OK\r\ncontent-length: -1\r\n",
-         RESPONSE_INVALID, 200, false, ""},
-        {"a length beyond all",
-         "HTTP/1.1 200 OK\r\ncontent-length: 18446744073709551616\r\n",
+        {"a status below 100", "HTTP/1.1 020 ?\r\n", RESPONSE_INVALID, 0, false, ""},
+        {"a negative length", "HTTP/1.1 200 OK\r\ncontent-length: -1\r\n", RESPONSE_INVALID, 200,
+         false, ""},
+        {"a length beyond all", "HTTP/1.1 200 OK\r\ncontent-length: 18446744073709551616\r\n",
          RESPONSE_INVALID, 200, false, ""},
         {"a chunk without a size", no_size, RESPONSE_INVALID, 200, false, ""},
         {"a chunk beyond all", too_long, RESPONSE_INVALID, 200, false, ""},
@@ -184,29 +173,23 @@ static void test_ends(void **state)
 {
     struct heard heard = {{0}, {0}};
     struct response_reader answer = {0};
-    struct response_port port = {
-        .context = &heard, .header = on_header, .body = refuse};
+    struct response_port port = {.context = &heard, .header = on_header, .body = refuse};
     static const char head[] = "HTTP/1.1 200 OK\r\n";
     (void)state;
     response_begin(&answer, &port);
     assert_int_equal(response_close(&answer), RESPONSE_INVALID);
     response_begin(&answer, &port);
-    assert_int_equal(response_read(&answer, slice_text(head)),
-                     RESPONSE_MORE);
+    assert_int_equal(response_read(&answer, slice_text(head)), RESPONSE_MORE);
     assert_int_equal(response_close(&answer), RESPONSE_INVALID);
     response_begin(&answer, &port);
-    assert_int_equal(response_read(&answer, slice_text(head)),
-                     RESPONSE_MORE);
-    assert_int_equal(response_read(&answer, slice_text("\r\n")),
-                     RESPONSE_MORE);
+    assert_int_equal(response_read(&answer, slice_text(head)), RESPONSE_MORE);
+    assert_int_equal(response_read(&answer, slice_text("\r\n")), RESPONSE_MORE);
     assert_int_equal(response_close(&answer), RESPONSE_COMPLETE);
-    assert_int_equal(response_read(&answer, slice_text("a")),
-                     RESPONSE_REFUSED);
+    assert_int_equal(response_read(&answer, slice_text("a")), RESPONSE_REFUSED);
     /* What stands behind a response spoils the connection. */
     response_begin(&answer, &port);
-    assert_int_equal(
-        response_read(&answer, slice_text("HTTP/1.1 204 No\r\n\r\nmore")),
-        RESPONSE_COMPLETE);
+    assert_int_equal(response_read(&answer, slice_text("HTTP/1.1 204 No\r\n\r\nmore")),
+                     RESPONSE_COMPLETE);
     assert_false(answer.keeps);
     response_free(&answer);
     encoder_close(&heard.headers);
