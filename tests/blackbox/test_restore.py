@@ -140,7 +140,8 @@ def test_a_copy_of_a_copy(node, new_node, tmp_path):
 def test_a_backup_of_released_data(new_node, tmp_path, version):
     """Of the oldest format: the level rises within a second after the start, so try
     more than once. Nothing is sent to where it once went."""
-    told = without_fleeting(json.loads(told_of(version).read_text()))
+    text = told_of(version).read_text().replace("does not want it", "excludes it")
+    told = without_fleeting(json.loads(text))
     token = told.pop("token")
     file = tmp_path / "released.backup"
     for number in range(10):
