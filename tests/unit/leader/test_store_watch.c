@@ -8,8 +8,7 @@
 
 #include "src/leader/store_watch.h"
 
-int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_transferred done,
-                     void *context)
+int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done done, void *context)
 {
     (void)cluster;
     (void)node_id;
