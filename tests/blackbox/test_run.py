@@ -160,6 +160,7 @@ def test_a_cluster_grows_and_shrinks(tmp_path):
     for nodes in (3, 5, 3):
         script = Script(tmp_path, nodes, port)
         port = script.port
+        script.process.stdin.close()  # It then waits in `sleep`, which Ctrl-C ends, too.
         try:
             script.wait_words(r"Ctrl-C stops all nodes")
             url = f"http://127.0.0.1:{port}/api/cluster"
