@@ -16,7 +16,7 @@
 enum { SEGMENT = 64 * 1024 };
 
 static struct trio trio;
-static ino_t short_directory; /* Of a log; 0: none. */
+static _Atomic ino_t short_directory; /* Of a log; 0: none. */
 
 int __real_fstatvfs(int file, struct statvfs *ret);
 int __wrap_fstatvfs(int file, struct statvfs *ret);

@@ -39,7 +39,7 @@ static struct trio trio;
 static struct join_client client;
 static struct join_request request;
 static struct join_answer said;
-static volatile bool over;
+static _Atomic bool over;
 
 static void *visit(void *argument)
 {

@@ -29,8 +29,8 @@ struct step {
     atomic_bool lingers; /* It does not close before this is false. */
     atomic_bool has_closed;
     /* What came: */
-    uint32_t connection; /* Numbered from 1. */
-    size_t length;       /* Of the head, and of the whole. */
+    _Atomic uint32_t connection; /* Numbered from 1. */
+    size_t length;               /* Of the head, and of the whole. */
     char head[REQUEST_SIZE];
 };
 
