@@ -68,7 +68,7 @@ static bool too_young(const struct expiry *expiry, const struct message *message
 static int look_at(struct transaction *transaction, struct body_reader *reader,
                    struct expiry *expiry, struct log_pair pair, struct error *error)
 {
-    struct message message;
+    struct message message = {0};
     bool done;
     uint64_t bytes = expiry->bytes;
     int rc = expiry->bytes_max == UINT64_MAX
