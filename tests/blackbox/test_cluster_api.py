@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -58,8 +59,10 @@ def test_many_large_answers_at_once(calm, name):
         answer = follower.get(f"/api/messages/{message}", quiet=True)
         return answer.status, len(answer.body) > 1_000_000
 
-    with ThreadPoolExecutor(120) as pool:
-        assert set(pool.map(read, range(120))) == {(200, True)}
+    # Under ThreadSanitizer the leader needs longer for all of them than a request may wait.
+    count = 24 if "TSAN_OPTIONS" in os.environ else 120
+    with ThreadPoolExecutor(count) as pool:
+        assert set(pool.map(read, range(count))) == {(200, True)}
 
 
 def test_ready_means_caught_up(cluster):
