@@ -458,6 +458,8 @@ static int run_remove(struct removal *removal, uint32_t level, struct body_reade
     int rc = 0;
     removal_begin(removal, reader, ids, count);
     bool again = removal->left > 0 && (!cut || needs_rewrite(&reader->run, removal->left));
+    /* The table of a longer run would not fit into the first chunk. */
+    cut = cut && reader->run.count <= RUN_CHUNKED_MESSAGES_MAX;
     if (removal->removed > 0 && again)
         rc = encode_rest(removal, reader, error);
     body_reader_close(reader);
