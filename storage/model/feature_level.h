@@ -15,6 +15,7 @@
  *                     that was set back; idempotency keys of replays, and keys that
  *                     end with their topic; deleting a publisher only if it has no
  *                     backlog; the request headers of attempts
+ *     5      0.4.0    runs whose table is longer than a chunk are not cut
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -49,7 +50,7 @@ enum {
     FEATURE_LEVEL_SETTLED = 4,
     FEATURE_LEVEL_HEADERS = 4,
     FEATURE_LEVEL_RETRIED_REPLAY = 4,
-    FEATURE_LEVEL_KNOWN = 4, /* The newest that this program supports. */
+    FEATURE_LEVEL_KNOWN = 5, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,
 };

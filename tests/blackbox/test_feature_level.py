@@ -7,7 +7,7 @@ from receiver import fail_first
 from released_data import told_of, unpack
 
 
-KNOWN = 4  # By this program.
+KNOWN = 5  # By this program.
 
 
 def level(node):

@@ -21,7 +21,7 @@ RELEASED = f"{FOLDER}/0.1.0/postoffice"
 needs_released = pytest.mark.skipif(
     FOLDER is None, reason="needs the released programs: scripts/test --slow"
 )
-NEWEST_LEVEL = 4
+NEWEST_LEVEL = 5
 
 
 def differences(old, new, path=""):
@@ -96,9 +96,9 @@ def level(node):
 @pytest.mark.parametrize(
     "old_cluster, leader_first, refusal",
     [
-        ("0.1.0", True, "format 9, this program knows 6"),
-        ("0.1.0", False, "format 9, this program knows 6"),
-        ("0.2.0", True, "format 9, written by"),
+        ("0.1.0", True, "format 10, this program knows 6"),
+        ("0.1.0", False, "format 10, this program knows 6"),
+        ("0.2.0", True, "format 10, written by"),
     ],
     indirect=["old_cluster"],
 )
