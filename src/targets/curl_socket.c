@@ -4,6 +4,7 @@
 #include "base/memory.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { IDLE_CHECK_MS = 250 };
@@ -11,9 +12,14 @@ enum { IDLE_CHECK_MS = 250 };
 /* libcurl stops watching a connection's socket after each response and watches it again for the
  * next request. The poll handle stays active in between, which saves those system calls. Sockets
  * that libcurl opens for other purposes (its resolver) are only registered while it watches
- * them. */
+ * them.
+ *
+ * Before version 8.2, libcurl closes a socket that never connected without calling close_socket().
+ * So the number of a connecting socket may belong to another file: is_open() tells. */
 struct curl_socket {
     uv_poll_t poll;
+    bool has_poll; /* libcurl has asked to watch it. */
+    ino_t inode;
     struct curl_loop *loop;
     LIST_ENTRY(curl_socket) link;
     curl_socket_t descriptor;
@@ -32,6 +38,19 @@ static struct curl_transfer *transfer_of(CURL *easy)
     curl_easy_getinfo(easy, CURLINFO_PRIVATE, &transfer);
     return transfer;
 }
+
+static ino_t inode_of(curl_socket_t descriptor)
+{
+    struct stat status;
+    return fstat(descriptor, &status) == 0 ? status.st_ino : 0;
+}
+
+static bool is_open(const struct curl_socket *socket)
+{
+    return socket->connects == NULL || inode_of(socket->descriptor) == socket->inode;
+}
+
+static void socket_unregister(struct curl_socket *socket);
 
 /* ---- Refused connections ---- */
 
@@ -79,8 +98,13 @@ static void clear_connecting(struct curl_socket *socket)
 void curl_sockets_forget(struct curl_transfer *transfer)
 {
     clear_refused(transfer);
-    while (!LIST_EMPTY(&transfer->connecting))
-        clear_connecting(LIST_FIRST(&transfer->connecting));
+    struct curl_socket *socket;
+    while ((socket = LIST_FIRST(&transfer->connecting)) != NULL) {
+        if (is_open(socket))
+            clear_connecting(socket);
+        else
+            socket_unregister(socket);
+    }
 }
 
 /* ---- Events ---- */
@@ -94,6 +118,14 @@ static void on_event(uv_poll_t *poll, int status, int events);
 
 static int set_poll(struct curl_socket *socket, int events)
 {
+    if (!socket->has_poll) {
+        int rc = uv_poll_init_socket(socket->loop->uv, &socket->poll, socket->descriptor);
+        if (rc != 0)
+            return rc;
+        socket->has_poll = true;
+        socket->poll.data = socket;
+        socket->loop->open_handles++;
+    }
     socket->polled = events;
     if (events == 0)
         return uv_poll_stop(&socket->poll);
@@ -175,7 +207,6 @@ static void set_idle(struct curl_socket *socket, const struct curl_transfer *las
 
 /* ---- Registration with the loop ---- */
 
-/* Returns NULL if the kernel refuses to watch the socket. */
 static struct curl_socket *socket_register(struct curl_loop *loop, curl_socket_t descriptor,
                                            bool is_connection)
 {
@@ -183,12 +214,6 @@ static struct curl_socket *socket_register(struct curl_loop *loop, curl_socket_t
     socket->loop = loop;
     socket->descriptor = descriptor;
     socket->is_connection = is_connection;
-    if (uv_poll_init_socket(loop->uv, &socket->poll, descriptor) != 0) {
-        free(socket);
-        return NULL;
-    }
-    socket->poll.data = socket;
-    loop->open_handles++;
     LIST_INSERT_HEAD(&loop->sockets, socket, link);
     table_set(&loop->sockets_by_descriptor, (uint32_t)descriptor, socket);
     return socket;
@@ -204,10 +229,13 @@ static void on_poll_closed(uv_handle_t *handle)
 
 static void socket_unregister(struct curl_socket *socket)
 {
+    clear_connecting(socket);
     LIST_REMOVE(socket, link);
     table_set(&socket->loop->sockets_by_descriptor, (uint32_t)socket->descriptor, NULL);
-    uv_poll_stop(&socket->poll);
-    uv_close((uv_handle_t *)&socket->poll, on_poll_closed);
+    if (socket->has_poll)
+        uv_close((uv_handle_t *)&socket->poll, on_poll_closed);
+    else
+        free(socket);
 }
 
 /* ---- Callbacks of libcurl ---- */
@@ -227,16 +255,16 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
     struct curl_loop *loop = argument;
     struct curl_socket *socket = socket_of(loop, descriptor);
     if (what == CURL_POLL_REMOVE) {
-        if (socket != NULL && socket->is_connection)
+        if (socket != NULL && socket->is_connection && is_open(socket)) {
             set_idle(socket, transfer_of(easy));
-        else if (socket != NULL)
+        } else if (socket != NULL) {
+            set_refused(socket->connects);
             socket_unregister(socket);
+        }
         return 0;
     }
     if (socket == NULL)
         socket = socket_register(loop, descriptor, false);
-    if (socket == NULL)
-        return fail_transfer(easy, descriptor);
     if (what != CURL_POLL_OUT)
         clear_connecting(socket);
     socket->idle_until_ms = 0;
@@ -261,12 +289,17 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
         socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
     if (descriptor < 0)
         return CURL_SOCKET_BAD;
+    /* If libcurl has closed a socket with this number unseen, it takes this one for watched. */
+    struct curl_socket *closed = socket_of(transfer->loop, descriptor);
+    int wanted = closed != NULL ? closed->wanted : 0;
+    if (closed != NULL)
+        socket_unregister(closed);
     struct curl_socket *made = socket_register(transfer->loop, descriptor, true);
-    if (made == NULL) {
-        close(descriptor);
-        return CURL_SOCKET_BAD;
-    }
+    made->inode = inode_of(descriptor);
+    made->wanted = wanted;
     set_connecting(made, transfer);
+    if (wanted != 0)
+        (void)set_poll(made, wanted); /* Otherwise the transfer times out. */
     return descriptor;
 }
 
@@ -276,7 +309,6 @@ static int close_socket(void *argument, curl_socket_t descriptor)
     struct curl_socket *socket = socket_of(argument, descriptor);
     if (socket != NULL) {
         set_refused(socket->connects);
-        clear_connecting(socket);
         socket_unregister(socket);
     }
     return close(descriptor);

@@ -4,6 +4,7 @@ The node runs in a mount namespace of its own in which another file lies over
 /etc/resolv.conf, so that nothing of the machine is touched; that needs root.
 """
 
+import ipaddress
 import itertools
 import shutil
 import socket
@@ -19,15 +20,16 @@ from place import PLACE
 OVERLAY = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
 TYPE_A = 1
 TYPE_PTR = 12
+TYPE_AAAA = 28
 _hosts = itertools.count(2)
 
 
 class NameServer:
-    """`addresses`: {name: [IPv4 addresses]}; an empty list is a name without
+    """`addresses`: {name: [IP addresses]}; an empty list is a name without
     one, a name that is not there does not exist, and one that begins with
     "hang" is never answered, as nothing is while `silent`. `unanswered` types
     (1: A, 28: AAAA) are not answered, and for names that end in one of `failing`
-    it has failed. `options` are further lines of /etc/resolv.conf."""
+    it has failed. `late`: {type: seconds} for one answer. `options` are further lines of /etc/resolv.conf."""
 
     def __init__(self, addresses=None, ttl=1, options="", host=None):
         self.addresses = dict(addresses or {})
@@ -36,6 +38,7 @@ class NameServer:
         self.silent = False
         self.unanswered = ()
         self.failing = ()
+        self.late = {}
         self.asked = []  # Names, in the order of their questions.
         self._socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.host = host or f"127.53.{PLACE}.{next(_hosts)}"
@@ -70,8 +73,13 @@ class NameServer:
             if self._closing:
                 return
             answer = self._answer(question)
-            if answer is not None:
+            if answer is None:
+                continue
+            kind = question[question.index(0, 12) + 2]
+            if (seconds := self.late.pop(kind, None)) is None:
                 self._socket.sendto(answer, sender)
+            else:
+                threading.Timer(seconds, self._socket.sendto, (answer, sender)).start()
 
     def _answer(self, question):
         labels, at = [], 12
@@ -84,10 +92,11 @@ class NameServer:
         if self.silent or name.startswith("hang") or kind in self.unanswered:
             return None
         found = self.addresses.get(name)
+        packed = [ipaddress.ip_address(each).packed for each in found or []]
         records = [
-            struct.pack(">HHHIH", 0xC00C, TYPE_A, 1, self.ttl, 4) + socket.inet_aton(each)
-            for each in (found or [])
-            if kind == TYPE_A
+            struct.pack(">HHHIH", 0xC00C, kind, 1, self.ttl, len(each)) + each
+            for each in packed
+            if kind == (TYPE_A if len(each) == 4 else TYPE_AAAA)
         ]
         if kind == TYPE_PTR and (found := self.names.get(".".join(labels[3::-1]))):
             parts = [*found.encode().split(b"."), b""]

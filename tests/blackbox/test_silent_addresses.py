@@ -1,0 +1,95 @@
+"""Addresses that never answer a SYN: a machine that is off, a firewall that drops, broken IPv6."""
+
+import pytest
+
+from dark import silent_port
+from name_server import NameServer, why_not
+from node import wait_until
+from receiver import Reply
+
+
+@pytest.fixture
+def silent():
+    with silent_port() as listener:
+        yield f"http://127.0.0.1:{listener.getsockname()[1]}"
+
+
+@pytest.fixture
+def server():
+    if (reason := why_not()) is not None:
+        pytest.skip(f"no mount namespace here: {reason}")
+    made = NameServer(ttl=60)
+    yield made
+    made.close()
+
+
+@pytest.fixture
+def asking(server, request):
+    """A node that asks `server` for names."""
+    made = server.make()
+    request.addfinalizer(made.remove)
+    try:
+        yield made.start()
+    finally:
+        made.close()
+
+
+def closing(_request):
+    """Each request needs a new connection."""
+    return Reply(headers={"connection": "close"})
+
+
+def assert_delivers(node, receiver):
+    """New connections, which get the numbers of descriptors that were closed, all work."""
+    node.topic("healthy")
+    publisher = node.publisher(receiver.url, "healthy")["id"]
+    node.publish_many(range(50), "healthy")
+    node.wait_backlog(publisher)
+    assert node.publisher_state(publisher)["last_error"] is None
+    assert len(receiver.arrived()) == 50
+
+
+@pytest.mark.parametrize("who", ["target", "proxy", "token server", "Pub/Sub"])
+def test_a_silent_address_fails_its_own_requests_only(new_node, new_receiver, silent, who):
+    healthy = new_receiver(closing, host="127.0.0.2")
+    flags = {
+        "proxy": [f"--target-proxy={silent}", "--target-no-proxy=127.0.0.2"],
+        "Pub/Sub": [f"--pubsub-endpoint={silent}", "--pubsub-project=shop"],
+    }
+    options = {
+        "token server": {
+            "oauth_token_url": silent,
+            "oauth_client_id": "shop",
+            "oauth_client_secret": "secret",
+        },
+        "Pub/Sub": {"type": "pubsub"},
+    }
+    node = new_node(*flags.get(who, []))
+    node.topic()
+    target = "orders" if who == "Pub/Sub" else silent
+    publisher = node.publisher(target, seconds_timeout=1, **options.get(who, {}))["id"]
+    node.publish(1)
+    error = wait_until(lambda: node.publisher_state(publisher)["last_error"], "it fails")
+    assert error["class"] == "connect"
+    assert_delivers(node, healthy)
+
+
+@pytest.mark.parametrize("action", ["pause", "delete"])
+def test_a_connection_attempt_can_be_given_up(node, new_receiver, silent, action):
+    node.topic()
+    publisher = node.publisher(silent)["id"]
+    node.publish_many(range(8))
+    wait_until(lambda: node.publisher_state(publisher)["in_flight"] == 8, "all wait to connect")
+    if action == "pause":
+        assert node.post(f"/api/publishers/{publisher}/pause").status == 200
+    else:
+        assert node.delete(f"/api/publishers/{publisher}").status in (200, 204)
+    assert_delivers(node, new_receiver(closing))
+
+
+def test_a_dead_ipv6_address_does_no_harm(asking, server, new_receiver):
+    receiver = new_receiver(closing)
+    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    with silent_port("::1", receiver.port):
+        receiver.url = f"http://shop.test:{receiver.port}/"
+        assert_delivers(asking, receiver)
