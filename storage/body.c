@@ -127,6 +127,12 @@ int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
 
 /* ---- Runs ---- */
 
+static int chunk_lacks(const struct body_reader *reader, uint32_t number, struct error *error)
+{
+    return error_set(error, ERR_CORRUPT, "database msg lacks chunk %u of run %llu", number,
+                     (unsigned long long)reader->first_id);
+}
+
 static int gone_get(struct body_reader *reader, struct error *error)
 {
     struct key key = key_of_u64(reader->first_id);
@@ -140,16 +146,41 @@ static int gone_get(struct body_reader *reader, struct error *error)
                : record_error(error, ERR_CORRUPT, DATABASE_GONE, key_slice(&key));
 }
 
+/* Reads the start of the current run, with the whole table. */
+static int start_get(struct body_reader *reader, struct slice *ret_start, struct error *error)
+{
+    struct key key = key_of_chunk(reader->first_id, 1);
+    struct slice second;
+    size_t rest = message_run_table_rest(reader->cursor.content);
+    *ret_start = reader->cursor.content;
+    if (rest == 0)
+        return 0;
+    int rc = record_get(reader->transaction, DATABASE_CHUNK, key_slice(&key), &second, error);
+    if (rc == ERR_NOT_FOUND || (rc == 0 && second.length < rest))
+        return chunk_lacks(reader, 1, error);
+    if (rc != 0)
+        return rc;
+    reader->table.length = 0;
+    encoder_bytes(&reader->table, reader->cursor.content);
+    encoder_bytes(&reader->table, slice_of(second.data, rest));
+    *ret_start = encoder_slice(&reader->table);
+    return 0;
+}
+
 /* Makes the run under the cursor the current one. */
 static int run_take(struct body_reader *reader, struct error *error)
 {
     struct slice key = reader->cursor.key;
-    int rc = key.length == sizeof(uint64_t)
-                 ? message_run_decode(reader->cursor.content, &reader->run)
-                 : ERR_CORRUPT;
+    struct slice start;
+    if (key.length != sizeof(uint64_t))
+        return record_error(error, ERR_CORRUPT, DATABASE_MESSAGE, key);
+    reader->first_id = get_key_u64(key.data);
+    int rc = start_get(reader, &start, error);
+    if (rc != 0)
+        return rc;
+    rc = message_run_decode(start, &reader->run);
     if (rc != 0)
         return record_error(error, rc, DATABASE_MESSAGE, key);
-    reader->first_id = get_key_u64(key.data);
     reader->chunk_number = 0;
     rc = gone_get(reader, error);
     reader->has_run = rc == 0;
@@ -204,6 +235,7 @@ int body_reader_open(struct transaction *transaction, struct body_reader *reader
 void body_reader_close(struct body_reader *reader)
 {
     cursor_close(&reader->cursor);
+    encoder_close(&reader->table);
     encoder_close(&reader->together);
     reader->has_run = false;
 }
@@ -221,8 +253,7 @@ static int chunk_get(struct body_reader *reader, uint32_t number, struct error *
     size_t left = message_run_header_size(reader->run.count) + reader->run.records_bytes - before;
     if (rc == ERR_NOT_FOUND ||
         (rc == 0 && reader->chunk.length != (left < RUN_CHUNK_BYTES ? left : RUN_CHUNK_BYTES)))
-        return error_set(error, ERR_CORRUPT, "database msg lacks chunk %u of run %llu", number,
-                         (unsigned long long)reader->first_id);
+        return chunk_lacks(reader, number, error);
     if (rc == 0)
         reader->chunk_number = number;
     return rc;
@@ -458,8 +489,6 @@ static int run_remove(struct removal *removal, uint32_t level, struct body_reade
     int rc = 0;
     removal_begin(removal, reader, ids, count);
     bool again = removal->left > 0 && (!cut || needs_rewrite(&reader->run, removal->left));
-    /* The table of a longer run would not fit into the first chunk. */
-    cut = cut && reader->run.count <= RUN_CHUNKED_MESSAGES_MAX;
     if (removal->removed > 0 && again)
         rc = encode_rest(removal, reader, error);
     body_reader_close(reader);

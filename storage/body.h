@@ -46,6 +46,7 @@ struct body_reader {
     bool has_run; /* There is a current run, which the next members describe. */
     uint64_t first_id;
     struct message_run run;
+    struct encoder table;    /* Joins a table that spans two chunks. */
     struct slice gone;       /* Its row in `gone`; empty: nothing was removed. */
     uint32_t chunk_number;   /* The chunk that was read last; 0: none. */
     struct slice chunk;      /* Borrowed from the transaction. */

@@ -22,6 +22,14 @@ static uint32_t message_end(const struct message_run *run, uint32_t index)
     return get_u32(run->ends + (size_t)index * MESSAGE_RUN_END_SIZE);
 }
 
+size_t message_run_table_rest(struct slice first_chunk)
+{
+    if (first_chunk.length != RUN_CHUNK_BYTES || get_u32(first_chunk.data) > RUN_MESSAGES_MAX)
+        return 0;
+    size_t size = message_run_header_size(get_u32(first_chunk.data));
+    return size > RUN_CHUNK_BYTES ? size - RUN_CHUNK_BYTES : 0;
+}
+
 int message_run_decode(struct slice content, struct message_run *ret_run)
 {
     struct decoder in = decoder_of(content);
@@ -38,8 +46,9 @@ int message_run_decode(struct slice content, struct message_run *ret_run)
             return ERR_CORRUPT;
         run.records_bytes = end;
     }
-    if (run.records_bytes != run.records.length &&
-        (content.length != RUN_CHUNK_BYTES || run.records_bytes < run.records.length))
+    bool cut = content.length == RUN_CHUNK_BYTES ||
+               (content.length > RUN_CHUNK_BYTES && run.records.length == 0);
+    if (run.records_bytes != run.records.length && (!cut || run.records_bytes < run.records.length))
         return ERR_CORRUPT;
     *ret_run = run;
     return 0;

@@ -5,8 +5,9 @@
  *
  *     count u32 | end u32 [count] | records back to back
  *
- * A run that is longer than RUN_CHUNK_BYTES is cut into chunks of that length (body.h); the first
- * chunk holds the count and the ends.
+ * A run that is longer than RUN_CHUNK_BYTES is cut into chunks of that length (body.h). The first
+ * chunk holds the count and the ends. Only in the rest of a run that was written whole can the ends
+ * reach into the second.
  *
  * A log run has the key (topic, first position). It holds positions of one topic and the ids of
  * their messages, in the smallest of three forms:
@@ -59,6 +60,9 @@ struct message_run {
 
 /* Returns the number of bytes before the records. */
 size_t message_run_header_size(uint32_t count);
+/* Returns how many bytes of the table lie in the second chunk. */
+size_t message_run_table_rest(struct slice first_chunk);
+/* Decodes a whole run, or its first chunk followed by those bytes. */
 int message_run_decode(struct slice content, struct message_run *ret_run);
 /* The range of one record among the run's records. A removed record has length 0. */
 struct run_place {

@@ -85,10 +85,23 @@ static void test_the_rest_of_a_long_old_run_can_be_read(void **state)
     }
 }
 
+/* The hash is that of version 0.3.0, whose members apply the same entries during an upgrade. */
+static void test_the_rest_of_a_long_old_run_is_frozen(void **state)
+{
+    struct fixture fixture;
+    (void)state;
+    open_old_run(&fixture, RUN_MESSAGES_MAX);
+    raise_level(&fixture, FEATURE_LEVEL_CHUNKS);
+    expire_upto(&fixture, 900);
+    assert_int_equal(store_state_hash(fixture.store).low, 0xe43cf7a2a41b2afe);
+    fixture_close(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_rest_of_a_long_old_run_can_be_read),
+        cmocka_unit_test(test_the_rest_of_a_long_old_run_is_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
