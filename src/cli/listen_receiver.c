@@ -48,7 +48,7 @@ static const char *signature_error(struct listen_receiver *receiver, const struc
     uint64_t sent = strtoull(timestamp, NULL, 10);
     size_t length = signer_sign(receiver->signer, receiver->keys, id, sent, body, expected);
     bool matches = false;
-    while (signatures.length > 0 && !matches) {
+    while (length > 0 && signatures.length > 0 && !matches) {
         struct slice one = slice_take_until(&signatures, ' ');
         matches = one.length == length && CRYPTO_memcmp(one.data, expected, length) == 0;
     }

@@ -4,15 +4,15 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/turn.h"
+#include "socket_queue.h"
+#include "timeouts.h"
 #include "tls_client.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <linux/sockios.h>
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -35,6 +35,7 @@ struct connection {
     bool used;       /* It has carried a request. */
     int polled;
     struct endpoint endpoint;
+    struct ip_address peer;
     uint32_t moves;
     uint32_t bucket;
     struct carried *carried;           /* NULL: it is idle. */
@@ -50,9 +51,7 @@ struct connections {
     uint32_t count;
     uint32_t open_handles; /* The timers and the connections. */
     uv_timer_t idle_timer; /* Active while connections are idle. */
-    uv_timer_t timer;      /* For the timeouts; it may expire too early. */
-    uint64_t timer_at_ms;  /* 0: it is not active. */
-    struct timer_heap timeouts;
+    struct timeouts timeouts;
     LIST_HEAD(, connection) alike[BUCKETS]; /* Idle, the last used one first. */
     TAILQ_HEAD(, connection) idle;          /* The last used one last. */
     uint64_t turn_ms; /* The turn of the loop in which handshakes took used_us. */
@@ -75,14 +74,14 @@ static bool watch(struct connection *connection, int events);
 static void on_handle_closed(uv_handle_t *handle)
 {
     struct connections *all = handle->data;
-    if (handle != (uv_handle_t *)&all->timer && handle != (uv_handle_t *)&all->idle_timer)
+    if (handle != (uv_handle_t *)&all->timeouts.timer && handle != (uv_handle_t *)&all->idle_timer)
         free(handle);
     if (--all->open_handles > 0)
         return;
     void (*closed)(void *) = all->closed;
     void *context = all->closed_context;
     tls_client_free(all->tls);
-    timer_heap_close(&all->timeouts);
+    timeouts_free(&all->timeouts);
     free(all);
     closed(context);
 }
@@ -99,6 +98,8 @@ static void connection_close(struct connection *connection)
     assert(connection->carried == NULL);
     connection->all->count--;
     uv_close((uv_handle_t *)&connection->poll, on_handle_closed);
+    if (socket_queue_bytes(connection->descriptor) == 0)
+        socket_queue_drop_on_close(connection->descriptor, false);
     if (connection->tls != NULL && !connection->handshakes)
         SSL_shutdown(connection->tls);
     SSL_free(connection->tls);
@@ -168,40 +169,18 @@ static struct connection *take_idle(struct connections *all, const struct connec
 static void end(struct carried *carried, CURLcode code);
 static void finish_request(struct connection *connection);
 
-static void on_timer(uv_timer_t *timer);
-
-/* Most requests end long before their timeouts, so the timer is set anew only if one is earlier
- * than it. */
-static void set_timer(struct connections *all)
-{
-    uint64_t first_ms = timer_heap_first_ms(&all->timeouts);
-    if (first_ms == 0 || (all->timer_at_ms != 0 && all->timer_at_ms <= first_ms))
-        return;
-    uint64_t now_ms = clock_ms();
-    all->timer_at_ms = first_ms;
-    uv_timer_start(&all->timer, on_timer, first_ms > now_ms ? first_ms - now_ms : 0, 0);
-}
-
 static void set_timeout(struct carried *carried, uint64_t at_ms)
 {
-    struct connections *all = carried->connection->all;
-    timer_heap_set(&all->timeouts, &carried->timeout, at_ms);
-    set_timer(all);
+    timeouts_set(&carried->connection->all->timeouts, &carried->timeout, at_ms);
 }
 
-static void on_timer(uv_timer_t *timer)
+static void on_timeout(struct timer *timeout)
 {
-    struct connections *all = timer->data;
-    struct timer *due;
-    all->timer_at_ms = 0;
-    while ((due = timer_heap_take(&all->timeouts, clock_ms())) != NULL) {
-        struct carried *carried = container_of(due, struct carried, timeout);
-        if (carried->answered && clock_ms() < carried->until_ms)
-            finish_request(carried->connection);
-        else
-            end(carried, carried->code != CURLE_OK ? carried->code : CURLE_OPERATION_TIMEDOUT);
-    }
-    set_timer(all);
+    struct carried *carried = container_of(timeout, struct carried, timeout);
+    if (carried->answered)
+        finish_request(carried->connection);
+    else
+        end(carried, carried->code != CURLE_OK ? carried->code : CURLE_OPERATION_TIMEDOUT);
 }
 
 /* ---- Ends ---- */
@@ -232,7 +211,7 @@ static bool can_be_kept(const struct carried *carried, CURLcode code)
 static void part(struct carried *carried, bool keep)
 {
     struct connection *connection = carried->connection;
-    timer_heap_set(&connection->all->timeouts, &carried->timeout, 0);
+    set_timeout(carried, 0);
     carried->connection = NULL;
     connection->carried = NULL;
     if (keep)
@@ -321,14 +300,16 @@ static bool write_request(struct connection *connection)
     return watch(connection, reads);
 }
 
+size_t carried_queued(const struct carried *carried)
+{
+    return carried->connection == NULL ? 0 : socket_queue_bytes(carried->connection->descriptor);
+}
+
 /* Bytes that the socket has taken are lost if the target closes the connection before it has got
  * them. */
 bool carried_has_arrived(const struct carried *carried)
 {
-    const struct connection *connection = carried->connection;
-    int left = 0;
-    return is_written(carried) &&
-           (connection == NULL || ioctl(connection->descriptor, SIOCOUTQ, &left) != 0 || left == 0);
+    return is_written(carried) && carried_queued(carried) == 0;
 }
 
 static bool is_broken(const struct connection *connection)
@@ -353,8 +334,7 @@ static void finish_request(struct connection *connection)
     } else if (carried_has_arrived(carried)) {
         end(carried, CURLE_OK);
     } else {
-        uint64_t at_ms = clock_ms() + ARRIVAL_CHECK_MS;
-        set_timeout(carried, at_ms < carried->until_ms ? at_ms : carried->until_ms);
+        set_timeout(carried, clock_ms() + ARRIVAL_CHECK_MS);
     }
 }
 
@@ -465,7 +445,7 @@ static bool begin(struct connection *connection)
         end_later(carried, CURLE_ABORTED_BY_CALLBACK);
         return true;
     }
-    set_timeout(carried, carried->until_ms);
+    set_timeout(carried, 0);
     if (write_request(connection))
         return true;
     /* There may be a response; otherwise reading says what is wrong. */
@@ -476,6 +456,7 @@ static void join(struct connection *connection, struct carried *carried)
 {
     response_begin(&carried->answer, &carried->answer_port);
     carried->connection = connection;
+    carried->peer = connection->peer;
     carried->sent = 0;
     carried->began = false;
     carried->answered = false;
@@ -520,8 +501,7 @@ static bool must_pause(struct connections *all)
  * handshakes does not count. */
 static void await_next_word(struct carried *carried)
 {
-    uint64_t at_ms = clock_ms() + carried->silence_ms;
-    set_timeout(carried, at_ms < carried->until_ms ? at_ms : carried->until_ms);
+    set_timeout(carried, clock_ms() + carried->silence_ms);
 }
 
 static void shake_hands(struct connection *connection)
@@ -591,7 +571,7 @@ static void drop_oldest(struct connections *all)
     connection_close(oldest);
 }
 
-void connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
+bool connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
                      struct carried *carried)
 {
     drop_oldest(all);
@@ -602,9 +582,13 @@ void connections_add(struct connections *all, int descriptor, const struct conne
     connection->moves = goal->moves;
     connection->bucket = bucket_of(goal);
     connection->handshakes = goal->secure;
-    int rc = uv_poll_init_socket(all->loop, &connection->poll, descriptor);
-    assert(rc == 0); /* libcurl has had it watched before. */
-    (void)rc;
+    connection->peer = carried->peer;
+    if (uv_poll_init_socket(all->loop, &connection->poll, descriptor) != 0) {
+        close(descriptor);
+        free(connection);
+        return false;
+    }
+    socket_queue_drop_on_close(descriptor, true);
     connection->poll.data = all;
     all->open_handles++;
     all->count++;
@@ -618,16 +602,10 @@ void connections_add(struct connections *all, int descriptor, const struct conne
     } else if (!begin(connection)) {
         end_later(carried, CURLE_SEND_ERROR);
     }
+    return true;
 }
 
 /* ---- Life ---- */
-
-static void open_timer(struct connections *all, uv_timer_t *timer)
-{
-    uv_timer_init(all->loop, timer);
-    timer->data = all;
-    all->open_handles++;
-}
 
 struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
                                     struct ca_store *ca_store)
@@ -637,8 +615,11 @@ struct connections *connections_new(uv_loop_t *loop, uint32_t connections_max,
     all->count_max = connections_max;
     all->tls = tls_client_new(ca_store);
     TAILQ_INIT(&all->idle);
-    open_timer(all, &all->timer);
-    open_timer(all, &all->idle_timer);
+    timeouts_init(&all->timeouts, loop, on_timeout);
+    uv_timer_init(loop, &all->idle_timer);
+    all->timeouts.timer.data = all;
+    all->idle_timer.data = all;
+    all->open_handles = 2;
     return all;
 }
 
@@ -652,6 +633,6 @@ void connections_close(struct connections *all, void (*closed)(void *context), v
         connection_close(connection);
     }
     assert(all->count == 0);
-    uv_close((uv_handle_t *)&all->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&all->timeouts.timer, on_handle_closed);
     uv_close((uv_handle_t *)&all->idle_timer, on_handle_closed);
 }

@@ -12,7 +12,8 @@
  *         ended()            once, never before those two return
  *
  * Some receivers answer with success first and read the request afterwards. Such a request goes on
- * until TCP has acknowledged all of it. Any other status ends it at once.
+ * until TCP has acknowledged all of it. Any other status ends it at once. Its user cancels a request
+ * that takes too long; what has not arrived of it is dropped (socket_queue.h).
  *
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_CONNECTION_H
@@ -48,7 +49,7 @@ struct carried_port {
      *     CURLE_WEIRD_SERVER_REPLY    it is not HTTP/1.x
      *     CURLE_PARTIAL_FILE          the connection ended before the response
      *     CURLE_GOT_NOTHING, CURLE_RECV_ERROR    likewise, with no response at all
-     *     CURLE_OPERATION_TIMEDOUT
+     *     CURLE_OPERATION_TIMEDOUT    in the handshake
      *     CURLE_SSL_CONNECT_ERROR     the handshake failed: nothing was sent
      *     CURLE_ABORTED_BY_CALLBACK   allows() returned false */
     void (*ended)(struct carried *carried, CURLcode code);
@@ -61,7 +62,6 @@ struct carried {
     struct response_port answer_port;
     struct slice head; /* Request line and headers, with the empty line. */
     struct slice body;
-    uint64_t until_ms;    /* By clock_ms(). */
     uint32_t silence_ms;  /* In the TLS handshake, at most. */
     uint32_t idle_ms_max; /* The answer's port may set it. */
     bool resumes;         /* A TLS session may be resumed; afterwards: one was offered. */
@@ -69,6 +69,7 @@ struct carried {
 
     /* The result. */
     struct response_reader answer;
+    struct ip_address peer;
     size_t sent; /* Bytes of head and body. */
     bool began;  /* allows() returned true. */
     bool reused; /* The connection had carried other requests. */
@@ -89,12 +90,15 @@ void connections_close(struct connections *all, void (*closed)(void *context), v
 /* Returns false if there is no idle connection to this place. */
 bool connections_carry(struct connections *all, const struct connection_goal *goal,
                        struct carried *carried);
-/* Takes over a connected, non-blocking socket. */
-void connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
+/* Takes over a non-blocking socket that is connected to carried->peer. Returns false if the loop
+ * cannot watch it; then it is closed. */
+bool connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
                      struct carried *carried);
 /* Returns whether the target has the whole request; once it has ended, whether all of it was
  * written. */
 bool carried_has_arrived(const struct carried *carried);
+/* Returns the bytes of its connection that are not acknowledged. */
+size_t carried_queued(const struct carried *carried);
 /* Ends the request without a report, if it has not ended. */
 void carried_cancel(struct carried *carried);
 /* Frees the memory of a request that has ended. */

@@ -4,7 +4,6 @@
 #include "base/memory.h"
 #include "base/turn.h"
 
-#include <assert.h>
 #include <fcntl.h>
 #include <stdlib.h>
 
@@ -19,9 +18,8 @@ void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
 {
     uint64_t began_us = clock_us();
     int running;
-    CURLMcode rc = curl_multi_socket_action(loop->multi, descriptor, events, &running);
-    assert(rc == CURLM_OK);
-    (void)rc;
+    /* A transfer that libcurl cannot go on with is ended by its timer. */
+    (void)curl_multi_socket_action(loop->multi, descriptor, events, &running);
     curl_sockets_continue_refused(loop);
     loop->may_have_finished = true;
     loop->used_us += clock_us() - began_us;
@@ -32,6 +30,13 @@ bool curl_loop_must_pause(const struct curl_loop *loop)
     return turn_is_over(uv_now(loop->uv), loop->used_us);
 }
 
+struct curl_transfer *curl_transfer_of(CURL *easy)
+{
+    struct curl_transfer *transfer = NULL;
+    curl_easy_getinfo(easy, CURLINFO_PRIVATE, &transfer);
+    return transfer;
+}
+
 static void collect_finished(struct curl_loop *loop)
 {
     while (loop->may_have_finished) {
@@ -40,7 +45,7 @@ static void collect_finished(struct curl_loop *loop)
         int left;
         while ((message = curl_multi_info_read(loop->multi, &left)) != NULL) {
             if (message->msg == CURLMSG_DONE)
-                loop->finished(loop->context, message->easy_handle, message->data.result);
+                loop->finished(curl_transfer_of(message->easy_handle), message->data.result);
         }
     }
 }
@@ -88,14 +93,28 @@ static void stop_waiting(struct curl_transfer *transfer)
     transfer->is_waiting = false;
 }
 
+/* If this fails, so do the transfers that start now. */
+static void open_multi(struct curl_loop *loop)
+{
+    loop->multi = curl_multi_init();
+    curl_multi_setopt(loop->multi, CURLMOPT_TIMERFUNCTION, set_timer);
+    curl_multi_setopt(loop->multi, CURLMOPT_TIMERDATA, loop);
+    curl_multi_setopt(loop->multi, CURLMOPT_MAXCONNECTS, loop->connections_max);
+    /* libcurl 7.88 loses responses when requests share an HTTP/2 connection. */
+    curl_multi_setopt(loop->multi, CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
+    curl_sockets_open(loop);
+}
+
 static void start_some(struct curl_loop *loop)
 {
     struct curl_transfer *transfer;
+    if (loop->multi == NULL)
+        open_multi(loop);
     for (int i = 0; i < START_AT_ONCE && (transfer = TAILQ_FIRST(&loop->waiting)) != NULL; i++) {
         stop_waiting(transfer);
-        CURLMcode rc = curl_multi_add_handle(loop->multi, transfer->easy);
-        assert(rc == CURLM_OK);
-        (void)rc;
+        loop->running++;
+        if (curl_multi_add_handle(loop->multi, transfer->easy) != CURLM_OK)
+            loop->finished(transfer, CURLE_FAILED_INIT);
     }
     curl_loop_act(loop, CURL_SOCKET_TIMEOUT, 0);
 }
@@ -120,31 +139,48 @@ void curl_loop_add(struct curl_transfer *transfer)
         uv_timer_start(&loop->start_timer, on_start_timer, 0, 0);
     TAILQ_INSERT_TAIL(&loop->waiting, transfer, waiting_link);
     transfer->is_waiting = true;
+    transfer->has_peer = false;
+    transfer->socket_error = 0;
 }
 
 void curl_loop_remove(struct curl_transfer *transfer)
 {
-    if (transfer->is_waiting)
+    if (transfer->is_waiting) {
         stop_waiting(transfer);
-    else
+    } else {
         curl_multi_remove_handle(transfer->loop->multi, transfer->easy);
+        transfer->loop->running--;
+    }
     curl_sockets_forget(transfer);
+}
+
+static void on_timeout(struct timer *timeout)
+{
+    struct curl_transfer *transfer = container_of(timeout, struct curl_transfer, timer);
+    transfer->on_timer(transfer);
+}
+
+void curl_loop_set_timer(struct curl_transfer *transfer, uint64_t at_ms)
+{
+    timeouts_set(&transfer->loop->timeouts, &transfer->timer, at_ms);
 }
 
 /* libcurl closes the socket with the handle, so this is a copy. */
 int curl_loop_take_socket(struct curl_transfer *transfer)
 {
     curl_socket_t connected = CURL_SOCKET_BAD;
+    const char *address = NULL;
     curl_easy_getinfo(transfer->easy, CURLINFO_ACTIVESOCKET, &connected);
+    curl_easy_getinfo(transfer->easy, CURLINFO_PRIMARY_IP, &address);
+    curl_loop_connected(transfer, address);
     int taken = connected == CURL_SOCKET_BAD ? -1 : fcntl(connected, F_DUPFD_CLOEXEC, 0);
     curl_loop_remove(transfer);
     return taken;
 }
 
-void curl_loop_finish(const struct curl_transfer *transfer, CURLcode code)
+void curl_loop_finish(struct curl_transfer *transfer, CURLcode code)
 {
-    const struct curl_loop *loop = transfer->loop;
-    loop->finished(loop->context, transfer->easy, code);
+    transfer->loop->finished(transfer, code);
 }
 
 /* ---- Life ---- */
@@ -156,24 +192,27 @@ static void open_timer(struct curl_loop *loop, uv_timer_t *timer)
     loop->open_handles++;
 }
 
+bool curl_loop_close_connections(struct curl_loop *loop)
+{
+    if (loop->running > 0)
+        return false;
+    curl_multi_cleanup(loop->multi);
+    loop->multi = NULL;
+    return true;
+}
+
 struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max,
-                                void (*finished)(void *context, CURL *easy, CURLcode code),
-                                void *context)
+                                void (*finished)(struct curl_transfer *transfer, CURLcode code))
 {
     struct curl_loop *loop = memory_new_zeroed(1, sizeof *loop);
     loop->uv = uv;
     loop->finished = finished;
-    loop->context = context;
+    loop->connections_max = connections_max;
     TAILQ_INIT(&loop->waiting);
     curl_global_init(CURL_GLOBAL_DEFAULT);
-    loop->multi = curl_multi_init();
-    assert(loop->multi != NULL);
-    curl_multi_setopt(loop->multi, CURLMOPT_TIMERFUNCTION, set_timer);
-    curl_multi_setopt(loop->multi, CURLMOPT_TIMERDATA, loop);
-    curl_multi_setopt(loop->multi, CURLMOPT_MAXCONNECTS, connections_max);
-    /* libcurl 7.88 loses responses when requests share an HTTP/2 connection. */
-    curl_multi_setopt(loop->multi, CURLMOPT_PIPELINING, (long)CURLPIPE_NOTHING);
-    curl_sockets_open(loop);
+    timeouts_init(&loop->timeouts, uv, on_timeout);
+    loop->timeouts.timer.data = loop;
+    loop->open_handles++;
     open_timer(loop, &loop->timer);
     open_timer(loop, &loop->start_timer);
     open_timer(loop, &loop->idle_timer);
@@ -190,6 +229,7 @@ void curl_loop_handle_closed(struct curl_loop *loop)
         return;
     void (*closed)(void *) = loop->closed;
     void *context = loop->closed_context;
+    timeouts_free(&loop->timeouts);
     free(loop);
     curl_global_cleanup();
     closed(context);
@@ -207,6 +247,7 @@ void curl_loop_close(struct curl_loop *loop, void (*closed)(void *context), void
     loop->closed_context = context;
     curl_multi_cleanup(loop->multi); /* Closes idle connections. */
     curl_sockets_close(loop);
+    uv_close((uv_handle_t *)&loop->timeouts.timer, on_handle_closed);
     uv_close((uv_handle_t *)&loop->timer, on_handle_closed);
     uv_close((uv_handle_t *)&loop->start_timer, on_handle_closed);
     uv_close((uv_handle_t *)&loop->idle_timer, on_handle_closed);

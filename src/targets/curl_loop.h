@@ -2,12 +2,15 @@
  *
  * Connections are reused: a socket stays registered with the loop until it is closed, so that the
  * next request on it costs no system call for that. A connection is closed when it has been idle
- * for longer than its last transfer allows.
+ * for longer than its last transfer allows. What a transfer has left unsent is dropped with its
+ * connection (socket_queue.h).
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_CURL_LOOP_H
 #define POSTOFFICE_TARGETS_CURL_LOOP_H
 
+#include "base/ip_address.h"
 #include "base/list.h"
+#include "base/timer_heap.h"
 
 #include <curl/curl.h>
 #include <stdbool.h>
@@ -21,8 +24,18 @@ struct curl_transfer {
     CURL *easy;
     /* Returns whether a connection to this address may be made. */
     bool (*allows)(struct curl_transfer *transfer, const struct sockaddr *address);
+    /* Returns whether the request counts as delivered, so that its last bytes must still go out.
+     * May be NULL. */
+    bool (*is_delivered)(struct curl_transfer *transfer);
+    /* Called at the time of curl_loop_set_timer(). */
+    void (*on_timer)(struct curl_transfer *transfer);
     /* How long the connection may be idle after the transfer. */
     uint32_t idle_ms_max;
+
+    /* Known from the last curl_loop_add() on. */
+    bool has_peer;          /* It got a connection, ... */
+    struct ip_address peer; /* ... to this address. */
+    int socket_error;       /* The errno if no socket could be made. */
 
     /* Private. */
     struct curl_loop *loop;
@@ -31,13 +44,14 @@ struct curl_transfer {
     LIST_ENTRY(curl_transfer) refused_link;
     bool is_refused; /* An address refused the connection. */
     LIST_HEAD(, curl_socket) connecting;
+    struct curl_socket *socket; /* Its connection; NULL: none. */
+    struct timer timer;
 };
 
 /* finished() is called once for each transfer, unless it was removed before. It must call
  * curl_loop_remove(). */
 struct curl_loop *curl_loop_new(uv_loop_t *uv, long connections_max,
-                                void (*finished)(void *context, CURL *easy, CURLcode code),
-                                void *context);
+                                void (*finished)(struct curl_transfer *transfer, CURLcode code));
 
 /* Prepares a new handle for this loop, and sets its CURLOPT_PRIVATE to the transfer. `easy` and
  * `allows` must be set, the rest zeroed. The transfer must live as long as its handle. */
@@ -45,12 +59,17 @@ void curl_loop_prepare(struct curl_loop *loop, struct curl_transfer *transfer);
 /* Starts the transfer in the next turn of the loop, or later if there are many. */
 void curl_loop_add(struct curl_transfer *transfer);
 void curl_loop_remove(struct curl_transfer *transfer);
+/* Sets the transfer's timer, by clock_ms(); 0 stops it. It is independent of libcurl's work. */
+void curl_loop_set_timer(struct curl_transfer *transfer, uint64_t at_ms);
+/* Notes that the transfer's connection is ready. Call it from CURLOPT_PREREQFUNCTION. */
+void curl_loop_connected(struct curl_transfer *transfer, const char *address);
+/* Returns the bytes of its connection that are not acknowledged. */
+size_t curl_loop_queued(const struct curl_transfer *transfer);
 /* Removes a transfer that has ended with CURLOPT_CONNECT_ONLY. Returns its connected socket, which
  * the caller closes; -1: there is none. */
 int curl_loop_take_socket(struct curl_transfer *transfer);
-/* Calls finished() for a transfer that was removed, because its request has ended in another
- * way. */
-void curl_loop_finish(const struct curl_transfer *transfer, CURLcode code);
+/* Calls finished() for a transfer whose request has ended in another way. */
+void curl_loop_finish(struct curl_transfer *transfer, CURLcode code);
 
 /* Closes all connections and frees the loop, then calls closed(). All transfers must have been
  * removed. Must not be called from a callback of this module. */

@@ -4,15 +4,19 @@
 
 #include "base/table.h"
 #include "curl_loop.h"
+#include "timeouts.h"
 
 struct curl_loop {
     uv_loop_t *uv;
     CURLM *multi;
-    uv_timer_t timer;       /* Set by libcurl. */
-    uv_timer_t start_timer; /* Active while transfers wait to start. */
-    uv_timer_t idle_timer;  /* Active while connections are idle. */
-    uv_check_t check;       /* Collects finished transfers once a turn. */
-    uint32_t open_handles;  /* These four, and one for each socket. */
+    long connections_max;
+    uint32_t running;         /* Transfers that libcurl has. */
+    struct timeouts timeouts; /* Of the transfers. */
+    uv_timer_t timer;         /* Set by libcurl. */
+    uv_timer_t start_timer;   /* Active while transfers wait to start. */
+    uv_timer_t idle_timer;    /* Active while connections are idle. */
+    uv_check_t check;         /* Collects finished transfers once a turn. */
+    uint32_t open_handles;    /* These five, and one for each socket. */
     TAILQ_HEAD(, curl_transfer) waiting;
     LIST_HEAD(, curl_transfer) refused; /* To continue with the next address. */
     LIST_HEAD(, curl_socket) sockets;
@@ -20,8 +24,7 @@ struct curl_loop {
     bool may_have_finished;
     uint64_t used_us; /* By libcurl in this turn of the loop. */
     bool postponed;   /* Events of sockets wait for the next turn. */
-    void (*finished)(void *context, CURL *easy, CURLcode code);
-    void *context;
+    void (*finished)(struct curl_transfer *transfer, CURLcode code);
     bool closing;
     void (*closed)(void *context);
     void *closed_context;
@@ -32,6 +35,10 @@ void curl_loop_act(struct curl_loop *loop, curl_socket_t descriptor, int events)
 /* Returns whether libcurl must leave its work for the next turn of the loop. A TLS handshake takes
  * a millisecond of CPU, and a new leader with a thousand targets starts a thousand at once. */
 bool curl_loop_must_pause(const struct curl_loop *loop);
+/* Closes all connections, unless a transfer runs. Returns whether it did. */
+bool curl_loop_close_connections(struct curl_loop *loop);
+/* Returns NULL for handles that libcurl made for itself. */
+struct curl_transfer *curl_transfer_of(CURL *easy);
 /* Frees the loop after its last handle was closed. */
 void curl_loop_handle_closed(struct curl_loop *loop);
 

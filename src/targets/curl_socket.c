@@ -2,7 +2,9 @@
 #include "curl_loop_internal.h"
 
 #include "base/memory.h"
+#include "socket_queue.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -28,16 +30,11 @@ struct curl_socket {
     int wanted;                     /* Events that libcurl wants now. */
     struct curl_transfer *connects; /* For this one; NULL: it is connected. */
     LIST_ENTRY(curl_socket) connecting_link;
+    struct curl_transfer *user; /* Of a connected one; NULL: none. */
+    struct ip_address peer;
     uint64_t idle_until_ms; /* By the loop's clock; 0: it is in use. */
+    bool is_shut_down;
 };
-
-/* Returns NULL for handles that libcurl made for itself. */
-static struct curl_transfer *transfer_of(CURL *easy)
-{
-    struct curl_transfer *transfer = NULL;
-    curl_easy_getinfo(easy, CURLINFO_PRIVATE, &transfer);
-    return transfer;
-}
 
 static ino_t inode_of(curl_socket_t descriptor)
 {
@@ -51,6 +48,7 @@ static bool is_open(const struct curl_socket *socket)
 }
 
 static void socket_unregister(struct curl_socket *socket);
+static void set_idle(struct curl_socket *socket, const struct curl_transfer *last);
 
 /* ---- Refused connections ---- */
 
@@ -95,16 +93,63 @@ static void clear_connecting(struct curl_socket *socket)
     socket->connects = NULL;
 }
 
-void curl_sockets_forget(struct curl_transfer *transfer)
+/* ---- The connection of a transfer ---- */
+
+static void clear_user(struct curl_socket *socket)
 {
-    clear_refused(transfer);
+    if (socket->user != NULL)
+        socket->user->socket = NULL;
+    socket->user = NULL;
+}
+
+static void set_user(struct curl_socket *socket, struct curl_transfer *transfer)
+{
+    clear_connecting(socket);
+    clear_user(socket);
+    if (transfer == NULL || !socket->is_connection)
+        return;
+    if (transfer->socket != NULL)
+        clear_user(transfer->socket);
+    transfer->socket = socket;
+    transfer->has_peer = true;
+    transfer->peer = socket->peer;
+    socket->user = transfer;
+}
+
+/* Only the socket that has connected is still open. */
+static void end_connecting(struct curl_transfer *transfer)
+{
     struct curl_socket *socket;
     while ((socket = LIST_FIRST(&transfer->connecting)) != NULL) {
         if (is_open(socket))
-            clear_connecting(socket);
+            set_user(socket, transfer);
         else
             socket_unregister(socket);
     }
+}
+
+void curl_loop_connected(struct curl_transfer *transfer, const char *address)
+{
+    end_connecting(transfer);
+    if (!transfer->has_peer && address != NULL)
+        transfer->has_peer = ip_address_parse(address, &transfer->peer);
+}
+
+size_t curl_loop_queued(const struct curl_transfer *transfer)
+{
+    return transfer->socket == NULL ? 0 : socket_queue_bytes(transfer->socket->descriptor);
+}
+
+void curl_sockets_forget(struct curl_transfer *transfer)
+{
+    clear_refused(transfer);
+    end_connecting(transfer);
+    struct curl_socket *socket = transfer->socket;
+    if (socket == NULL)
+        return;
+    if (!socket->has_poll) /* The response came so soon that libcurl never waited. */
+        set_idle(socket, transfer);
+    clear_user(socket);
 }
 
 /* ---- Events ---- */
@@ -175,24 +220,27 @@ static void on_event(uv_poll_t *poll, int status, int events)
 
 /* ---- Idle connections ---- */
 
-/* libcurl has no function that closes a connection, but notices when it wants to reuse one that was
- * shut down. */
+/* libcurl has no function that closes one connection, but notices at its next transfer that one was
+ * shut down. When all are, and there is no next transfer, they are closed together. */
 static void on_idle_timer(uv_timer_t *timer)
 {
     struct curl_loop *loop = timer->data;
     struct curl_socket *socket;
     uint64_t now_ms = uv_now(loop->uv);
-    bool more = false;
+    bool some_idle = false;
+    bool some_shut_down = false;
     LIST_FOREACH(socket, &loop->sockets, link)
     {
         if (socket->idle_until_ms > now_ms) {
-            more = true;
+            some_idle = true;
         } else if (socket->idle_until_ms != 0) {
             shutdown(socket->descriptor, SHUT_RDWR);
             socket->idle_until_ms = 0;
+            socket->is_shut_down = true;
         }
+        some_shut_down |= socket->is_shut_down;
     }
-    if (more)
+    if (some_idle || (some_shut_down && !curl_loop_close_connections(loop)))
         uv_timer_start(timer, on_idle_timer, IDLE_CHECK_MS, 0);
 }
 
@@ -230,6 +278,7 @@ static void on_poll_closed(uv_handle_t *handle)
 static void socket_unregister(struct curl_socket *socket)
 {
     clear_connecting(socket);
+    clear_user(socket);
     LIST_REMOVE(socket, link);
     table_set(&socket->loop->sockets_by_descriptor, (uint32_t)socket->descriptor, NULL);
     if (socket->has_poll)
@@ -245,7 +294,7 @@ static void socket_unregister(struct curl_socket *socket)
 static int fail_transfer(CURL *easy, curl_socket_t descriptor)
 {
     shutdown(descriptor, SHUT_RDWR);
-    set_refused(transfer_of(easy));
+    set_refused(curl_transfer_of(easy));
     return 0;
 }
 
@@ -256,7 +305,7 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
     struct curl_socket *socket = socket_of(loop, descriptor);
     if (what == CURL_POLL_REMOVE) {
         if (socket != NULL && socket->is_connection && is_open(socket)) {
-            set_idle(socket, transfer_of(easy));
+            set_idle(socket, curl_transfer_of(easy));
         } else if (socket != NULL) {
             set_refused(socket->connects);
             socket_unregister(socket);
@@ -265,8 +314,8 @@ static int watch(CURL *easy, curl_socket_t descriptor, int what, void *argument,
     }
     if (socket == NULL)
         socket = socket_register(loop, descriptor, false);
-    if (what != CURL_POLL_OUT)
-        clear_connecting(socket);
+    if (what != CURL_POLL_OUT || socket->connects == NULL)
+        set_user(socket, curl_transfer_of(easy));
     socket->idle_until_ms = 0;
     socket->wanted = 0;
     if (what == CURL_POLL_IN || what == CURL_POLL_INOUT)
@@ -287,8 +336,11 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
         return CURL_SOCKET_BAD;
     curl_socket_t descriptor =
         socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-    if (descriptor < 0)
+    if (descriptor < 0) {
+        transfer->socket_error = errno;
         return CURL_SOCKET_BAD;
+    }
+    socket_queue_drop_on_close(descriptor, true);
     /* If libcurl has closed a socket with this number unseen, it takes this one for watched. */
     struct curl_socket *closed = socket_of(transfer->loop, descriptor);
     int wanted = closed != NULL ? closed->wanted : 0;
@@ -297,10 +349,19 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     struct curl_socket *made = socket_register(transfer->loop, descriptor, true);
     made->inode = inode_of(descriptor);
     made->wanted = wanted;
+    (void)ip_address_of_socket(&address->addr, &made->peer, NULL);
     set_connecting(made, transfer);
     if (wanted != 0)
         (void)set_poll(made, wanted); /* Otherwise the transfer times out. */
     return descriptor;
+}
+
+/* Returns whether the socket holds a part of a request that was given up. */
+static bool holds_given_up(const struct curl_socket *socket)
+{
+    struct curl_transfer *user = socket->user;
+    return user != NULL && socket_queue_bytes(socket->descriptor) > 0 &&
+           (user->is_delivered == NULL || !user->is_delivered(user));
 }
 
 /* libuv's poll must end before its descriptor is closed. */
@@ -308,6 +369,7 @@ static int close_socket(void *argument, curl_socket_t descriptor)
 {
     struct curl_socket *socket = socket_of(argument, descriptor);
     if (socket != NULL) {
+        socket_queue_drop_on_close(descriptor, holds_given_up(socket));
         set_refused(socket->connects);
         socket_unregister(socket);
     }

@@ -12,6 +12,7 @@ enum {
     FIRST_TIMEOUT_MS = 2000, /* Doubled in each round. */
     ROUNDS = 3,
     SECOND_ANSWER_MS = 50,
+    NEEDED_ANSWER_MS = FIRST_TIMEOUT_MS + 500,
 };
 
 enum { FAMILY_V4, FAMILY_V6, FAMILIES };
@@ -33,7 +34,8 @@ struct dns_search {
     int next_domain;
     bool tried_plain;                    /* The host without a domain. */
     bool failed;                         /* Some server failed for some name. */
-    struct dns_query *queries[FAMILIES]; /* NULL: answered. */
+    struct dns_query *queries[FAMILIES]; /* NULL: it has ended. */
+    bool answered[FAMILIES];             /* And no server has failed. */
     int status;                          /* Of the last answer. */
     struct name_addresses found[FAMILIES];
     uint64_t ttl_ms;
@@ -64,10 +66,13 @@ static uint64_t take_addresses(const struct ares_addrinfo *found, struct name_ad
 /* Returns whether the kernel has a route. Sends nothing. */
 static bool has_route(const union name_address *address)
 {
-    struct sockaddr_in6 remote = address->v6;
-    int probe = socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    remote.sin6_port = htons(1); /* Any. */
-    bool connected = probe >= 0 && connect(probe, (struct sockaddr *)&remote, sizeof remote) == 0;
+    union name_address remote = *address;
+    int probe = socket(remote.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (remote.any.sa_family == AF_INET6)
+        remote.v6.sin6_port = htons(1); /* Any. */
+    else
+        remote.v4.sin_port = htons(1);
+    bool connected = probe >= 0 && connect(probe, &remote.any, sizeof remote) == 0;
     if (probe >= 0)
         close(probe);
     return connected;
@@ -129,11 +134,19 @@ static void ignore_queries(struct dns_search *search)
     timer_heap_set(&search->client->deadlines, &search->deadline, 0);
 }
 
+/* Returns whether the addresses that were found will do without the others. */
+static bool has_enough(const struct dns_search *search)
+{
+    return search->found[FAMILY_V4].count > 0 && has_route(&search->found[FAMILY_V4].at[0]);
+}
+
 static void finish(struct dns_search *search, enum dns_end end, int status)
 {
     struct dns_answer answer = {.end = end, .ttl_ms = search->ttl_ms, .reason = reason_of(status)};
+    bool is_whole = search->answered[FAMILY_V4] && search->answered[FAMILY_V6];
     ignore_queries(search);
     merge(search->found, &answer.addresses);
+    answer.is_half = answer.addresses.count > 0 && !is_whole && !has_enough(search);
     search->done(search->context, &answer);
     free(search);
 }
@@ -184,6 +197,7 @@ static void query_next(struct dns_search *search)
         queries[i] = memory_new(sizeof *queries[i]);
         *queries[i] = (struct dns_query){.client = client, .search = search, .family = i};
         search->queries[i] = queries[i];
+        search->answered[i] = false;
     }
     for (unsigned i = 0; i < FAMILIES; i++) {
         const struct ares_addrinfo_hints hints = {.ai_family = families[i],
@@ -205,7 +219,7 @@ static void continue_search(struct dns_search *search, unsigned family)
     bool has_addresses = search->found[FAMILY_V4].count > 0 || search->found[FAMILY_V6].count > 0;
     if (has_addresses && other_pending) {
         timer_heap_set(&search->client->deadlines, &search->deadline,
-                       clock_ms() + SECOND_ANSWER_MS);
+                       clock_ms() + (has_enough(search) ? SECOND_ANSWER_MS : NEEDED_ANSWER_MS));
         return;
     }
     if (has_addresses) {
@@ -238,6 +252,7 @@ static void on_answer(void *argument, int status, int timeouts, struct ares_addr
     if (search != NULL) {
         search->queries[family] = NULL;
         search->status = status;
+        search->answered[family] = is_answer(status);
         search->failed |= !is_answer(status);
         if (status == ARES_SUCCESS) {
             uint64_t ttl_ms = take_addresses(found, &search->found[family]);

@@ -9,8 +9,9 @@
  * next one may exist: in Kubernetes the plain host name comes last. This client continues, as glibc
  * does.
  *
- * A and AAAA are separate queries, because some servers never answer AAAA. When one of them has
- * found addresses, the other gets another 50 ms (RFC 8305, section 3).
+ * A and AAAA are separate queries, because some servers never answer AAAA. When A has found an
+ * address with a route, AAAA gets another 50 ms. Otherwise the second answer is waited for through
+ * one repetition of its query: many lines have an IPv6 route that leads nowhere.
  *
  * Times are milliseconds that never run back. Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_DNS_CLIENT_H
@@ -31,6 +32,7 @@ struct dns_answer {
     enum dns_end end;
     struct name_addresses addresses;
     uint64_t ttl_ms;
+    bool is_half; /* The answer for the other family is missing, and may be the one that works. */
     const char *reason; /* Why there are no addresses; static. */
 };
 

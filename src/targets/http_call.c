@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/list.h"
 
-#include <assert.h>
 #include <stdio.h>
 
 enum {
@@ -17,17 +16,9 @@ enum {
 static void report_unresolved(struct http_call *call, const char *what, const char *host,
                               const char *reason)
 {
-    struct http_exchange *exchange = &call->exchange;
-    char text[NAME_SIZE + 160];
-    snprintf(text, sizeof text, "could not resolve %s%s: %s", what, host, reason);
-    exchange->attempt =
-        (struct attempt){.class = ATTEMPT_DNS,
-                         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
-                         .response = slice_text(text)};
-    exchange->hold_until_ms = 0;
-    exchange->not_sent = false;
-    exchange->stale = false;
-    call->done(call);
+    char text[CURL_ERROR_SIZE];
+    snprintf(text, sizeof text, "could not resolve %s%.140s: %s", what, host, reason);
+    http_exchange_fail(&call->exchange, ATTEMPT_DNS, text);
 }
 
 /* Returns the dots that a name gets for libcurl. When the name moves to other addresses, it gets
@@ -46,8 +37,11 @@ static void set_addresses(struct http_call *call, const struct endpoint *endpoin
     size_t length =
         (size_t)snprintf(call->resolve_text, sizeof call->resolve_text, "+%s%s:%u:", endpoint->host,
                          dots_of(addresses), endpoint->port);
+    const union name_address *order[NAME_ADDRESSES];
+    name_addresses_order(addresses, order);
+    call->resolved = endpoint->host;
     for (uint32_t i = 0; i < addresses->count; i++) {
-        const union name_address *address = &addresses->at[i];
+        const union name_address *address = order[i];
         const void *bytes = address->any.sa_family == AF_INET6
                                 ? (const void *)&address->v6.sin6_addr
                                 : (const void *)&address->v4.sin_addr;
@@ -65,13 +59,9 @@ static void wait_for_name(struct http_call *call, const char *host, uint64_t mos
                           resolver_done done)
 {
     const struct http_exchange *exchange = &call->exchange;
-    bool waits = resolver_wait(call->resolver, host,
-                               exchange->timeout_ms < most_ms ? exchange->timeout_ms : most_ms,
-                               done, &call->wait);
-    /* Each request needs one name at a time, and the bound for names is higher than the one for
-     * requests. */
-    assert(waits);
-    (void)waits;
+    uint64_t timeout_ms = exchange->timeout_ms < most_ms ? exchange->timeout_ms : most_ms;
+    if (!resolver_wait(call->resolver, host, timeout_ms, done, &call->wait))
+        report_unresolved(call, "", host, "too many names are being looked up");
 }
 
 /* ---- To the target itself ---- */
@@ -217,13 +207,29 @@ static void judge_target(struct http_call *call)
 
 /* ---- Calls ---- */
 
-void http_call_finished(void *context, CURL *easy, CURLcode code)
+/* Tells the resolver which address has worked, or that those which were tried have not. */
+static void note_addresses(const struct http_call *call)
 {
-    struct http_exchange *exchange = http_exchange_of(easy);
-    struct http_call *call = container_of(exchange, struct http_call, exchange);
-    (void)context;
-    if (http_exchange_end(exchange, code))
-        call->done(call);
+    const struct http_exchange *exchange = &call->exchange;
+    const struct curl_transfer *transfer = &exchange->transfer;
+    struct name_addresses *addresses = call->resolved == NULL || exchange->tried_count == 0
+                                           ? NULL
+                                           : resolver_addresses(call->resolver, call->resolved);
+    if (addresses == NULL || exchange->not_sent)
+        return;
+    if (exchange->began)
+        name_addresses_worked(addresses, &transfer->peer);
+    else
+        name_addresses_failed(addresses, transfer->has_peer ? &transfer->peer : NULL);
+}
+
+void http_call_finished(struct curl_transfer *transfer, CURLcode code)
+{
+    struct http_call *call = container_of(transfer, struct http_call, exchange.transfer);
+    if (!http_exchange_end(&call->exchange, code))
+        return;
+    note_addresses(call);
+    call->done(call);
 }
 
 void http_call_open(struct http_call *call, struct curl_loop *loop, const struct http_rules *rules,
@@ -254,6 +260,7 @@ void http_call_begin(struct http_call *call, struct slice url)
     const struct http_rules *rules = call->exchange.rules;
     if (http_exchange_set_url(&call->exchange, url))
         take_host(call, url);
+    call->resolved = NULL;
     call->exchange.resolve = NULL;
     call->exchange.connect_to = NULL;
     call->exchange.proxy = NULL;

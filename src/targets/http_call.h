@@ -42,6 +42,7 @@ struct http_call {
     struct endpoint endpoint;
     bool needs_lookup; /* The URL's host is a name, not an address. */
     bool may_use_proxy;
+    const char *resolved; /* The name whose addresses libcurl was given; NULL: none. */
     struct curl_slist resolve;
     char resolve_text[HTTP_CALL_RESOLVE_SIZE];
     struct curl_slist connect_to;
@@ -49,8 +50,8 @@ struct http_call {
     char proxy_text[HTTP_CALL_PROXY_SIZE];
 };
 
-/* The function `finished` for the curl_loop of calls; its context is not used. */
-void http_call_finished(void *context, CURL *easy, CURLcode code);
+/* The function `finished` for the curl_loop of calls. */
+void http_call_finished(struct curl_transfer *transfer, CURLcode code);
 
 /* Initialises a zeroed call. The loop, the rules and the resolver must outlive it. */
 void http_call_open(struct http_call *call, struct curl_loop *loop, const struct http_rules *rules,

@@ -7,7 +7,6 @@
 #include "request_head.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 
 enum {
@@ -23,13 +22,6 @@ enum {
 static struct http_exchange *exchange_of(struct curl_transfer *transfer)
 {
     return container_of(transfer, struct http_exchange, transfer);
-}
-
-struct http_exchange *http_exchange_of(CURL *easy)
-{
-    struct curl_transfer *transfer;
-    curl_easy_getinfo(easy, CURLINFO_PRIVATE, &transfer);
-    return exchange_of(transfer);
 }
 
 /* ---- Callbacks of libcurl ---- */
@@ -103,7 +95,9 @@ static bool allows_connection(struct curl_transfer *transfer, const struct socka
 {
     struct http_exchange *exchange = exchange_of(transfer);
     if (http_exchange_went_out(exchange))
-        return false; /* on_request() would refuse to repeat the request. */
+        return false;    /* on_request() would refuse to repeat the request. */
+    if (exchange->began) /* A kept connection broke before the first byte. */
+        curl_loop_set_timer(transfer, clock_ms() + exchange->timeout_ms);
     exchange->began = false;
     exchange->reused = false;
     const char *reason = refusal_of(exchange, address);
@@ -111,32 +105,35 @@ static bool allows_connection(struct curl_transfer *transfer, const struct socka
         exchange->reached = true;
     else
         exchange->refused = reason;
+    if (reason == NULL && exchange->tried_count < TRIED_ADDRESSES)
+        (void)ip_address_of_socket(address, &exchange->tried[exchange->tried_count++], NULL);
     return reason == NULL;
 }
 
-/* Returns how much is left of the request's time. */
-static uint64_t left_ms(const struct http_exchange *exchange)
+static bool is_delivered(struct curl_transfer *transfer)
 {
-    uint64_t passed_ms = (clock_us() - exchange->started_us) / 1000u;
-    return passed_ms < exchange->timeout_ms ? exchange->timeout_ms - passed_ms : 0;
+    const struct http_exchange *exchange = exchange_of(transfer);
+    return !exchange->is_given_up && http_exchange_succeeds(exchange) &&
+           http_exchange_is_sent(exchange);
 }
 
-/* Returns whether the request may go out now. Without time left, the target could not answer what
- * it gets. */
+/* Returns whether the request may go out now. If so, the target has the whole time-out from here. */
 static bool may_go_out(struct http_exchange *exchange)
 {
     const struct http_rules *rules = exchange->rules;
-    if (left_ms(exchange) == 0)
-        return false;
     exchange->not_sent = !rules->allows(rules->context, exchange);
-    return !exchange->not_sent;
+    if (exchange->not_sent)
+        return false;
+    exchange->began = true;
+    curl_loop_set_timer(&exchange->transfer,
+                        progress_begin(&exchange->progress, exchange->timeout_ms, clock_ms()));
+    return true;
 }
 
 /* Called when a connection is ready for the request. A second call means that libcurl repeats the
  * request because the first connection broke. */
 static int on_request(void *argument, char *remote, char *local, int remote_port, int local_port)
 {
-    (void)remote;
     (void)local;
     (void)remote_port;
     (void)local_port;
@@ -145,14 +142,39 @@ static int on_request(void *argument, char *remote, char *local, int remote_port
         return CURL_PREREQFUNC_OK; /* allows_carried() decides. */
     if (http_exchange_went_out(exchange))
         return CURL_PREREQFUNC_ABORT;
+    curl_loop_connected(&exchange->transfer, remote);
     long connected = 0;
     curl_easy_getinfo(exchange->transfer.easy, CURLINFO_NUM_CONNECTS, &connected);
     exchange->reused = connected == 0;
     if (!may_go_out(exchange))
         return CURL_PREREQFUNC_ABORT;
-    exchange->began = true;
     exchange->had_tls |= exchange->goal.secure;
     return CURL_PREREQFUNC_OK;
+}
+
+/* ---- Time-outs ---- */
+
+/* Returns when to look at the request again; 0: it has timed out. */
+static uint64_t look(struct http_exchange *exchange)
+{
+    size_t written = http_exchange_written(exchange);
+    size_t queued = exchange->way == CARRIED ? carried_queued(&exchange->carried)
+                                             : curl_loop_queued(&exchange->transfer);
+    exchange->arrived = written > queued ? written - queued : 0;
+    exchange->has_arrived = written >= exchange->body.length && queued == 0;
+    if (exchange->method == HTTP_GET)
+        return progress_look(&exchange->progress, exchange->response_seen, false, clock_ms());
+    return progress_look(&exchange->progress, exchange->arrived, exchange->has_arrived, clock_ms());
+}
+
+static void on_timer(struct curl_transfer *transfer)
+{
+    struct http_exchange *exchange = exchange_of(transfer);
+    uint64_t next_ms = exchange->began ? look(exchange) : 0;
+    if (next_ms != 0)
+        curl_loop_set_timer(transfer, next_ms);
+    else
+        curl_loop_finish(transfer, CURLE_OPERATION_TIMEDOUT);
 }
 
 /* ---- Sending ---- */
@@ -183,6 +205,16 @@ static void set_constant_options(struct http_exchange *exchange)
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, exchange->error);
 }
 
+/* If libcurl cannot make a handle, the request fails to start, and the next one tries again. */
+static void make_handle(struct http_exchange *exchange, struct curl_loop *loop)
+{
+    if (exchange->transfer.easy != NULL)
+        return;
+    exchange->transfer.easy = curl_easy_init();
+    set_constant_options(exchange);
+    curl_loop_prepare(loop, &exchange->transfer);
+}
+
 bool http_exchange_set_url(struct http_exchange *exchange, struct slice url)
 {
     assert(url.length < sizeof exchange->url);
@@ -205,7 +237,6 @@ static void set_whole_url(struct http_exchange *exchange)
     CURLUcode rc = CURLUE_OK;
     if (exchange->parsed == NULL) {
         exchange->parsed = curl_url();
-        assert(exchange->parsed != NULL);
         rc = curl_url_set(exchange->parsed, CURLUPART_URL, exchange->url, 0);
     }
     curl_easy_setopt(easy, CURLOPT_URL, exchange->url);
@@ -247,6 +278,7 @@ void http_exchange_set_certificate(struct http_exchange *exchange, struct slice 
     if (certificate.length == 0 && !exchange->certificate_set)
         return;
     exchange->certificate_set = certificate.length > 0;
+    make_handle(exchange, exchange->transfer.loop);
     set_blob(exchange->transfer.easy, CURLOPT_SSLCERT_BLOB, certificate);
     set_blob(exchange->transfer.easy, CURLOPT_SSLKEY_BLOB, key);
 }
@@ -258,6 +290,9 @@ static void reset_state(struct http_exchange *exchange)
     exchange->not_sent = false;
     exchange->reached = false;
     exchange->refused = NULL;
+    exchange->tried_count = 0;
+    exchange->is_given_up = false;
+    exchange->progress = (struct progress){0};
     if (exchange->answer != NULL)
         exchange->answer->length = 0;
     exchange->response_length = 0;
@@ -291,14 +326,15 @@ static void set_proxy(struct http_exchange *exchange)
     curl_easy_setopt(easy, CURLOPT_PROXYPASSWORD, has_user ? proxy->password : NULL);
 }
 
-/* Subtracts the time that resolving the name took. */
-static void set_timeouts(const struct http_exchange *exchange)
+/* Limits the wait for a connection, less the time that resolving the name took. libcurl divides its
+ * own limit among the addresses. */
+static void set_timeouts(struct http_exchange *exchange)
 {
-    long most_ms = (long)left_ms(exchange);
-    most_ms = most_ms == 0 ? 1 : most_ms; /* 0 stands for no timeout. */
-    long connect_ms = most_ms < CONNECT_MS_MAX ? most_ms : CONNECT_MS_MAX;
-    curl_easy_setopt(exchange->transfer.easy, CURLOPT_TIMEOUT_MS, most_ms);
-    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECTTIMEOUT_MS, connect_ms);
+    uint64_t passed_ms = (clock_us() - exchange->started_us) / 1000u;
+    uint64_t left_ms = passed_ms < exchange->timeout_ms ? exchange->timeout_ms - passed_ms : 1;
+    curl_easy_setopt(exchange->transfer.easy, CURLOPT_CONNECTTIMEOUT_MS,
+                     (long)(left_ms < CONNECT_MS_MAX ? left_ms : CONNECT_MS_MAX));
+    curl_loop_set_timer(&exchange->transfer, clock_ms() + left_ms);
 }
 
 /* Handles are made for POST, which nearly all requests are. */
@@ -319,13 +355,13 @@ static void forget_names(struct http_exchange *exchange)
     curl_easy_setopt(easy, CURLOPT_SHARE, NULL);
     curl_share_cleanup(exchange->names);
     exchange->names = curl_share_init();
-    assert(exchange->names != NULL);
     curl_share_setopt(exchange->names, CURLSHOPT_SHARE, CURL_LOCK_DATA_DNS);
     curl_easy_setopt(easy, CURLOPT_SHARE, exchange->names);
 }
 
 static void begin_by_curl(struct http_exchange *exchange)
 {
+    make_handle(exchange, exchange->transfer.loop);
     CURL *easy = exchange->transfer.easy;
     if (exchange->method != exchange->method_set)
         set_method(exchange);
@@ -358,19 +394,16 @@ static struct http_exchange *exchange_of_carried(struct carried *carried)
 
 static bool allows_carried(struct carried *carried)
 {
-    return may_go_out(exchange_of_carried(carried));
+    struct http_exchange *exchange = exchange_of_carried(carried);
+    exchange->reused = carried->reused;
+    exchange->transfer.has_peer = true;
+    exchange->transfer.peer = carried->peer;
+    return may_go_out(exchange);
 }
 
 static void on_carried(struct carried *carried, CURLcode code)
 {
-    struct http_exchange *exchange = exchange_of_carried(carried);
-    exchange->began = carried->began;
-    exchange->reused = carried->reused;
-    if (code == CURLE_OPERATION_TIMEDOUT)
-        snprintf(exchange->error, sizeof exchange->error,
-                 "Operation timed out after %" PRIu64 " milliseconds with %zu bytes received",
-                 (clock_us() - exchange->started_us) / 1000u, exchange->response_seen);
-    curl_loop_finish(&exchange->transfer, code);
+    curl_loop_finish(&exchange_of_carried(carried)->transfer, code);
 }
 
 static bool can_be_carried(const struct http_exchange *exchange)
@@ -394,7 +427,6 @@ static void prepare_carried(struct http_exchange *exchange)
     carried->body = exchange->body;
     carried->error = exchange->error;
     carried->idle_ms_max = KEEP_ALIVE_MS;
-    carried->until_ms = clock_ms() + left_ms(exchange);
     carried->silence_ms = CONNECT_MS_MAX;
     carried->resumes = !exchange->full_handshake;
 }
@@ -412,13 +444,13 @@ void http_exchange_carry(struct http_exchange *exchange)
 {
     int descriptor = curl_loop_take_socket(&exchange->transfer);
     exchange->in_loop = false;
-    if (descriptor < 0) { /* There are no more descriptors. */
-        exchange->way = BY_CURL;
-        begin_by_curl(exchange);
-        return;
-    }
     prepare_carried(exchange);
-    connections_add(exchange->rules->connections, descriptor, &exchange->goal, &exchange->carried);
+    exchange->carried.peer = exchange->transfer.peer;
+    if (descriptor >= 0 && connections_add(exchange->rules->connections, descriptor,
+                                           &exchange->goal, &exchange->carried))
+        return;
+    exchange->way = BY_CURL; /* There are no more descriptors. */
+    begin_by_curl(exchange);
 }
 
 void http_exchange_begin(struct http_exchange *exchange)
@@ -428,21 +460,36 @@ void http_exchange_begin(struct http_exchange *exchange)
     begin_by_curl(exchange);
 }
 
+void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class, const char *text)
+{
+    reset_state(exchange);
+    snprintf(exchange->error, sizeof exchange->error, "%s", text);
+    exchange->way = FAILED;
+    exchange->attempt =
+        (struct attempt){.class = class,
+                         .duration_ms = (uint32_t)((clock_us() - exchange->started_us) / 1000u),
+                         .response = slice_text(exchange->error)};
+    exchange->hold_until_ms = 0;
+    exchange->stale = false;
+    curl_loop_set_timer(&exchange->transfer, clock_ms() + 1);
+}
+
 /* ---- Life ---- */
 
 void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,
                         const struct http_rules *rules)
 {
     exchange->rules = rules;
-    exchange->transfer.easy = curl_easy_init();
-    assert(exchange->transfer.easy != NULL);
-    set_constant_options(exchange);
     exchange->transfer.allows = allows_connection;
-    curl_loop_prepare(loop, &exchange->transfer);
+    exchange->transfer.is_delivered = is_delivered;
+    exchange->transfer.on_timer = on_timer;
+    make_handle(exchange, loop);
 }
 
 void http_exchange_cancel(struct http_exchange *exchange)
 {
+    curl_loop_set_timer(&exchange->transfer, 0);
+    exchange->is_given_up = true; /* A finished transfer has left its connection already. */
     carried_cancel(&exchange->carried);
     if (exchange->in_loop)
         curl_loop_remove(&exchange->transfer);

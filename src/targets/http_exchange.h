@@ -12,6 +12,9 @@
  * connection, as nginx does after a thousand requests, and responses that arrive before the whole
  * request was read. A target that refuses HTTP/1.1 gets the request again over HTTP/2.
  *
+ * `timeout_ms` bounds the wait for a connection, each stall while the request goes out, and then the
+ * wait for the whole response (progress.h). The response of a GET may take longer while it moves.
+ *
  * Redirects are not followed. Responses are bounded and never decompressed. docs/delivery.md lists
  * the result of each kind of response and failure.
  * Thread: the loop. */
@@ -24,12 +27,15 @@
 #include "connection.h"
 #include "curl_loop.h"
 #include "http2_targets.h"
+#include "progress.h"
 #include "storage/model/model.h"
 #include "target_proxy.h"
 
 struct http_exchange;
 
 enum http_method { HTTP_POST, HTTP_GET, HTTP_DELETE };
+
+enum { TRIED_ADDRESSES = 3 }; /* That an error names. */
 
 /* What all exchanges of a target share. */
 struct http_rules {
@@ -57,7 +63,7 @@ struct http_exchange {
     const char *barred;          /* Why no connection may be made; NULL: judge each. */
     struct connection_goal goal; /* Where the URL leads. */
     struct slice body;
-    uint64_t started_us; /* By clock_us(); the timeout counts from here. */
+    uint64_t started_us; /* By clock_us(); the wait for a connection counts from here. */
     uint32_t timeout_ms;
     bool fresh; /* Use a new connection. */
     enum http_method method;
@@ -70,9 +76,10 @@ struct http_exchange {
     struct attempt attempt;
     /* From Retry-After of a 429 or 503, in wall-clock milliseconds; or 0. */
     uint64_t hold_until_ms;
-    bool stale;    /* A reused connection broke before any response, or the target has
+    bool stale;    /* A reused connection broke or stalled before any response, or the target has
                     * answered 408 on it. */
     bool not_sent; /* allows() returned false. */
+    struct progress progress; /* Of a request that went out. */
 
     /* Private. The libcurl handle is reused, and keeps the options that are the same for all
      * requests. */
@@ -82,6 +89,7 @@ struct http_exchange {
         BY_CURL,
         BY_CURL_CONNECTS, /* The request will be carried. */
         CARRIED,
+        FAILED, /* Before it began: the attempt is filled in. */
     } way;
     struct carried carried;
     struct encoder head; /* Of the carried request. */
@@ -92,15 +100,20 @@ struct http_exchange {
     struct slice path;           /* In url, if it is plain. */
     enum http_method method_set; /* Of the libcurl handle. */
     bool in_loop;
-    bool proxy_set;       /* Of the libcurl handle. */
-    bool certificate_set; /* Likewise. */
-    bool http2;           /* The target refuses HTTP/1.1. */
-    bool had_tls;         /* The libcurl handle may have a TLS session. */
-    bool full_handshake;  /* The target has refused to resume one. */
-    bool began;           /* A connection has taken the request. */
-    bool reused;          /* That connection had served other requests. */
-    bool reached;         /* Some address of the target was allowed. */
-    const char *refused;  /* Why an address was refused, or NULL. */
+    bool proxy_set;                           /* Of the libcurl handle. */
+    bool certificate_set;                     /* Likewise. */
+    bool http2;                               /* The target refuses HTTP/1.1. */
+    bool had_tls;                             /* The libcurl handle may have a TLS session. */
+    bool full_handshake;                      /* The target has refused to resume one. */
+    bool began;                               /* A connection has taken the request. */
+    bool reused;                              /* That connection had served other requests. */
+    bool is_given_up;                         /* It was cancelled, or has timed out. */
+    bool reached;                             /* Some address of the target was allowed. */
+    const char *refused;                      /* Why an address was refused, or NULL. */
+    struct ip_address tried[TRIED_ADDRESSES]; /* The first ones. */
+    uint32_t tried_count;
+    size_t arrived;   /* Bytes of the body, when the timer last looked, ... */
+    bool has_arrived; /* ... and whether that was the whole request. */
     size_t response_length;
     size_t response_seen;
     size_t headers_seen;
@@ -127,11 +140,11 @@ bool http_exchange_begin_kept(struct http_exchange *exchange);
 /* Sends the request. When it ends, the curl loop calls finished(), which must call
  * http_exchange_end(). */
 void http_exchange_begin(struct http_exchange *exchange);
+/* Ends a request without sending it: finished() is called in the next turn. Copies the text. */
+void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class, const char *text);
 /* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
  * request goes out again, and finished() will be called again. */
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
-/* Returns the exchange of a handle that finished() was called with. */
-struct http_exchange *http_exchange_of(CURL *easy);
 /* Returns whether the response's body was longer than it may be. */
 bool http_exchange_is_long(const struct http_exchange *exchange);
 

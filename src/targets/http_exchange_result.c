@@ -1,4 +1,4 @@
-/* What has become of a request: the class, the status and the text of an attempt. */
+/* What has become of a request: the class and the status of an attempt. */
 #include "http_exchange_internal.h"
 
 #include "base/clock.h"
@@ -6,7 +6,6 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <stdio.h>
 
 /* ---- How far it came ---- */
 
@@ -19,13 +18,21 @@ bool http_exchange_went_out(const struct http_exchange *exchange)
     return exchange->began && written > 0;
 }
 
-bool http_exchange_is_sent(const struct http_exchange *exchange)
+size_t http_exchange_written(const struct http_exchange *exchange)
 {
+    const struct carried *carried = &exchange->carried;
     curl_off_t sent = 0;
     if (exchange->way == CARRIED)
-        return carried_has_arrived(&exchange->carried);
+        return carried->sent > carried->head.length ? carried->sent - carried->head.length : 0;
     curl_easy_getinfo(exchange->transfer.easy, CURLINFO_SIZE_UPLOAD_T, &sent);
-    return sent >= (curl_off_t)exchange->body.length;
+    return (size_t)sent;
+}
+
+bool http_exchange_is_sent(const struct http_exchange *exchange)
+{
+    if (exchange->way == CARRIED)
+        return carried_has_arrived(&exchange->carried);
+    return http_exchange_written(exchange) >= exchange->body.length;
 }
 
 long http_exchange_status(const struct http_exchange *exchange)
@@ -49,7 +56,7 @@ bool http_exchange_is_long(const struct http_exchange *exchange)
            (exchange->body_bytes_max == 0 ? BOUND_RESPONSE_READ : exchange->body_bytes_max);
 }
 
-/* ---- Classes and texts ---- */
+/* ---- Classes ---- */
 
 static enum attempt_class class_of_status(long status)
 {
@@ -82,7 +89,7 @@ static enum attempt_class class_of_refusal(long status)
     return status == 407 || status >= 500 ? ATTEMPT_CONNECT : ATTEMPT_POLICY;
 }
 
-static bool is_refused(const struct http_exchange *exchange)
+bool http_exchange_is_refused(const struct http_exchange *exchange)
 {
     return exchange->refused != NULL && !exchange->reached;
 }
@@ -114,9 +121,9 @@ static bool refuses_certificate(const struct http_exchange *exchange)
 
 static enum attempt_class class_of_failure(const struct http_exchange *exchange, CURLcode code)
 {
-    if (exchange->stale)
+    if (exchange->stale && code != CURLE_OPERATION_TIMEDOUT)
         return ATTEMPT_PROTOCOL;
-    if (is_refused(exchange))
+    if (http_exchange_is_refused(exchange))
         return ATTEMPT_POLICY;
     if (refuses_certificate(exchange))
         return ATTEMPT_TLS;
@@ -144,44 +151,6 @@ static enum attempt_class class_of_failure(const struct http_exchange *exchange,
     }
 }
 
-/* Puts the proxy's name in front of an error on the way to it, or of one that it reports. */
-static const char *proxy_text(struct http_exchange *exchange, CURLcode code, long refusal)
-{
-    char reason[CURL_ERROR_SIZE];
-    const char *name = exchange->rules->proxy->name;
-    snprintf(reason, sizeof reason, "%s",
-             exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code));
-    if (refusal == 407)
-        snprintf(exchange->error, sizeof exchange->error,
-                 "the proxy %.150s answered 407: it wants other credentials", name);
-    else if (refusal != 0)
-        snprintf(exchange->error, sizeof exchange->error,
-                 "the proxy %.150s answered %ld instead of connecting to the target", name,
-                 refusal);
-    else
-        snprintf(exchange->error, sizeof exchange->error, "through the proxy %.120s: %.110s", name,
-                 reason);
-    return exchange->error;
-}
-
-/* Returns a static text, or one that lives in the exchange. */
-static const char *failure_text(struct http_exchange *exchange, CURLcode code)
-{
-    if (is_refused(exchange)) {
-        snprintf(exchange->error, sizeof exchange->error,
-                 "the target's address may not be reached: %s", exchange->refused);
-        return exchange->error;
-    }
-    if (exchange->stale)
-        return "the connection broke before an answer came";
-    if (code == CURLE_ABORTED_BY_CALLBACK)
-        return exchange->not_sent ? "not sent: it is held back"
-                                  : "the time was over before it could be sent";
-    if (exchange->headers_seen > BOUND_RESPONSE_READ)
-        return "the answer's headers are longer than 64 KiB";
-    return exchange->error[0] != '\0' ? exchange->error : curl_easy_strerror(code);
-}
-
 static uint64_t hold_until_ms(const struct http_exchange *exchange, long status)
 {
     if (status != 429 && status != 503)
@@ -191,7 +160,7 @@ static uint64_t hold_until_ms(const struct http_exchange *exchange, long status)
 }
 
 /* Returns whether a reused connection broke before any response. Receivers close idle connections,
- * and may do so just when the next request is on its way. */
+ * and may do so just when the next request is on its way; routers forget them without a word. */
 static bool is_stale(const struct http_exchange *exchange, CURLcode code)
 {
     bool broke = code == CURLE_SEND_ERROR || code == CURLE_RECV_ERROR ||
@@ -199,7 +168,8 @@ static bool is_stale(const struct http_exchange *exchange, CURLcode code)
                  code == CURLE_PARTIAL_FILE ||
                  /* on_request() or allows_connection() prevented a repetition. */
                  code == CURLE_ABORTED_BY_CALLBACK || code == CURLE_COULDNT_CONNECT;
-    return broke && exchange->reused && http_exchange_went_out(exchange) &&
+    bool stalled = code == CURLE_OPERATION_TIMEDOUT && !exchange->has_arrived;
+    return (broke || stalled) && exchange->reused && http_exchange_went_out(exchange) &&
            exchange->headers_seen == 0;
 }
 
@@ -241,6 +211,8 @@ static bool is_answered(const struct http_exchange *exchange, CURLcode code)
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
 {
     struct attempt *attempt = &exchange->attempt;
+    if (exchange->way == FAILED)
+        return true;
     if (exchange->way == BY_CURL_CONNECTS && code == CURLE_OK) {
         http_exchange_carry(exchange);
         return false;
@@ -272,9 +244,9 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
     };
     if (refusal != 0 ||
         (exchange->proxy != NULL && !exchange->not_sent && attempt->class == ATTEMPT_CONNECT))
-        attempt->response = slice_text(proxy_text(exchange, code, refusal));
+        attempt->response = slice_text(http_exchange_proxy_text(exchange, code, refusal));
     else if (!answered)
-        attempt->response = slice_text(failure_text(exchange, code));
+        attempt->response = slice_text(http_exchange_failure_text(exchange, code));
     else if (attempt->class != ATTEMPT_OK)
         attempt->response = slice_of(exchange->response, exchange->response_length);
     exchange->hold_until_ms = answered ? hold_until_ms(exchange, status) : 0;

@@ -249,6 +249,11 @@ static void begin(struct request *request, const struct delivery_send *send)
 {
     const struct publisher_options *options = send->options;
     request->authorization.length = 0;
+    if (request->outgoing.lacks_signature) {
+        http_exchange_fail(&request->call.exchange, ATTEMPT_TLS,
+                           "cannot sign the request: OpenSSL offers no HMAC-SHA256");
+        return;
+    }
     if (options->oauth_token_url.length == 0) {
         http_call_begin(&request->call, options->target);
         return;
@@ -393,7 +398,7 @@ struct delivery_target *http_target_new(const struct http_target_parts *parts)
         .ca_store = parts->ca_store,
         .http2_targets = &http->http2_targets,
         .proxy = parts->proxy};
-    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max, http_call_finished, NULL);
+    http->loop = curl_loop_new(parts->loop, (long)parts->requests_max, http_call_finished);
     const struct oauth_tokens_parts tokens = {.loop = parts->loop,
                                               .calls = http->loop,
                                               .resolver = parts->resolver,

@@ -78,6 +78,43 @@ void name_cache_close(struct name_cache *cache)
     assert(cache->count == 0);
 }
 
+/* ---- The order of addresses ---- */
+
+static bool has_worked(const struct name_addresses *addresses, const union name_address *address)
+{
+    struct ip_address plain;
+    return addresses->has_worked && ip_address_of_socket(&address->any, &plain, NULL) &&
+           ip_address_equal(&plain, &addresses->worked);
+}
+
+void name_addresses_order(const struct name_addresses *addresses,
+                          const union name_address *order[NAME_ADDRESSES])
+{
+    for (uint32_t i = 0; i < addresses->count; i++) {
+        const union name_address *next =
+            &addresses->at[(i + addresses->failures % addresses->count) % addresses->count];
+        uint32_t place = i;
+        for (; place > 0 && has_worked(addresses, next); place--)
+            order[place] = order[place - 1];
+        order[place] = next;
+    }
+}
+
+void name_addresses_worked(struct name_addresses *addresses, const struct ip_address *address)
+{
+    addresses->has_worked = true;
+    addresses->worked = *address;
+    addresses->failures = 0;
+}
+
+/* One that worked keeps its place unless it connected: the failure may be that of another port. */
+void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected)
+{
+    addresses->failures++;
+    if (connected != NULL && ip_address_equal(connected, &addresses->worked))
+        addresses->has_worked = false;
+}
+
 /* ---- Names ---- */
 
 static bool same_address(const union name_address *a, const union name_address *b)
@@ -104,13 +141,25 @@ void name_answered(struct name *name, const struct name_addresses *addresses, ui
     uint64_t fresh_ms = ttl_ms < NAME_FRESH_MS_MIN   ? NAME_FRESH_MS_MIN
                         : ttl_ms > NAME_FRESH_MS_MAX ? NAME_FRESH_MS_MAX
                                                      : ttl_ms;
-    uint32_t moves = name->addresses.moves;
-    moves += name->addresses.count > 0 && !overlap(&name->addresses, addresses);
-    name->addresses = *addresses;
-    name->addresses.moves = moves;
+    name->addresses.moves += name->addresses.count > 0 && !overlap(&name->addresses, addresses);
+    name->addresses.count = addresses->count;
+    memcpy(name->addresses.at, addresses->at, sizeof addresses->at);
     name->fresh_until_ms = addresses->count > 0 ? now_ms + fresh_ms : 0;
     name->usable_until_ms = addresses->count > 0 ? now_ms + NAME_STALE_MS : 0;
     name->unknown_until_ms = now_ms + NAME_UNKNOWN_MS;
+}
+
+void name_half_answered(struct name *name, const struct name_addresses *addresses, uint64_t now_ms)
+{
+    const struct name_addresses *old = &name->addresses;
+    struct name_addresses both = {.count = 0};
+    for (uint32_t i = 0; i < old->count && both.count < NAME_ADDRESSES / 2; i++)
+        if (name_is_usable(name, now_ms) &&
+            old->at[i].any.sa_family != addresses->at[0].any.sa_family)
+            both.at[both.count++] = old->at[i];
+    for (uint32_t i = 0; i < addresses->count && both.count < NAME_ADDRESSES; i++)
+        both.at[both.count++] = addresses->at[i];
+    name_answered(name, &both, NAME_FRESH_MS_MIN, now_ms);
 }
 
 void name_unanswered(struct name *name, uint64_t now_ms)

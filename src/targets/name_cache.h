@@ -14,6 +14,7 @@
 #ifndef POSTOFFICE_TARGETS_NAME_CACHE_H
 #define POSTOFFICE_TARGETS_NAME_CACHE_H
 
+#include "base/ip_address.h"
 #include "base/list.h"
 
 #include <netinet/in.h>
@@ -42,8 +43,19 @@ union name_address {
 struct name_addresses {
     uint32_t moves; /* How often all addresses of the name were replaced. */
     uint32_t count;
-    union name_address at[NAME_ADDRESSES]; /* In the order to try them. */
+    union name_address at[NAME_ADDRESSES];
+    bool has_worked;
+    struct ip_address worked; /* The last one that took a request. */
+    uint32_t failures;        /* Of connections, since then. */
 };
+
+/* Writes the order in which to try them: the one that worked last, then the others. These take
+ * turns after failures, because each silent address halves the time that is left for the next. */
+void name_addresses_order(const struct name_addresses *addresses,
+                          const union name_address *order[NAME_ADDRESSES]);
+void name_addresses_worked(struct name_addresses *addresses, const struct ip_address *address);
+/* Notes that no address took a request. `connected`: the one whose handshake failed, or NULL. */
+void name_addresses_failed(struct name_addresses *addresses, const struct ip_address *connected);
 
 struct name {
     char host[NAME_SIZE];
@@ -73,6 +85,9 @@ struct name *name_cache_get(struct name_cache *cache, const char *host);
 /* Stores a server's answer. No addresses: the name does not exist. */
 void name_answered(struct name *name, const struct name_addresses *addresses, uint64_t ttl_ms,
                    uint64_t now_ms);
+/* Stores the addresses of one family; the answer for the other one is missing. Its old addresses
+ * stay, and the name is soon looked up again. */
+void name_half_answered(struct name *name, const struct name_addresses *addresses, uint64_t now_ms);
 /* Notes that no server answered. */
 void name_unanswered(struct name *name, uint64_t now_ms);
 

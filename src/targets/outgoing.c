@@ -195,6 +195,7 @@ static void signature_lines(struct outgoing *outgoing, const struct publisher_op
     char value[SIGNATURE_SIZE];
     line(outgoing, "webhook-id", slice_text(context->public_id));
     number_line(outgoing, "webhook-timestamp", context->now_ms / 1000u);
+    outgoing->lacks_signature = false;
     if (options->secret.length == 0)
         return;
     signature_key_read(options->secret, &keys[0]);
@@ -202,6 +203,7 @@ static void signature_lines(struct outgoing *outgoing, const struct publisher_op
     old_key(options->older_secret, options->older_secret_until_ms, context, &keys[2]);
     size_t length = signer_sign(context->signer, keys, context->public_id, context->now_ms / 1000u,
                                 outgoing->body, value);
+    outgoing->lacks_signature = length == 0 && keys[0].length > 0;
     if (length > 0)
         line(outgoing, "webhook-signature", slice_of(value, length));
     for (int i = 0; i < SIGNATURE_KEYS; i++)

@@ -25,6 +25,7 @@ struct outgoing {
     uint32_t header_count;
     uint32_t public_count; /* The lines after these have secret values. */
     bool has_oauth;
+    bool lacks_signature; /* OpenSSL has failed: the request must not go out. */
 };
 
 struct outgoing_context {

@@ -165,7 +165,9 @@ static void on_answer(void *context, const struct dns_answer *answer)
         STAILQ_INSERT_TAIL(&resolver->queued, lookup, link);
         return;
     }
-    if (answer->end == DNS_ANSWERED)
+    if (answer->end == DNS_ANSWERED && answer->is_half)
+        name_half_answered(lookup->name, &answer->addresses, clock_ms());
+    else if (answer->end == DNS_ANSWERED)
         name_answered(lookup->name, &answer->addresses, answer->ttl_ms, clock_ms());
     else
         name_unanswered(lookup->name, clock_ms());
@@ -311,6 +313,12 @@ const struct name_addresses *resolver_known(struct resolver *resolver, const cha
 {
     struct name *name = name_cache_get(&resolver->cache, host);
     return name != NULL && name_is_fresh(name, clock_ms()) ? &name->addresses : NULL;
+}
+
+struct name_addresses *resolver_addresses(struct resolver *resolver, const char *host)
+{
+    struct name *name = name_cache_get(&resolver->cache, host);
+    return name != NULL && name->addresses.count > 0 ? &name->addresses : NULL;
 }
 
 bool resolver_is_unknown(struct resolver *resolver, const char *host)

@@ -37,6 +37,9 @@ struct resolver *resolver_new(uv_loop_t *loop);
 /* Returns the cached addresses, valid until the next call. NULL: call resolver_wait(). */
 const struct name_addresses *resolver_known(struct resolver *resolver, const char *host);
 
+/* Returns them however old they are, to note which ones work. NULL: there are none. */
+struct name_addresses *resolver_addresses(struct resolver *resolver, const char *host);
+
 /* Returns whether the last lookup found no addresses, a short while ago. */
 bool resolver_is_unknown(struct resolver *resolver, const char *host);
 

@@ -68,12 +68,11 @@ struct signer *signer_new(void)
     OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
                                OSSL_PARAM_construct_end()};
     signer->hmac = EVP_MAC_fetch(NULL, "HMAC", NULL);
-    assert(signer->hmac != NULL);
-    signer->context = EVP_MAC_CTX_new(signer->hmac);
-    assert(signer->context != NULL);
-    int rc = EVP_MAC_CTX_set_params(signer->context, parameters);
-    assert(rc == 1);
-    (void)rc;
+    signer->context = signer->hmac == NULL ? NULL : EVP_MAC_CTX_new(signer->hmac);
+    if (signer->context != NULL && EVP_MAC_CTX_set_params(signer->context, parameters) != 1) {
+        EVP_MAC_CTX_free(signer->context);
+        signer->context = NULL;
+    }
     return signer;
 }
 
@@ -86,17 +85,16 @@ void signer_free(struct signer *signer)
     free(signer);
 }
 
-static void hmac(struct signer *signer, const struct signature_key *key, struct slice head,
+static bool hmac(struct signer *signer, const struct signature_key *key, struct slice head,
                  struct slice body, uint8_t digest[DIGEST_SIZE])
 {
     size_t length = 0;
-    int rc = EVP_MAC_init(signer->context, key->bytes, key->length, NULL);
-    rc &= EVP_MAC_update(signer->context, head.data, head.length);
-    rc &= EVP_MAC_update(signer->context, body.data, body.length);
-    rc &= EVP_MAC_final(signer->context, digest, &length, DIGEST_SIZE);
-    assert(rc == 1);
-    assert(length == DIGEST_SIZE);
-    (void)rc;
+    return signer->context != NULL &&
+           EVP_MAC_init(signer->context, key->bytes, key->length, NULL) == 1 &&
+           EVP_MAC_update(signer->context, head.data, head.length) == 1 &&
+           EVP_MAC_update(signer->context, body.data, body.length) == 1 &&
+           EVP_MAC_final(signer->context, digest, &length, DIGEST_SIZE) == 1 &&
+           length == DIGEST_SIZE;
 }
 
 size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNATURE_KEYS],
@@ -111,7 +109,8 @@ size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNAT
     for (int i = 0; i < SIGNATURE_KEYS; i++) {
         if (keys[i].length == 0)
             continue;
-        hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body, digest);
+        if (!hmac(signer, &keys[i], slice_of(head, (size_t)head_length), body, digest))
+            return 0;
         if (used > 0)
             value[used++] = ' ';
         value[used++] = 'v';

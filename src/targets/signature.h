@@ -47,7 +47,7 @@ struct signer *signer_new(void);
 void signer_free(struct signer *signer); /* NULL is fine. */
 
 /* Writes the header's value: a signature for each key that is set, in their order. Returns its
- * length; 0 if no key is set. */
+ * length; 0 if no key is set, or OpenSSL fails. */
 size_t signer_sign(struct signer *signer, const struct signature_key keys[SIGNATURE_KEYS],
                    const char *id, uint64_t timestamp_seconds, struct slice body,
                    char value[SIGNATURE_SIZE]);

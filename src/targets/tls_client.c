@@ -3,7 +3,6 @@
 #include "base/bounds.h"
 #include "base/memory.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -94,7 +93,7 @@ static bool set_name(SSL *tls, const char *host)
 SSL *tls_client_connect(struct tls_client *client, int descriptor, const struct endpoint *endpoint,
                         bool *resumes)
 {
-    if (!use_authorities(client))
+    if (client->context == NULL || !use_authorities(client))
         return NULL;
     SSL *tls = SSL_new(client->context);
     if (tls == NULL)
@@ -138,7 +137,8 @@ struct tls_client *tls_client_new(struct ca_store *store)
     struct tls_client *client = memory_new_zeroed(1, sizeof *client);
     client->store = store;
     client->context = SSL_CTX_new(TLS_client_method());
-    assert(client->context != NULL);
+    if (client->context == NULL)
+        return client; /* Each handshake fails. */
     SSL_CTX_set_app_data(client->context, client);
     SSL_CTX_set_verify(client->context, SSL_VERIFY_PEER, NULL);
     SSL_CTX_set_alpn_protos(client->context, protocols, sizeof protocols - 1);

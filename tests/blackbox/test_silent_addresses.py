@@ -1,10 +1,12 @@
 """Addresses that never answer a SYN: a machine that is off, a firewall that drops, broken IPv6."""
 
+import select
+
 import pytest
 
-from dark import silent_port
-from name_server import NameServer, why_not
-from node import wait_until
+from dark import light, silent_port
+from name_server import TYPE_A, NameServer, why_not
+from node import free_port, wait_until
 from receiver import Reply
 
 
@@ -39,6 +41,10 @@ def closing(_request):
     return Reply(headers={"connection": "close"})
 
 
+def first_error(node, publisher):
+    return wait_until(lambda: node.publisher_state(publisher)["last_error"], "it fails")
+
+
 def assert_delivers(node, receiver):
     """New connections, which get the numbers of descriptors that were closed, all work."""
     node.topic("healthy")
@@ -69,8 +75,9 @@ def test_a_silent_address_fails_its_own_requests_only(new_node, new_receiver, si
     target = "orders" if who == "Pub/Sub" else silent
     publisher = node.publisher(target, seconds_timeout=1, **options.get(who, {}))["id"]
     node.publish(1)
-    error = wait_until(lambda: node.publisher_state(publisher)["last_error"], "it fails")
+    error = first_error(node, publisher)
     assert error["class"] == "connect"
+    assert "127.0.0.1 port" in error["text"] and "no answer in 1 s" in error["text"]
     assert_delivers(node, healthy)
 
 
@@ -93,3 +100,62 @@ def test_a_dead_ipv6_address_does_no_harm(asking, server, new_receiver):
     with silent_port("::1", receiver.port):
         receiver.url = f"http://shop.test:{receiver.port}/"
         assert_delivers(asking, receiver)
+
+
+def test_the_address_that_worked_is_tried_first(asking, server, new_receiver):
+    """The first address comes back after the first message, and gets no connection."""
+    working = new_receiver(closing, host="127.0.0.3")
+    server.addresses["shop.test"] = ["127.0.0.2", "127.0.0.3"]
+    asking.topic()
+    with silent_port("127.0.0.2", working.port) as first:
+        target = f"http://shop.test:{working.port}/"
+        publisher = asking.publisher(target, ordering="strict", seconds_timeout=2)["id"]
+        asking.publish(0)
+        asking.wait_backlog(publisher)
+        light(first)
+        asking.publish_many(range(5))
+        asking.wait_backlog(publisher)
+        assert not select.select([first], [], [], 0)[0]
+
+
+def test_an_error_names_the_addresses_and_the_next_attempt_begins_elsewhere(asking, server):
+    hosts = ["127.0.0.2", "127.0.0.3"]
+    server.addresses["shop.test"] = hosts
+    port = free_port()
+    asking.topic()
+    with silent_port(hosts[0], port), silent_port(hosts[1], port):
+        publisher = asking.publisher(f"http://shop.test:{port}/", seconds_timeout=1)["id"]
+        asking.publish(1)
+        assert f"127.0.0.2, 127.0.0.3 port {port}" in first_error(asking, publisher)["text"]
+        wait_until(
+            lambda: "127.0.0.3, 127.0.0.2" in first_error(asking, publisher)["text"],
+            "they are tried in another order",
+        )
+
+
+def test_a_late_ipv4_answer_is_waited_for(asking, server, receiver):
+    """Nobody listens at the IPv6 address."""
+    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    server.late[TYPE_A] = 0.3
+    receiver.url = f"http://shop.test:{receiver.port}/"
+    assert_delivers(asking, receiver)
+
+
+def test_a_lost_ipv4_answer_leaves_the_old_address(asking, server, new_receiver):
+    receiver = new_receiver(closing)
+    server.ttl = 1
+    server.addresses["shop.test"] = ["::1", "127.0.0.1"]
+    asking.topic()
+    publisher = asking.publisher(f"http://shop.test:{receiver.port}/")["id"]
+    asking.publish(0)
+    asking.wait_backlog(publisher)
+    server.unanswered = [TYPE_A]
+    asked = len(server.asked)
+
+    def asked_twice():
+        asking.publish(1)
+        asking.wait_backlog(publisher)
+        return len(server.asked) > asked + 3
+
+    wait_until(asked_twice, "half an answer was stored, and the name is looked up again")
+    assert asking.publisher_state(publisher)["last_error"] is None

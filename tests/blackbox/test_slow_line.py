@@ -129,24 +129,12 @@ def test_an_answer_before_the_message(sender, line, name, request):
     assert [(a["class"], a["status"]) for a in delivery["history"]] == [(None, 200)]
 
 
-def test_a_message_that_takes_too_long(sender, line, name, request):
-    """The timeout cuts it off in its middle, though it was already answered."""
+def test_a_message_that_takes_longer_than_the_timeout_arrives(sender, line, name, request):
     receiver = Odd(line, reads_on_after_the_answer)
     request.addfinalizer(receiver.close)
     sender.topic(name)
-    publisher = sender.publisher(
-        receiver.url, name, seconds_timeout=1, seconds_retry=1
-    )["id"]
+    publisher = sender.publisher(receiver.url, name, seconds_timeout=1)["id"]
     made = sender.publish("x" * LONGER, name)
-
-    def history():
-        return sender.message(made["id"])["deliveries"][0]["history"]
-
-    wait_until(history, "the first attempt has ended")
-    assert (history()[0]["class"], history()[0]["status"]) == ("timeout", None)
-    path = f"/api/publishers/{publisher}"
-    assert sender.request("PATCH", path, {"seconds_timeout": 30}).status == 200
     sender.wait_backlog(publisher)
-    # An attempt that began before the change can time out too, and still arrive.
-    assert {length for _, length in receiver.taken} == {LONGER + 2}
-    assert all("postoffice-maybe-duplicate: true" in headers for headers, _ in receiver.taken)
+    [attempt] = sender.message(made["id"])["deliveries"][0]["history"]
+    assert attempt["status"] == 200 and receiver.connections == 1

@@ -75,13 +75,10 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *context)
     return size * count;
 }
 
-static void on_finished(void *context, CURL *easy, CURLcode code)
+static void on_finished(struct curl_transfer *transfer, CURLcode code)
 {
-    (void)context;
     crowd.failed += code != CURLE_OK;
-    for (int i = 0; i < REQUESTS; i++)
-        if (crowd.transfers[i].easy == easy)
-            curl_loop_remove(&crowd.transfers[i]);
+    curl_loop_remove(transfer);
     crowd.finished++;
 }
 
@@ -107,7 +104,7 @@ static int open_crowd(void **state)
     (void)state;
     crowd = (struct crowd){.finished = 0};
     uv_loop_init(&crowd.loop);
-    crowd.curl = curl_loop_new(&crowd.loop, REQUESTS, on_finished, NULL);
+    crowd.curl = curl_loop_new(&crowd.loop, REQUESTS, on_finished);
     uv_check_init(&crowd.loop, &crowd.check);
     uv_check_start(&crowd.check, on_check);
     listen_here();
@@ -167,8 +164,7 @@ static void answer_all(void)
 {
     static const char answer[] = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
     for (int i = 0; i < REQUESTS; i++)
-        assert_int_equal(send(crowd.peers[i], answer, sizeof answer - 1, MSG_NOSIGNAL),
-                         sizeof answer - 1);
+        (void)send(crowd.peers[i], answer, sizeof answer - 1, MSG_NOSIGNAL); /* It may be reset. */
     while (crowd.finished < REQUESTS)
         uv_run(&crowd.loop, UV_RUN_NOWAIT);
 }

@@ -1,0 +1,17 @@
+#include "socket_queue.h"
+
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+size_t socket_queue_bytes(int descriptor)
+{
+    int bytes = 0;
+    return ioctl(descriptor, SIOCOUTQ, &bytes) == 0 && bytes > 0 ? (size_t)bytes : 0;
+}
+
+void socket_queue_drop_on_close(int descriptor, bool drops)
+{
+    const struct linger linger = {.l_onoff = drops, .l_linger = 0};
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
+}

@@ -1,0 +1,17 @@
+/* socket_queue.h - the bytes that a TCP socket has taken and its peer has not acknowledged.
+ *
+ * After an ordinary close() the kernel goes on sending them, for minutes. A request that was given
+ * up would then reach the target behind later ones, and fill a thin line beside its own repetition.
+ * Thread: any. */
+#ifndef POSTOFFICE_TARGETS_SOCKET_QUEUE_H
+#define POSTOFFICE_TARGETS_SOCKET_QUEUE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Returns 0 if the kernel does not tell. */
+size_t socket_queue_bytes(int descriptor);
+/* Sets whether closing resets the connection and drops these bytes, also when the process dies. */
+void socket_queue_drop_on_close(int descriptor, bool drops);
+
+#endif
