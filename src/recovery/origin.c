@@ -268,12 +268,22 @@ enum origin_action origin_poll(struct origin *origin, uint64_t now_ms)
     return ORIGIN_LIST;
 }
 
+static void ask_for_a_quarter(struct origin *origin, uint64_t now_ms)
+{
+    uint32_t asked = asked_for(origin);
+    origin->ceiling = asked;
+    origin->ceiling_ms = now_ms;
+    origin->limit = asked / 4 > 0 ? asked / 4 : 1;
+}
+
 /* A host may refuse to list more entries than usual, or need too long for them. The next poll asks
- * for fewer, and the one after it for the default. */
+ * for fewer, and the one after it for the default. A host may also refuse any limit. */
 static void lower_limit(struct origin *origin, const struct attempt *attempt, uint64_t now_ms)
 {
     uint32_t asked = asked_for(origin);
     bool was_asked = attempt->status != 0 || attempt_may_have_arrived(attempt);
+    if (asked < ORIGIN_LIST_DEFAULT && attempt->status == 400)
+        origin->limit = 0;
     if (asked <= ORIGIN_LIST_DEFAULT || !was_asked)
         return;
     origin->ceiling = asked;
@@ -285,14 +295,11 @@ static void lower_limit(struct origin *origin, const struct attempt *attempt, ui
  * is. */
 static enum origin_action shrink(struct origin *origin, uint64_t now_ms)
 {
-    uint32_t asked = asked_for(origin);
-    if (asked == 1) {
+    if (asked_for(origin) == 1) {
         origin->truncated = true;
         return ORIGIN_READ;
     }
-    origin->ceiling = asked;
-    origin->ceiling_ms = now_ms;
-    origin->limit = asked / 4 > 0 ? asked / 4 : 1;
+    ask_for_a_quarter(origin, now_ms);
     snprintf(origin->error, sizeof origin->error,
              "the answer was too long: the next poll asks for %u entries", origin->limit);
     return wait_until(origin, now_ms);
@@ -308,12 +315,26 @@ static void describe(const struct attempt *attempt, char *text, size_t size)
         snprintf(text, size, "the answer was %u", attempt->status);
 }
 
+/* The host, or its line, may be too slow even for the default. A shorter list is no repetition, so
+ * it does not wait longer. */
+static enum origin_action ask_for_less(struct origin *origin, const char *reason, uint64_t now_ms)
+{
+    ask_for_a_quarter(origin, now_ms);
+    origin->failures++;
+    snprintf(origin->error, sizeof origin->error, "%.300s; the next poll asks for %u entries",
+             reason, origin->limit);
+    return wait_until(origin, origin->began_ms + ORIGIN_POLL_MS);
+}
+
 enum origin_action origin_listed(struct origin *origin, const struct attempt *attempt, bool is_long,
                                  uint64_t now_ms)
 {
     char reason[ORIGIN_ERROR_SIZE];
     if (attempt->class != ATTEMPT_OK) {
         describe(attempt, reason, sizeof reason);
+        uint32_t asked = asked_for(origin);
+        if (attempt->class == ATTEMPT_TIMEOUT && asked > 1 && asked <= ORIGIN_LIST_DEFAULT)
+            return ask_for_less(origin, reason, now_ms);
         lower_limit(origin, attempt, now_ms);
         return origin_failed(origin, reason, now_ms);
     }

@@ -488,6 +488,27 @@ static void test_failures_make_it_wait_longer(void **state)
     origin_close(&origin);
 }
 
+static void test_a_timeout_makes_it_ask_for_fewer(void **state)
+{
+    static const char *const urls[] = {"http://app/", "http://app/?limit=25", "http://app/?limit=6",
+                                       "http://app/?limit=1", "http://app/?limit=1"};
+    struct origin origin;
+    (void)state;
+    origin_open(&origin, slice_text("http://app/"), slice_text("app"), 1000);
+    for (size_t i = 0; i < sizeof urls / sizeof *urls; i++) {
+        origin_poll(&origin, 1000);
+        assert_string_equal(encoder_text(&origin.url), urls[i]);
+        assert_int_equal(origin_listed(&origin, &lost, false, 21000), ORIGIN_WAIT);
+        assert_int_equal(origin.next_poll_ms == 1000 + ORIGIN_POLL_MS, i < 3);
+    }
+    /* A host that knows no limit gets none. */
+    origin_poll(&origin, 1000);
+    origin_listed(&origin, &invalid, false, 1000);
+    origin_poll(&origin, 1000);
+    assert_string_equal(encoder_text(&origin.url), urls[0]);
+    origin_close(&origin);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -500,6 +521,7 @@ int main(void)
         cmocka_unit_test(test_a_url_that_is_too_long_holds_up_no_other),
         cmocka_unit_test(test_a_giant_bulk_is_not_read),
         cmocka_unit_test(test_failures_make_it_wait_longer),
+        cmocka_unit_test(test_a_timeout_makes_it_ask_for_fewer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
