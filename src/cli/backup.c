@@ -72,8 +72,10 @@ static int run(struct invocation *invocation)
         status = failed(path, error->text);
     else if (answer.status == 200)
         status = complete(invocation, &download);
+    else if (answer.failure == CLIENT_SILENT)
+        status = failed(path, answer.error_text);
     else if (answer.status == 0 && copy_loader_head(download.loader) != NULL)
-        status = failed(path, "the node aborted the download; its log says why");
+        status = failed(path, "the download broke off; if the node aborted it, its log says why");
     else
         client_report(client, invocation, &answer);
     atomic_file_close(&download.file);

@@ -7,6 +7,8 @@
 #include "path.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <openssl/x509_vfy.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +17,9 @@
 enum {
     CONNECT_SECONDS = 10,
     /* This is longer than a node waits for a leader before it answers 503. */
-    ANSWER_SECONDS = 60,
+    SILENT_SECONDS = 60,
+    /* libcurl counts what the kernel has taken, so the kernel takes little more than it can send. */
+    UNSENT_BYTES_MAX = 32 * 1024,
     /* This limit stops an endless answer. A page of the largest messages is smaller. */
     ANSWER_BYTES_MAX = 64 * 1024 * 1024,
     PART_BYTES = 256 * 1024, /* The buffer size for streamed answers. */
@@ -34,6 +38,7 @@ struct client {
     void *part_context;
     bool was_get; /* The last request was a GET. */
     bool any_body;
+    bool has_timeout;
     struct curl_slist *headers; /* The headers of the request in flight. */
 };
 
@@ -52,6 +57,23 @@ static size_t on_answer(char *bytes, size_t size, size_t count, void *argument)
     encoder_bytes(&client->body, slice_of(bytes, size * count));
     return size * count;
 }
+
+/* ---- Sockets ---- */
+
+/* After an ordinary close the kernel would go on sending a request that was given up, also when
+ * the program is interrupted. */
+static int on_socket(void *argument, curl_socket_t socket, curlsocktype purpose)
+{
+    const struct linger reset = {.l_onoff = 1};
+    const int unsent = UNSENT_BYTES_MAX;
+    (void)argument;
+    (void)purpose;
+    (void)setsockopt(socket, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    (void)setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+    return CURL_SOCKOPT_OK;
+}
+
+/* ---- The client ---- */
 
 /* Removes the credentials, because error messages end up in logs. */
 static char *without_password(const char *url)
@@ -129,7 +151,9 @@ struct client *client_new(const struct invocation *invocation)
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, client);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, client->error_text);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)ANSWER_SECONDS);
+    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)SILENT_SECONDS);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_socket);
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
@@ -154,6 +178,7 @@ void client_free(struct client *client)
 void client_set_timeout(struct client *client, long timeout_ms)
 {
     curl_easy_setopt(client->easy, CURLOPT_TIMEOUT_MS, timeout_ms);
+    client->has_timeout = true;
 }
 
 const char *client_url(const struct client *client)
@@ -296,6 +321,29 @@ void answer_unreadable(struct answer *answer)
                               .error_text = "the response is not the JSON of the API"};
 }
 
+/* Names the address, and says how far the request got. Returns false if it never began. */
+static bool describe_silence(struct client *client)
+{
+    const char *address = NULL;
+    curl_off_t began_us = 0, sent = 0, size = 0, received = 0;
+    curl_easy_getinfo(client->easy, CURLINFO_PRETRANSFER_TIME_T, &began_us);
+    curl_easy_getinfo(client->easy, CURLINFO_PRIMARY_IP, &address);
+    curl_easy_getinfo(client->easy, CURLINFO_SIZE_UPLOAD_T, &sent);
+    curl_easy_getinfo(client->easy, CURLINFO_CONTENT_LENGTH_UPLOAD_T, &size);
+    curl_easy_getinfo(client->easy, CURLINFO_SIZE_DOWNLOAD_T, &received);
+    if (began_us == 0 || address == NULL)
+        return false;
+    if (sent < size)
+        snprintf(client->error_text, sizeof client->error_text,
+                 "%s has taken nothing for %d s, after %lld of %lld bytes of the request", address,
+                 SILENT_SECONDS, (long long)sent, (long long)size);
+    else
+        snprintf(client->error_text, sizeof client->error_text,
+                 "nothing has come from %s for %d s, after %lld bytes of the answer", address,
+                 SILENT_SECONDS, (long long)received);
+    return true;
+}
+
 struct answer client_end(struct client *client, CURLcode code)
 {
     struct answer answer = {.error_text = client->error_text};
@@ -303,6 +351,8 @@ struct answer client_end(struct client *client, CURLcode code)
     curl_slist_free_all(client->headers);
     client->headers = NULL;
     answer.failure = failure_of(client->easy, code);
+    if (code == CURLE_OPERATION_TIMEDOUT && !client->has_timeout && describe_silence(client))
+        answer.failure = CLIENT_SILENT;
     if (code != CURLE_OK) {
         if (client->error_text[0] == '\0')
             snprintf(client->error_text, sizeof client->error_text, "%s", curl_easy_strerror(code));
@@ -335,13 +385,8 @@ struct answer client_stream(struct client *client, const char *path, client_part
     struct client_request request = {.method = "GET", .path = path, .any_body = true};
     client->part = part;
     client->part_context = context;
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT, 0L);
-    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)ANSWER_SECONDS);
     curl_easy_setopt(easy, CURLOPT_BUFFERSIZE, (long)PART_BYTES);
     struct answer answer = client_call(client, &request);
     client->part = NULL;
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT, (long)ANSWER_SECONDS);
-    curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, 0L);
     return answer;
 }

@@ -15,7 +15,7 @@ struct client;
  * POSTOFFICE_CA_FILE. Exits with a usage error if one of them is invalid. */
 struct client *client_new(const struct invocation *invocation);
 void client_free(struct client *client); /* NULL is fine. */
-/* Sets the timeout of requests. The default is a minute. */
+/* Limits the whole time of requests. Otherwise they end only if no byte moves for a minute. */
 void client_set_timeout(struct client *client, long timeout_ms);
 /* Returns the URL without its credentials, for messages. */
 const char *client_url(const struct client *client);
@@ -27,6 +27,7 @@ enum client_failure {
     CLIENT_ANSWERED,
     CLIENT_BROKEN,   /* The request may have been carried out. */
     CLIENT_NO_BYTES, /* Like CLIENT_BROKEN, and no byte came back. */
+    CLIENT_SILENT,   /* Like CLIENT_BROKEN: no byte has moved for a minute. */
     /* The status is 2xx, but the body is not from our API. */
     CLIENT_UNREADABLE,
     /* With the following failures, nothing was sent. */
@@ -69,8 +70,7 @@ bool client_each_row(struct client *client, const struct invocation *invocation,
 
 /* Receives a part of a streamed answer. Returning false aborts the request. */
 typedef bool client_part(void *context, struct slice bytes);
-/* Sends a GET and passes the body of a 200 to `part` as it arrives. It times out only if no byte
- * arrives for a minute. */
+/* Sends a GET and passes the body of a 200 to `part` as it arrives. */
 struct answer client_stream(struct client *client, const char *path, client_part *part,
                             void *context);
 

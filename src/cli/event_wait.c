@@ -65,8 +65,6 @@ static void begin(struct event_wait *wait)
     curl_easy_setopt(wait->easy, CURLOPT_WRITEFUNCTION, on_bytes);
     curl_easy_setopt(wait->easy, CURLOPT_WRITEDATA, wait);
     curl_easy_setopt(wait->easy, CURLOPT_ERRORBUFFER, NULL);
-    curl_easy_setopt(wait->easy, CURLOPT_TIMEOUT, 0L);
-    curl_easy_setopt(wait->easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
     curl_easy_setopt(wait->easy, CURLOPT_LOW_SPEED_TIME, (long)SILENT_SECONDS);
     curl_multi_add_handle(wait->multi, wait->easy);
 }

@@ -37,7 +37,7 @@ enum send_result send_with_retries(const struct invocation *invocation, struct c
                                    struct answer *ret_answer)
 {
     uint64_t seconds = flag_number(invocation, "retry-seconds", RETRY_SECONDS);
-    uint64_t began_ms = clock_ms();
+    uint64_t failed_ms = 0; /* The first request may take long on a thin line. */
     uint64_t wait_ms = WAIT_MS_MIN;
     bool reported = false;
     while (true) {
@@ -50,7 +50,9 @@ enum send_result send_with_retries(const struct invocation *invocation, struct c
         if (answer_refuses(&answer, "group"))
             return UNGROUPED;
         bool unreachable = first && answer.failure >= CLIENT_REFUSED;
-        bool timed_out = (clock_ms() - began_ms) / 1000 >= seconds;
+        if (failed_ms == 0)
+            failed_ms = clock_ms();
+        bool timed_out = (clock_ms() - failed_ms) / 1000 >= seconds;
         if (!answer_is_transient(&answer) || unreachable || timed_out) {
             client_report(client, invocation, &answer);
             return SEND_FAILED;
