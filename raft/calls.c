@@ -20,6 +20,15 @@ uint64_t calls_add(struct calls *calls, const struct call *call)
     return slot->id;
 }
 
+void calls_postpone(struct calls *calls, uint32_t node_id, uint64_t now_ms)
+{
+    for (unsigned i = 0; i < BOUND_CALLS_WAITING; i++) {
+        struct call *slot = &calls->slots[i];
+        if (slot->id != 0 && slot->node_id == node_id)
+            slot->due_ms = now_ms + slot->timeout_ms;
+    }
+}
+
 static void take(struct calls *calls, struct call *slot, struct call *ret)
 {
     *ret = *slot;

@@ -12,6 +12,7 @@
 struct call {
     uint64_t id; /* 0: the slot is free. */
     uint32_t node_id;
+    uint32_t timeout_ms;
     uint64_t due_ms;
     cluster_answered answered;
     void *context;
@@ -28,6 +29,8 @@ struct calls {
 
 /* Returns the call's id, or 0 if too many wait. */
 uint64_t calls_add(struct calls *calls, const struct call *call);
+/* Restarts the timeouts of the calls to this node. */
+void calls_postpone(struct calls *calls, uint32_t node_id, uint64_t now_ms);
 /* Removes a call. Returns false if it is not there. */
 bool calls_take(struct calls *calls, uint64_t id, struct call *ret);
 /* These remove one call that is due, that goes to this node, or any. */

@@ -178,6 +178,7 @@ struct cluster_member {
     uint64_t match_index;
     uint64_t lag;            /* Entries that it lacks, when known; else 0. */
     uint64_t contact_ago_ms; /* UINT64_MAX: never; 0 for this node. */
+    bool blocked;            /* Heartbeats reach it, but this leader's entries do not. */
     /* The feature level from its last handshake with this process; 0: there was none. */
     uint8_t level;
     /* Address of a second process that claims this member's id and is refused, or NULL. For this
@@ -190,7 +191,8 @@ unsigned cluster_members(const struct cluster *cluster, struct cluster_member *r
                          unsigned capacity);
 
 /* Calls another member, over a channel that does not delay Raft. The body (up to BOUND_CALL_BYTES)
- * is opaque, and is written in place under a new reference. Errors, after which nothing was sent
+ * is opaque, and is written in place under a new reference. The timeout starts again while large
+ * calls or answers are in transit. Errors, after which nothing was sent
  * and answered() is not called: ERR_UNAVAILABLE (no such member, or not connected), ERR_BUSY (the
  * queue is full), ERR_TOO_LARGE. */
 int cluster_request(struct cluster *cluster, uint32_t node_id, struct buffer *body,

@@ -30,6 +30,7 @@ int cluster_request(struct cluster *cluster, uint32_t node_id, struct buffer *bo
 {
     const struct call call = {
         .node_id = node_id,
+        .timeout_ms = timeout_ms,
         .due_ms = clock_ms() + timeout_ms,
         .answered = answered,
         .context = context,
@@ -153,6 +154,21 @@ static bool is_silent(const struct cluster *cluster, const struct member *member
     return now_ms - member->contact_ms >= (limit > SILENT_MS ? limit : SILENT_MS);
 }
 
+/* The transport closes a connection whose bytes do not move. */
+static void postpone_in_transit(struct cluster *cluster, struct member *member, uint64_t now_ms)
+{
+    if (member->large_call || transport_in_transit(cluster->transport, member->node_id,
+                                                   CHANNEL_CALLS) > BOUND_SMALL_FRAME_BYTES)
+        calls_postpone(&cluster->calls, member->node_id, now_ms);
+    member->large_call = false;
+}
+
+static void give_up(struct cluster *cluster, const struct member *member)
+{
+    transport_abandon(cluster->transport, member->node_id, CHANNEL_CALLS);
+    calls_broken(cluster, member->node_id);
+}
+
 static void check_silence(struct cluster *cluster, uint64_t now_ms)
 {
     if (now_ms - cluster->silence_checked_ms < CHECK_MS)
@@ -160,10 +176,11 @@ static void check_silence(struct cluster *cluster, uint64_t now_ms)
     cluster->silence_checked_ms = now_ms;
     for (unsigned i = 0; i < cluster->members_count; i++) {
         struct member *member = cluster->members[i];
+        postpone_in_transit(cluster, member, now_ms);
         if (!is_silent(cluster, member, now_ms))
             member->silent_checks = 0;
         else if (++member->silent_checks >= SILENT_CHECKS)
-            calls_broken(cluster, member->node_id);
+            give_up(cluster, member);
     }
 }
 

@@ -66,6 +66,7 @@ struct member {
     char address[MEMBER_ADDRESS_SIZE];
     uint64_t contact_ms;    /* When its last frame came; 0: never. */
     unsigned silent_checks; /* Consecutive checks that found it silent. */
+    bool large_call;        /* A part of one, or of its answer, has come since the last check. */
     struct sender sender;
     uint64_t behind_sent_ms;    /* When it was last sent CALL_BEHIND. */
     uint64_t empty_ms;          /* When it last asked as an empty node; 0: never. */

@@ -119,6 +119,8 @@ static void describe(const struct cluster *cluster, uint64_t now_ms, struct clus
         ret->state = CLUSTER_MEMBER_LEADER;
     else if (member != NULL && member->sender.too_far)
         ret->state = CLUSTER_MEMBER_BEHIND;
+    else if (member != NULL && status.state == RAFT_LEADER)
+        ret->blocked = sender_is_blocked(&member->sender);
     if (itself || status.state == RAFT_LEADER)
         ret->lag = status.last_index - ret->match_index;
     if (itself) {
@@ -207,6 +209,22 @@ static void on_received(void *context, uint64_t from, const struct frame *frame)
         receive_raft(cluster, from, frame);
 }
 
+static void on_receiving(void *context, uint64_t from, const struct frame_header *header)
+{
+    struct cluster *cluster = context;
+    struct member *member = members_find(cluster, handshake_node(from));
+    if (cluster->closing || cluster->failed || member == NULL)
+        return;
+    member->contact_ms = clock_ms();
+    if (header->channel == CHANNEL_CALLS && header->payload_bytes > BOUND_SMALL_FRAME_BYTES)
+        member->large_call = true;
+    if (header->channel != CHANNEL_ENTRIES || cluster->replica == NULL ||
+        transport_may_be_duplicate(cluster->transport))
+        return;
+    replica_receiving(cluster->replica, clock_ms(), from);
+    cluster_pump(cluster);
+}
+
 static void on_connected(void *context, uint64_t peer, uint64_t raft_id, enum frame_channel channel)
 {
     struct cluster *cluster = context;
@@ -226,7 +244,7 @@ static void on_disconnected(void *context, uint64_t peer, enum frame_channel cha
     struct cluster *cluster = context;
     struct member *member = members_find(cluster, handshake_node(peer));
     if (member != NULL && channel == CHANNEL_ENTRIES)
-        sender_lost(&member->sender);
+        sender_broken(&member->sender);
     if (member != NULL && !cluster->closing)
         gossip_save_match(cluster, member);
     if (channel == CHANNEL_CALLS)
@@ -258,6 +276,7 @@ int members_open(struct cluster *cluster, struct error *error)
     const struct transport_callbacks callbacks = {
         .context = cluster,
         .received = on_received,
+        .receiving = on_receiving,
         .connected = on_connected,
         .disconnected = on_disconnected,
         .join_requested = admit_on_request,

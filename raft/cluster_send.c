@@ -17,6 +17,13 @@ static int send_frame(void *context, const struct frame *frame)
     return transport_send(destination->cluster->transport, destination->node_id, frame);
 }
 
+static bool in_transit(void *context)
+{
+    const struct destination *destination = context;
+    return transport_in_transit(destination->cluster->transport, destination->node_id,
+                                CHANNEL_ENTRIES) > 0;
+}
+
 static struct sender_context context_of(const struct cluster *cluster,
                                         struct destination *destination)
 {
@@ -25,6 +32,7 @@ static struct sender_context context_of(const struct cluster *cluster,
         .heartbeat_ms = cluster->options.heartbeat_ms,
         .election_timeout_ms = cluster->options.election_timeout_ms,
         .send = send_frame,
+        .in_transit = in_transit,
         .context = destination,
     };
 }

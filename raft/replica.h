@@ -116,6 +116,10 @@ void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
                      const struct raft_message *message, const struct frame_stamp *stamp,
                      struct entry *entries);
 
+/* Reports that a part of an AppendEntries has arrived. On a thin line heartbeats wait behind the
+ * entries, so a part from the leader stands in for one. It does not extend the leader's lease. */
+void replica_receiving(struct replica *replica, uint64_t now_ms, uint64_t from);
+
 /* Asks this voter, which must have the whole log, to take over at once. From now on this leader
  * accepts no commands and has no lease. If it still leads after an election timeout it accepts
  * commands again, and regains the lease once a later entry is committed. Errors: ERR_NOT_LEADER,

@@ -57,6 +57,7 @@ struct replica {
     uint64_t followed_id;
     uint64_t followed_term;
     struct frame_stamp followed_stamp;
+    uint64_t resigned_term; /* The leader of this term has asked for votes since. */
     /* It votes for nobody else until then. The lease rests on this. */
     uint64_t promise_until_ms;
     /* The one term in which the previous leader has allowed a disruptive election. */

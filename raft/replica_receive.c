@@ -178,6 +178,8 @@ static void receive_vote_request(struct replica *replica, uint64_t now_ms,
 {
     struct raft *raft = &replica->raft;
     struct raft_server *own = own_server(raft);
+    if (message->server_id == replica->followed_id)
+        replica->resigned_term = replica->followed_term;
     if (!may_vote(replica, now_ms, message))
         return;
     int role = own == NULL ? RAFT_VOTER : own->role;
@@ -254,4 +256,18 @@ void replica_receive(struct replica *replica, uint64_t now_ms, uint64_t from,
     }
     drop_entries(message, entries);
     free(address);
+}
+
+void replica_receiving(struct replica *replica, uint64_t now_ms, uint64_t from)
+{
+    uint64_t term = raft_current_term(&replica->raft);
+    if (from != replica->followed_id || term != replica->followed_term ||
+        term == replica->resigned_term ||
+        now_ms < replica_heard_ms(replica, from) + replica->options.heartbeat_ms)
+        return;
+    /* It matches every log, and the answer repeats the stamp of the last real request. */
+    const struct raft_message heartbeat = {.type = RAFT_APPEND_ENTRIES,
+                                           .append_entries = {.term = term}};
+    const struct frame_stamp stamp = replica->followed_stamp;
+    replica_receive(replica, now_ms, from, &heartbeat, &stamp, NULL);
 }

@@ -6,7 +6,6 @@
 #include "base/tls_bytes.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -293,7 +292,9 @@ bool secure_is_drained(const struct secure *secure)
 int secure_write(struct secure *secure, struct slice plain, struct error *error)
 {
     if (plain.length > 0 && !SSL_is_init_finished(secure->ssl)) {
-        assert(secure->early_length + plain.length <= SECURE_EARLY);
+        /* The peer can cause this later, too, with half a message of TLS's own. */
+        if (secure->early_length + plain.length > SECURE_EARLY)
+            return error_set(error, ERR_IO, "TLS: its handshake is not complete");
         memcpy(secure->early + secure->early_length, plain.data, plain.length);
         secure->early_length += plain.length;
         return 0;

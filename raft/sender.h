@@ -7,6 +7,9 @@
  * The core sends optimistically, and learns of a loss when the follower rejects a heartbeat. But a
  * heartbeat may overtake entries, which must not look like a loss. So its previous index is rewound
  * to the match index, unless something was lost or the follower makes no progress.
+ *
+ * The core also starts again at the match index whenever an answer takes longer than a heartbeat
+ * interval. Entries that are still in transit on a slow line are not sent a second time.
  * No I/O, no clock. Thread: the loop. */
 #ifndef POSTOFFICE_RAFT_SENDER_H
 #define POSTOFFICE_RAFT_SENDER_H
@@ -37,6 +40,13 @@ struct sender {
     uint64_t match_index;
     uint64_t progress_ms;
     bool lost;
+    /* The entries after queued_after up to queued_index were handed to the current connection, one
+     * after the other, in queued_term; 0: none. They count as in transit until transit_until_ms. */
+    uint64_t queued_term;
+    uint64_t queued_after;
+    uint64_t queued_index;
+    uint64_t transit_until_ms;
+    unsigned breaks; /* Connections that broke under entries since the match index last rose. */
     uint64_t last_send_ms;
     bool too_far; /* It lacks entries that are gone from the log, or unreadable. */
 };
@@ -48,6 +58,8 @@ struct sender_context {
     uint32_t election_timeout_ms;
     /* The entries are borrowed. After an error, this frame and earlier ones may be lost. */
     int (*send)(void *context, const struct frame *frame);
+    /* Returns whether frames that send() took have yet to reach the member. May be NULL. */
+    bool (*in_transit)(void *context);
     void *context;
 };
 
@@ -58,8 +70,12 @@ void sender_close(struct sender *sender);
  * election. */
 void sender_send(struct sender *sender, const struct sender_context *context,
                  const struct raft_message *message, const struct frame_stamp *stamp);
-/* Reports that the connection has broken, so that entries may be lost. */
+/* Reports that entries could not be sent. */
 void sender_lost(struct sender *sender);
+/* Reports that the connection has broken, so that those which were sent may be lost, too. */
+void sender_broken(struct sender *sender);
+/* Returns whether connection after connection breaks as soon as it carries entries. */
+bool sender_is_blocked(const struct sender *sender);
 
 /* Takes entries that were read from wanted_index on. Returns false if the first is unreadable. Then
  * the replica must forget the log up to there (replica_skip_unreadable()), so that the member gets

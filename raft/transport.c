@@ -482,6 +482,21 @@ size_t transport_queued(const struct transport *transport, uint64_t id, enum fra
     return peer == NULL ? 0 : peer->channels[channel].queued_bytes;
 }
 
+size_t transport_in_transit(const struct transport *transport, uint64_t id, enum frame_channel kind)
+{
+    const struct peer *peer = transport_find(transport, id);
+    const struct channel *channel = peer == NULL ? NULL : &peer->channels[kind];
+    return channel == NULL || channel->state != CHANNEL_OPEN || channel->pinged
+               ? 0
+               : channel_unacknowledged(channel);
+}
+
+void transport_abandon(struct transport *transport, uint64_t id, enum frame_channel channel)
+{
+    if (transport_in_transit(transport, id, channel) > 0)
+        channel_restart(&transport_find(transport, id)->channels[channel]);
+}
+
 struct transport_statistics transport_statistics(const struct transport *transport)
 {
     return transport->statistics;

@@ -9,13 +9,14 @@
  * A node dials one connection per channel (frame.h) to each peer, and only writes on these. It
  * reads from the connections that the peer has dialed. Every connection begins with a handshake
  * (handshake.h). A lost peer is redialed with backoff and a new address lookup, or at once when it
- * dials this node.
+ * dials this node. The address that worked last is tried first.
  *
  * With TLS (secure.h) the handshake and all frames are encrypted. The first byte of an inbound
  * connection shows whether it uses TLS.
  *
  * A frame is sent or dropped, never kept for a later connection: Raft and callers retry. Entries
  * are written from the memory that they arrived in, and received into a buffer of the frame's size.
+ * A connection is reset when it ends, also with the process, so that the kernel sends nothing later.
  *
  * Both ends close a connection that is silent for idle_ms. Pings keep an unused one alive, and the
  * kernel times out unacknowledged data (TCP_USER_TIMEOUT). Errors are logged once per address and
@@ -66,6 +67,8 @@ struct transport_callbacks {
      * bytes, or call entry_ref() to keep entries. `from` is the Raft id that the sender has proved.
      * A ping only shows that the sender is alive. */
     void (*received)(void *context, uint64_t from, const struct frame *frame);
+    /* A part of a frame has arrived, and more is to come. May be NULL. */
+    void (*receiving)(void *context, uint64_t from, const struct frame_header *header);
     /* A channel to the peer has opened or closed. `peer` is the id under which it was added,
      * `raft_id` the one that it has proved. Both may be NULL. */
     void (*connected)(void *context, uint64_t peer, uint64_t raft_id, enum frame_channel channel);
@@ -137,6 +140,12 @@ bool transport_may_be_duplicate(const struct transport *transport);
 /* Returns the bytes that wait to be written. */
 size_t transport_queued(const struct transport *transport, uint64_t peer,
                         enum frame_channel channel);
+
+/* Returns roughly the bytes of frames that the peer's machine has not acknowledged yet. */
+size_t transport_in_transit(const struct transport *transport, uint64_t peer,
+                            enum frame_channel channel);
+/* Drops those bytes, if there are any, with their connection. */
+void transport_abandon(struct transport *transport, uint64_t peer, enum frame_channel channel);
 
 /* Counters since the start, then current values. */
 struct transport_statistics {

@@ -146,7 +146,8 @@ static int take_over(struct inbound *inbound, struct wire *ret, struct error *er
 {
     uv_os_fd_t file;
     int rc = uv_fileno((uv_handle_t *)&inbound->tcp, &file);
-    assert(rc == 0);
+    if (rc != 0)
+        return transport_uv_error(error, rc, "take over a connection");
     int own = fcntl(file, F_DUPFD_CLOEXEC, 0);
     if (own < 0)
         return error_system(error, errno, "take over a connection");
@@ -488,6 +489,13 @@ static bool detect_tls(struct inbound *inbound, uint8_t first)
     return error.code == 0;
 }
 
+static void report_part(const struct inbound *inbound)
+{
+    const struct transport_callbacks *callbacks = &inbound->transport->callbacks;
+    if (inbound->body != NULL && !is_join_request(inbound) && callbacks->receiving != NULL)
+        callbacks->receiving(callbacks->context, inbound->handshake.peer.raft_id, &inbound->header);
+}
+
 static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
 {
     struct inbound *inbound = stream->data;
@@ -505,6 +513,7 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
         receive_encrypted(inbound, slice_of(buffer->base, (size_t)length));
     else
         take(inbound, (size_t)length);
+    report_part(inbound);
 }
 
 /* --- Accepting --- */

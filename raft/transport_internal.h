@@ -101,16 +101,18 @@ struct channel {
     uint64_t instance; /* Of the peer's process; 0: not tracked. */
     uint8_t input[HANDSHAKE_HELLO + HANDSHAKE_PROOF];
     unsigned address_next;
+    struct sockaddr_storage dialed;
     unsigned failures; /* Since it last stayed open for a while. */
     bool skip_backoff; /* The next backoff is skipped. */
     bool heard;        /* Bytes have arrived since the dial. */
     bool plain;        /* This dial falls back to plain TCP. */
     bool plain_next;   /* The next dial will. */
     bool was_open;     /* disconnected() is still to be called. */
+    bool pinged;       /* Nothing but pings can be in transit. */
     size_t queued_bytes;
     uint64_t pushed_bytes; /* Total handed over for writing. */
     uint64_t seen_pushed;  /* Its value at the last check. */
-    uint64_t seen_gone;    /* How much of that the kernel had taken. */
+    uint64_t seen_gone;    /* How much of that the peer had acknowledged. */
     unsigned stuck_checks;
 };
 
@@ -136,6 +138,7 @@ struct peer {
     struct channel channels[CHANNELS];
     struct sockaddr_storage found[PEER_ADDRESSES];
     unsigned found_count;
+    struct sockaddr_storage worked; /* Where a channel last opened. */
     uv_getaddrinfo_t lookup;
     struct peer_caller caller;
     bool resolving;
@@ -207,8 +210,8 @@ void channel_broken(struct channel *channel, int rc);
 /* The channel must be open. */
 void channel_write(struct channel *channel, const struct frame *frame,
                    const struct frame_size *size);
-/* Returns roughly how many bytes the kernel has not taken yet. */
-size_t channel_unwritten(const struct channel *channel);
+/* Returns roughly how many bytes the peer's machine has not acknowledged yet. */
+size_t channel_unacknowledged(const struct channel *channel);
 /* Drops the queued frames of a closed channel. */
 void channel_forget_writes(struct channel *channel);
 

@@ -220,7 +220,8 @@ static void ping(struct channel *channel)
 
 static void check_idle(struct channel *channel)
 {
-    uint64_t gone = channel->pushed_bytes - channel_unwritten(channel);
+    size_t in_transit = channel_unacknowledged(channel);
+    uint64_t gone = channel->pushed_bytes - in_transit;
     bool stuck = channel->queued_bytes > 0 && gone == channel->seen_gone;
     bool quiet = channel->pushed_bytes == channel->seen_pushed;
     channel->stuck_checks = stuck ? channel->stuck_checks + 1 : 0;
@@ -233,7 +234,7 @@ static void check_idle(struct channel *channel)
         fail(channel, &error);
         return;
     }
-    if (quiet && channel->queued_bytes == 0)
+    if (quiet && in_transit == 0)
         ping(channel);
     channel->seen_pushed = channel->pushed_bytes;
 }
@@ -275,7 +276,9 @@ static void finish_open(struct channel *channel)
     const struct transport_callbacks *callbacks = &transport_of(channel)->callbacks;
     uint64_t check_ms = times_of(channel)->idle_ms / IDLE_CHECKS + 1;
     move(channel, CHANNEL_OPEN);
+    peer->worked = channel->dialed;
     channel->was_open = true;
+    channel->pinged = true;
     channel->stuck_checks = 0;
     channel->seen_pushed = channel->pushed_bytes;
     channel->seen_gone = channel->pushed_bytes;
@@ -380,14 +383,17 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
 }
 
 /* Makes the kernel close the connection soon if sent data stays unacknowledged, as when the other
- * machine has died. */
+ * machine has died. After an ordinary close it would go on sending requests that were given up. */
 static void set_options(struct channel *channel)
 {
     uv_os_fd_t fd;
     unsigned ms = times_of(channel)->idle_ms;
+    const struct linger reset = {.l_onoff = 1};
     uv_tcp_nodelay(&channel->tcp, 1);
-    if (uv_fileno((uv_handle_t *)&channel->tcp, &fd) == 0)
-        (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+    if (uv_fileno((uv_handle_t *)&channel->tcp, &fd) != 0)
+        return;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
 }
 
 static void begin_tls(struct channel *channel)
@@ -427,7 +433,8 @@ static void on_connected(uv_connect_t *connect, int status)
 static void try_next_address(struct channel *channel)
 {
     struct peer *peer = channel->peer;
-    const struct sockaddr_storage *address = &peer->found[channel->address_next++];
+    const struct sockaddr_storage *address = &channel->dialed;
+    channel->dialed = peer->found[channel->address_next++];
     uv_tcp_init(transport_of(channel)->loop, &channel->tcp);
     channel->tcp.data = channel;
     channel->connect.data = channel;

@@ -142,7 +142,7 @@ static void take_caller(struct peer *peer, const struct addrinfo *found)
 {
     struct peer_caller *caller = &peer->caller;
     struct endpoint endpoint = {.port = peer->endpoint.port};
-    struct sockaddr_storage socket;
+    struct sockaddr_storage socket = {0};
     uint64_t now_ms = clock_ms();
     if (caller->since_ms == 0 || now_ms - caller->since_ms > CALLER_MS ||
         was_found(&caller->address, found))
@@ -162,13 +162,27 @@ static void take_caller(struct peer *peer, const struct addrinfo *found)
     }
 }
 
+/* A silent address costs the time of a dial. */
+static void prefer_worked(struct peer *peer, unsigned first)
+{
+    for (unsigned i = first + 1; i < peer->found_count; i++) {
+        if (memcmp(&peer->found[i], &peer->worked, sizeof peer->worked) != 0)
+            continue;
+        peer->found[i] = peer->found[first];
+        peer->found[first] = peer->worked;
+    }
+}
+
 static void take_found(struct peer *peer, const struct addrinfo *found)
 {
+    memset(peer->found, 0, sizeof peer->found);
     peer->found_count = 0;
     if (!peer->removed && !peer->moved)
         take_caller(peer, found);
+    unsigned first = peer->found_count;
     for (; found != NULL && peer->found_count < PEER_ADDRESSES; found = found->ai_next)
         memcpy(&peer->found[peer->found_count++], found->ai_addr, found->ai_addrlen);
+    prefer_worked(peer, first);
 }
 
 static void notify_channels(struct peer *peer, int status)

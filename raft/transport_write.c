@@ -6,8 +6,9 @@
 #include "base/memory.h"
 #include "raft/transport_internal.h"
 
-#include <assert.h>
+#include <linux/sockios.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
 enum {
     /* Bytes that are encrypted and written at once. */
@@ -158,20 +159,19 @@ static struct slice take_record(struct channel *channel, uint8_t room[SECURE_REC
     return slice_of(room, length);
 }
 
-/* Returns how many plaintext bytes it has encrypted. */
-static size_t encrypt_some(struct channel *channel)
+/* Returns how many plaintext bytes it has encrypted, or libuv's code. */
+static ssize_t encrypt_some(struct channel *channel)
 {
     uint8_t room[SECURE_RECORD];
     struct slice record;
     size_t sum = 0;
     while (sum < TLS_CHUNK_BYTES && (record = take_record(channel, room)).length > 0) {
         struct error error = {0};
-        int rc = secure_write(channel->secure, record, &error);
-        assert(rc == 0); /* It writes to memory. */
-        (void)rc;
+        if (secure_write(channel->secure, record, &error) != 0)
+            return UV_EPROTO;
         sum += record.length;
     }
-    return sum;
+    return (ssize_t)sum;
 }
 
 static int write_encrypted(struct channel *channel);
@@ -191,9 +191,10 @@ static int write_encrypted(struct channel *channel)
 {
     uv_stream_t *stream = (uv_stream_t *)&channel->tcp;
     for (unsigned i = 1; channel->tls_queue.writing_bytes == 0; i++) {
-        size_t plain = encrypt_some(channel);
-        if (plain == 0)
-            break;
+        ssize_t result = encrypt_some(channel);
+        if (result <= 0)
+            return (int)result;
+        size_t plain = (size_t)result;
         struct slice encrypted = secure_output(channel->secure);
         uv_buf_t piece = uv_buf_init((char *)(uintptr_t)encrypted.data, (unsigned)encrypted.length);
         int taken = i < TLS_WRITES_MAX ? uv_try_write(stream, &piece, 1) : 0;
@@ -234,9 +235,14 @@ void channel_forget_writes(struct channel *channel)
     channel->queued_bytes = 0;
 }
 
-size_t channel_unwritten(const struct channel *channel)
+size_t channel_unacknowledged(const struct channel *channel)
 {
     size_t there = uv_stream_get_write_queue_size((const uv_stream_t *)&channel->tcp);
+    uv_os_fd_t fd;
+    int in_kernel = 0;
+    if (uv_fileno((const uv_handle_t *)&channel->tcp, &fd) == 0 &&
+        ioctl(fd, SIOCOUTQ, &in_kernel) == 0)
+        there += (size_t)in_kernel;
     return channel->secure == NULL ? there : there + channel->queued_bytes;
 }
 
@@ -258,6 +264,7 @@ void channel_write(struct channel *channel, const struct frame *frame,
     uint8_t *head = (uint8_t *)outgoing + fixed;
     frame_encode(frame, size, head);
     unsigned count = list_pieces(outgoing, frame, size, head, pieces);
+    channel->pinged = frame->type == FRAME_PING;
     channel->queued_bytes += outgoing->bytes;
     channel->pushed_bytes += outgoing->bytes;
     statistics->frames_sent++;

@@ -166,6 +166,10 @@ static int write_plain(const struct wire *wire, struct slice bytes, struct error
         ssize_t length = send(file_of(wire), bytes.data, bytes.length, MSG_NOSIGNAL);
         if (length < 0 && errno == EINTR)
             continue;
+        /* The kernel wakes a writer only when a third of its buffer is free, which takes long on a
+         * thin line. Any room shows progress. */
+        if (length < 0 && errno == EAGAIN)
+            length = send(file_of(wire), bytes.data, bytes.length, MSG_NOSIGNAL | MSG_DONTWAIT);
         if (length < 0)
             return failed(error, "write to the other node");
         bytes = slice_of(bytes.data + length, bytes.length - (size_t)length);

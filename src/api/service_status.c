@@ -149,6 +149,9 @@ static uint64_t behind(uint64_t commit_index, uint64_t applied_index)
 static const char stranded_reason[] =
     "it lacks entries that are no longer in the log: it is to be rebuilt from another member";
 
+static const char blocked_reason[] =
+    "small packets reach it, but the leader's entries do not: check the MTU of the path to it";
+
 static const char refused_reason[] =
     "the other members refuse this process: another one is this node, too; stop one of them";
 static const char double_reason[] = "a second process says that it is this node, and is refused: "
@@ -209,6 +212,11 @@ static void fill_state(struct service *service, const struct cluster_member *kno
     } else if (is_stranded(service, known, cluster)) {
         member->state = "quarantined";
         member->state_reason = stranded_reason;
+    } else if (known->blocked ||
+               peer_report_blocks(
+                   peers_find(gateway_peers(service->parts.gateway), cluster->leader_id),
+                   known->node_id)) {
+        member->state_reason = blocked_reason;
     }
     struct state_progress copy;
     if (find_copy(service, known->node_id, cluster->leader_id, &copy))
@@ -340,9 +348,12 @@ void service_report(void *context, struct peer_report *ret_report)
         snapshot_sender_progress(service->parts.snapshot_sender, ret_report->copies, PEERS_COPIES);
     struct cluster_member members[PEERS_MAX];
     unsigned count = cluster_members(service->parts.cluster, members, PEERS_MAX);
-    for (unsigned i = 0; i < count; i++)
+    for (unsigned i = 0; i < count; i++) {
         if (members[i].state == CLUSTER_MEMBER_BEHIND)
             ret_report->stranded[ret_report->stranded_count++] = members[i].node_id;
+        if (members[i].blocked)
+            ret_report->blocked[ret_report->blocked_count++] = members[i].node_id;
+    }
 }
 
 void service_cluster_id(void *context, char text[BACKEND_CLUSTER_ID_SIZE])

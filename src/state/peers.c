@@ -55,6 +55,11 @@ static void figures_serialize(struct serializer *s, struct peer_report *report)
         serialize_u64(s, &report->figures.api_certificate_expires_s);
         serialize_u64(s, &report->figures.cluster_certificate_expires_s);
     }
+    if (serialize_has_more(s, report->blocked_count > 0)) {
+        serialize_count(s, &report->blocked_count, PEERS_MAX);
+        for (uint32_t i = 0; i < report->blocked_count; i++)
+            serialize_u32(s, &report->blocked[i]);
+    }
 }
 
 /* Accepts only printable ASCII without quotes, because the text is shown to users and put into JSON
@@ -149,6 +154,14 @@ bool peer_report_strands(const struct peer_report *report, uint32_t node_id)
 {
     for (uint32_t i = 0; report != NULL && i < report->stranded_count; i++)
         if (report->stranded[i] == node_id)
+            return true;
+    return false;
+}
+
+bool peer_report_blocks(const struct peer_report *report, uint32_t node_id)
+{
+    for (uint32_t i = 0; report != NULL && i < report->blocked_count; i++)
+        if (report->blocked[i] == node_id)
             return true;
     return false;
 }

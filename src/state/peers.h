@@ -10,7 +10,8 @@
  *             us u32 | copies of the state under way: count u8, node u32, bytes,
  *             about and bytes a second u64 each | room on the disk u64 | it is
  *             full u8 | hashes of the state: count u8, entry, hash low and high
- *             u64 each | whatever later versions add
+ *             u64 each | expiry of two certificates, s u64 each | blocked: count u8,
+ *             node u32 each | whatever later versions add
  *
  * Members that do not know FEATURE_LEVEL_FIGURES refuse a report with figures, and send none.
  *
@@ -64,6 +65,9 @@ struct peer_report {
     /* Set by the leader: members that need entries its log no longer has. */
     uint32_t stranded[PEERS_MAX];
     uint32_t stranded_count;
+    /* Set by the leader: members that its heartbeats reach, but not its entries. */
+    uint32_t blocked[PEERS_MAX];
+    uint32_t blocked_count;
     struct peer_figures figures;
     struct state_progress copies[PEERS_COPIES]; /* That it sends. */
     uint32_t copies_count;
@@ -84,6 +88,7 @@ bool peers_receive(struct peers *peers, struct slice report, uint64_t now_ms, ui
 /* Returns NULL for a node that has never reported. */
 const struct peer_report *peers_find(const struct peers *peers, uint32_t node_id);
 bool peer_report_strands(const struct peer_report *report, uint32_t node_id);
+bool peer_report_blocks(const struct peer_report *report, uint32_t node_id);
 bool peer_report_is_fresh(const struct peer_report *report, uint64_t now_ms);
 
 /* Computes how far the median clock of these nodes, ours included, is ahead of ours. False: too few

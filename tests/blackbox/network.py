@@ -12,6 +12,7 @@ network is touched. What a test makes goes with Network.close().
 """
 
 import itertools
+import json
 import os
 import shutil
 import subprocess
@@ -24,9 +25,11 @@ numbers = itertools.count()
 RULES = """
 table inet cut {
     set silenced { type ipv4_addr; }
+    set narrowed { type ipv4_addr; }
     chain input {
         type filter hook input priority 0; policy accept;
         ip saddr @silenced drop
+        ip saddr @narrowed meta length > 1200 drop
     }
 }
 """
@@ -91,9 +94,26 @@ class Network:
         for host in other_side:
             self.deafen(host, *one_side)
 
+    def narrow(self, host, *others):
+        """Only small packets from the others reach this host, and nobody is told."""
+        addresses = ", ".join(self.address(other) for other in others)
+        self._nft(host, f"add element inet cut narrowed {{ {addresses} }}")
+
     def heal(self):
         for host in self.hosts:
-            self._nft(host, "flush set inet cut silenced")
+            self._nft(host, "flush set inet cut silenced; flush set inet cut narrowed")
+
+    def throttle(self, host, rate, queue="1s"):
+        """What goes to this host waits at the switch, in a queue of this length."""
+        run(
+            "tc", "-n", self._switch, "qdisc", "replace", "dev", f"port{host}", "root",
+            "tbf", "rate", rate, "burst", "4kb", "latency", queue,
+        )  # fmt: skip
+
+    def carried(self, host):
+        """The bytes that have gone to this host."""
+        told = run("ip", "-n", self._switch, "-json", "-stats", "link", "show", f"port{host}")
+        return json.loads(told)[0]["stats64"]["tx"]["bytes"]
 
     def slow(self, host, rate):
         """What this host sends leaves at this rate: "4mbit"."""
