@@ -1,4 +1,4 @@
-"""Bad lines between members, and between the command line and its node. Options are the defaults."""
+"""Bad lines between members, and between the command line and its node, with default options."""
 
 import json
 import subprocess

@@ -19,6 +19,7 @@ struct packet_between {
     char address[16]; /* The sender's address. */
     bool too_far;     /* The receiver lacks entries that are gone from the log. */
     bool is_bootstrap;
+    bool is_part; /* The first bytes of entries that are late. */
     uint8_t bootstrap_message[BOOTSTRAP_MESSAGE_BYTES];
     struct raft_message message;
     struct frame_stamp stamp;
@@ -38,6 +39,8 @@ static void on_arrival(struct event *event)
     struct packet_between *packet = (struct packet_between *)event;
     if (packet->is_bootstrap) {
         node_receive_bootstrap(packet->to, packet->from, packet->bootstrap_message);
+    } else if (packet->is_part) {
+        node_receive_part(packet->to, packet->from_id);
     } else {
         /* The replica takes its references. */
         packet->to->joining.behind |= packet->too_far;
@@ -69,15 +72,36 @@ static struct packet_between *copy(const struct packet_between *packet)
     return other;
 }
 
+static void schedule(struct world *world, struct packet_between *packet, uint64_t delay)
+{
+    packet->event.owner = packet->to;
+    packet->event.boot = packet->to->boot;
+    timeline_add(&world->timeline, &packet->event, world->timeline.now_ms + delay);
+}
+
+/* Late entries are as on a thin line: both ends see that they are on their way. */
+static void note_transit(struct world *world, const struct packet_between *packet, uint64_t delay)
+{
+    uint64_t *until_ms = &world->network.transit_until_ms[packet->from][packet->to->number];
+    struct packet_between *part = packet_between_new(0);
+    if (*until_ms < world->timeline.now_ms + delay)
+        *until_ms = world->timeline.now_ms + delay;
+    part->is_part = true;
+    part->to = packet->to;
+    part->from_id = packet->from_id;
+    schedule(world, part, delay / 2);
+}
+
 static void put(struct world *world, struct packet_between *packet)
 {
     struct dice *dice = &world->dice;
     uint64_t delay = dice_between(dice, 1, 5);
-    if (dice_chance(dice, world->network.late))
+    if (dice_chance(dice, world->network.late)) {
         delay += dice_below(dice, LATE_MS);
-    packet->event.owner = packet->to;
-    packet->event.boot = packet->to->boot;
-    timeline_add(&world->timeline, &packet->event, world->timeline.now_ms + delay);
+        if (packet->count > 0)
+            note_transit(world, packet, delay);
+    }
+    schedule(world, packet, delay);
 }
 
 static bool passes(const struct network *network, const struct packet_between *packet)
@@ -164,6 +188,14 @@ static int send_frame(void *context, const struct frame *frame)
     return line->to->up && unnoticed ? 0 : -1;
 }
 
+static bool in_transit(void *context)
+{
+    const struct line *line = context;
+    const struct world *world = line->from->world;
+    return world->timeline.now_ms <
+           world->network.transit_until_ms[line->from->number][line->to->number];
+}
+
 static struct sender_context context_of(const struct node *from, struct line *line)
 {
     return (struct sender_context){
@@ -171,6 +203,7 @@ static struct sender_context context_of(const struct node *from, struct line *li
         .heartbeat_ms = HEARTBEAT_MS,
         .election_timeout_ms = ELECTION_MS,
         .send = send_frame,
+        .in_transit = in_transit,
         .context = line,
     };
 }

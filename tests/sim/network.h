@@ -25,6 +25,7 @@ struct network {
     uint64_t loss;                        /* Per thousand. */
     uint64_t doubled;
     uint64_t late;
+    uint64_t transit_until_ms[NODES_MAX][NODES_MAX]; /* When the last entries arrive. */
 };
 
 /* Sends a replica's message; raft/sender.c sends the entries. It goes to the address in the

@@ -229,6 +229,15 @@ void node_receive(struct node *node, uint64_t from, const struct raft_message *m
     mutate(node);
 }
 
+void node_receive_part(struct node *node, uint64_t from)
+{
+    if (node->replica == NULL)
+        return;
+    mutate(node);
+    replica_receiving(node->replica, node_clock_ms(node), from);
+    mutate(node);
+}
+
 void node_vote_written(struct node *node)
 {
     replica_vote_persisted(node->replica, node_clock_ms(node));

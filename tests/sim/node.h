@@ -179,6 +179,8 @@ void node_receive_bootstrap(struct node *node, unsigned from, const uint8_t *boo
 /* `from` is a Raft id. */
 void node_receive(struct node *node, uint64_t from, const struct raft_message *message,
                   const struct frame_stamp *stamp, struct entry *entries);
+/* Takes the first bytes of an AppendEntries. */
+void node_receive_part(struct node *node, uint64_t from);
 void node_vote_written(struct node *node);
 void node_entries_written(struct node *node, uint64_t generation);
 void node_disk_failed(struct node *node);

@@ -89,6 +89,18 @@ static void test_what_is_said_early_arrives(void **state)
     part(&ends);
 }
 
+static void test_too_much_said_early_is_an_error(void **state)
+{
+    static const uint8_t bytes[SECURE_EARLY + 1];
+    struct error error = {0};
+    struct ssl_ctx_st *credentials = authority_issue(ours, "one.example", 9);
+    struct secure *secure = secure_new(credentials, NULL);
+    (void)state;
+    assert_int_equal(secure_write(secure, slice_of(bytes, sizeof bytes), &error), ERR_IO);
+    secure_free(secure);
+    secure_unload(credentials);
+}
+
 static void test_hosts_that_fit(void **state)
 {
     (void)state;
@@ -333,6 +345,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_is_said_early_arrives),
+        cmocka_unit_test(test_too_much_said_early_is_an_error),
         cmocka_unit_test(test_hosts_that_fit),
         cmocka_unit_test(test_a_wrong_name_is_refused_by_who_dials),
         cmocka_unit_test(test_hosts_that_do_not_fit),
