@@ -140,6 +140,14 @@ size_t curl_loop_queued(const struct curl_transfer *transfer)
     return transfer->socket == NULL ? 0 : socket_queue_bytes(transfer->socket->descriptor);
 }
 
+/* Returns whether the socket holds a part of a request that was given up. */
+static bool holds_given_up(const struct curl_socket *socket)
+{
+    struct curl_transfer *user = socket->user;
+    return user != NULL && socket_queue_bytes(socket->descriptor) > 0 &&
+           (user->is_delivered == NULL || !user->is_delivered(user));
+}
+
 void curl_sockets_forget(struct curl_transfer *transfer)
 {
     clear_refused(transfer);
@@ -147,6 +155,9 @@ void curl_sockets_forget(struct curl_transfer *transfer)
     struct curl_socket *socket = transfer->socket;
     if (socket == NULL)
         return;
+    /* With HTTP/2, libcurl only resets the stream and keeps the connection. */
+    if (holds_given_up(socket))
+        socket_queue_drop(socket->descriptor);
     if (!socket->has_poll) /* The response came so soon that libcurl never waited. */
         set_idle(socket, transfer);
     clear_user(socket);
@@ -354,14 +365,6 @@ static curl_socket_t open_socket(void *argument, curlsocktype purpose,
     if (wanted != 0)
         (void)set_poll(made, wanted); /* Otherwise the transfer times out. */
     return descriptor;
-}
-
-/* Returns whether the socket holds a part of a request that was given up. */
-static bool holds_given_up(const struct curl_socket *socket)
-{
-    struct curl_transfer *user = socket->user;
-    return user != NULL && socket_queue_bytes(socket->descriptor) > 0 &&
-           (user->is_delivered == NULL || !user->is_delivered(user));
 }
 
 /* libuv's poll must end before its descriptor is closed. */

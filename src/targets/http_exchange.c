@@ -486,14 +486,19 @@ void http_exchange_open(struct http_exchange *exchange, struct curl_loop *loop,
     make_handle(exchange, loop);
 }
 
-void http_exchange_cancel(struct http_exchange *exchange)
+void http_exchange_stop(struct http_exchange *exchange, bool is_given_up)
 {
     curl_loop_set_timer(&exchange->transfer, 0);
-    exchange->is_given_up = true; /* A finished transfer has left its connection already. */
+    exchange->is_given_up = is_given_up;
     carried_cancel(&exchange->carried);
     if (exchange->in_loop)
         curl_loop_remove(&exchange->transfer);
     exchange->in_loop = false;
+}
+
+void http_exchange_cancel(struct http_exchange *exchange)
+{
+    http_exchange_stop(exchange, true);
 }
 
 void http_exchange_close(struct http_exchange *exchange)

@@ -100,16 +100,16 @@ struct http_exchange {
     struct slice path;           /* In url, if it is plain. */
     enum http_method method_set; /* Of the libcurl handle. */
     bool in_loop;
-    bool proxy_set;                           /* Of the libcurl handle. */
-    bool certificate_set;                     /* Likewise. */
-    bool http2;                               /* The target refuses HTTP/1.1. */
-    bool had_tls;                             /* The libcurl handle may have a TLS session. */
-    bool full_handshake;                      /* The target has refused to resume one. */
-    bool began;                               /* A connection has taken the request. */
-    bool reused;                              /* That connection had served other requests. */
-    bool is_given_up;                         /* It was cancelled, or has timed out. */
-    bool reached;                             /* Some address of the target was allowed. */
-    const char *refused;                      /* Why an address was refused, or NULL. */
+    bool proxy_set;       /* Of the libcurl handle. */
+    bool certificate_set; /* Likewise. */
+    bool http2;           /* The target refuses HTTP/1.1. */
+    bool had_tls;         /* The libcurl handle may have a TLS session. */
+    bool full_handshake;  /* The target has refused to resume one. */
+    bool began;           /* A connection has taken the request. */
+    bool reused;          /* That connection had served other requests. */
+    bool is_given_up;     /* It was cancelled, or has ended without a whole response. */
+    bool reached;         /* Some address of the target was allowed. */
+    const char *refused;  /* Why an address was refused, or NULL. */
     struct ip_address tried[TRIED_ADDRESSES]; /* The first ones. */
     uint32_t tried_count;
     size_t arrived;   /* Bytes of the body, when the timer last looked, ... */

@@ -24,6 +24,8 @@ bool http_exchange_is_refused(const struct http_exchange *exchange);
 const char *http_exchange_failure_text(struct http_exchange *exchange, CURLcode code);
 const char *http_exchange_proxy_text(struct http_exchange *exchange, CURLcode code, long refusal);
 
+/* Takes the request off its connection. */
+void http_exchange_stop(struct http_exchange *exchange, bool is_given_up);
 /* Sends the request over the connection that libcurl has made for it. */
 void http_exchange_carry(struct http_exchange *exchange);
 

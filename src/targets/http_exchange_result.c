@@ -196,12 +196,17 @@ static bool may_refuse_session(const struct http_exchange *exchange, CURLcode co
            (exchange->way == CARRIED ? exchange->carried.resumes : exchange->had_tls);
 }
 
+/* Returns whether the response was read, as far as it may be. */
+static bool is_complete(const struct http_exchange *exchange, CURLcode code)
+{
+    return code == CURLE_OK || (code == CURLE_WRITE_ERROR && http_exchange_is_long(exchange));
+}
+
 /* Returns whether the target has answered. A success counts if the request was sent whole and the
  * response is complete; another status counts earlier. Either may be too long to be read whole. */
 static bool is_answered(const struct http_exchange *exchange, CURLcode code)
 {
-    bool complete =
-        code == CURLE_OK || (code == CURLE_WRITE_ERROR && http_exchange_is_long(exchange));
+    bool complete = is_complete(exchange, code);
     bool sent = http_exchange_is_sent(exchange);
     return http_exchange_succeeds(exchange)
                ? complete && sent
@@ -218,7 +223,7 @@ bool http_exchange_end(struct http_exchange *exchange, CURLcode code)
         return false;
     }
     long status = http_exchange_status(exchange);
-    http_exchange_cancel(exchange);
+    http_exchange_stop(exchange, !is_complete(exchange, code));
     if (refuses_http1(exchange, code)) {
         http2_targets_add(exchange->rules->http2_targets, exchange->url, clock_ms());
         http_exchange_begin(exchange);

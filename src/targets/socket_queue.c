@@ -15,3 +15,9 @@ void socket_queue_drop_on_close(int descriptor, bool drops)
     const struct linger linger = {.l_onoff = drops, .l_linger = 0};
     (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
 }
+
+void socket_queue_drop(int descriptor)
+{
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    (void)connect(descriptor, &nowhere, sizeof nowhere);
+}

@@ -13,5 +13,7 @@
 size_t socket_queue_bytes(int descriptor);
 /* Sets whether closing resets the connection and drops these bytes, also when the process dies. */
 void socket_queue_drop_on_close(int descriptor, bool drops);
+/* Drops them now, and resets the connection. The descriptor stays open. */
+void socket_queue_drop(int descriptor);
 
 #endif
