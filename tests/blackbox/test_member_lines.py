@@ -91,6 +91,16 @@ def test_a_follower_behind_a_thin_line_keeps_its_leader(network, wired):
     wait_until(caught_up, "the follower has the entry")
 
 
+@slow
+def test_a_leader_whose_lines_are_all_thin_stays_and_commits(network, wired):
+    leader = wired.wait_leader()
+    term = wired.told_by(leader)["term"]
+    for follower in wired.followers():
+        network.throttle(wired.id_of(follower), "512kbit")
+    leader.publish("x" * 900_000)
+    assert wired.told_by(leader)["term"] == term
+
+
 def test_status_names_the_mtu_if_only_small_packets_arrive(network, wired):
     leader, (narrow, other) = wired.wait_leader(), wired.followers()
     network.narrow(wired.id_of(narrow), wired.id_of(leader))
@@ -134,6 +144,16 @@ def test_a_forwarded_request_may_take_more_than_a_minute(network, wired):
     network.slow(wired.id_of(follower), "100kbit")
     answer = follower.post("/api/messages", message(900_000), connection=follower.connect(300))
     assert answer.status == 201, answer
+
+
+@slow
+def test_the_answer_to_a_forwarded_request_may_take_more_than_a_minute(network, wired):
+    identity = wired.wait_leader().publish("x" * 900_000)["id"]
+    follower = wired.followers()[0]
+    wired.wait_agreement()
+    network.throttle(wired.id_of(follower), "100kbit")
+    answer = follower.get(f"/api/messages/{identity}", connection=follower.connect(300))
+    assert answer.status == 200, answer
 
 
 # Resets the connections that are older than these rules, and counts the new ones.
