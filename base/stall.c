@@ -9,6 +9,7 @@ void stall_begin(struct stall *stall, uint64_t now_ms)
 void stall_end(struct stall *stall, uint64_t now_ms)
 {
     stall->pending--;
+    stall->ended++;
     stall->since_ms = now_ms;
 }
 

@@ -13,6 +13,7 @@
 
 struct stall {
     unsigned pending;
+    uint64_t ended;      /* Pieces of work, in all. */
     uint64_t since_ms;   /* Last progress, or begin of the first pending work. */
     uint64_t checked_ms; /* Last call of stall_ms(); 0: never. */
 };

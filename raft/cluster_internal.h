@@ -54,6 +54,9 @@ struct cluster_transfer {
     uint32_t node_id; /* 0: any voter that is up. */
     uint64_t term;    /* In which this node led. */
     uint64_t due_ms;
+    const struct stall *stall; /* Its cause; NULL: a request. */
+    uint64_t stall_ended;      /* The stall's `ended` at the beginning. */
+    uint64_t ask_ms;           /* For a stall: when to ask; 0: nobody has the log yet. */
     cluster_done done;
     void *context;
 };

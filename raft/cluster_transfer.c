@@ -2,7 +2,10 @@
  *
  *     cluster_transfer() --> no more entries are accepted --> a voter has the
  *       whole log --> it is asked to take over --> it leads: done
- *                              `--> it does not in time: this node continues */
+ *                              `--> it does not in time: this node continues
+ *
+ * A transfer for a stall leaves deliveries in doubt, so it is called off if the stall ends before
+ * anybody was asked. */
 #include "raft/cluster_internal.h"
 
 #include "base/clock.h"
@@ -20,6 +23,9 @@ enum {
     STALL_TIMEOUTS_MAX = 10,
     /* The node never exits sooner: a disk that all members share may hang for seconds. */
     STALL_MS_MAX = 10 * 1000,
+    /* When a disk that all members share returns, a follower's write may end just before this
+     * node's. So it is asked only after this part of an election timeout. */
+    SHARED_DISK_PARTS = 4,
 };
 
 /* --- Choosing the target --- */
@@ -77,6 +83,17 @@ int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done don
     return 0;
 }
 
+int cluster_transfer_for_stall(struct cluster *cluster, const struct stall *stall,
+                               cluster_done done, void *context)
+{
+    int rc = cluster_transfer(cluster, 0, done, context);
+    if (rc != 0)
+        return rc;
+    cluster->transfer.stall = stall;
+    cluster->transfer.stall_ended = stall->ended;
+    return 0;
+}
+
 static void conclude(struct cluster *cluster, const struct error *error)
 {
     struct cluster_transfer transfer = cluster->transfer;
@@ -91,12 +108,25 @@ static void give_up(struct cluster *cluster, const char *text)
     conclude(cluster, &error);
 }
 
+/* Returns whether the member has written the whole log, and this node's stall has outlasted that. */
+static bool is_ahead_of_stall(struct cluster *cluster, uint64_t raft_id, uint64_t now_ms)
+{
+    struct cluster_transfer *transfer = &cluster->transfer;
+    if (members_configured(cluster, handshake_node(raft_id)).match_index <
+        replica_status(cluster->replica).last_index)
+        return false;
+    if (transfer->ask_ms == 0)
+        transfer->ask_ms = now_ms + cluster->options.election_timeout_ms / SHARED_DISK_PARTS;
+    return now_ms >= transfer->ask_ms;
+}
+
 /* Starts the transfer once an allowed member has the whole log. */
 static void ask_target(struct cluster *cluster, uint64_t now_ms)
 {
     struct cluster_transfer *transfer = &cluster->transfer;
     uint64_t to = choose(cluster, transfer->node_id, now_ms);
     if (to == 0 || !is_up(cluster, to, now_ms) ||
+        (transfer->stall != NULL && !is_ahead_of_stall(cluster, to, now_ms)) ||
         replica_transfer(cluster->replica, now_ms, to) != 0)
         return;
     transfer->asked = true;
@@ -114,7 +144,10 @@ static void advance(struct cluster *cluster, uint64_t now_ms)
         conclude(cluster, &none);
         return;
     }
-    if (leads && !transfer->asked)
+    bool stall_over = transfer->stall != NULL && transfer->stall->ended != transfer->stall_ended;
+    if (leads && !transfer->asked && stall_over)
+        give_up(cluster, "the stall is over");
+    else if (leads && !transfer->asked)
         ask_target(cluster, now_ms);
     else if (leads && !status.transferring)
         give_up(cluster, "the other member did not take over");
@@ -151,7 +184,7 @@ static void watch_disk(struct cluster *cluster, uint64_t now_ms)
         cluster_fail(cluster, &error);
         return;
     }
-    if (cluster_transfer(cluster, 0, on_stall_transferred, cluster) == 0)
+    if (cluster_transfer_for_stall(cluster, &cluster->appends, on_stall_transferred, cluster) == 0)
         LOG_WARN("raft", "a write to the log hangs: this node hands over leadership",
                  FIELD_U64("ms", stalled));
 }

@@ -110,6 +110,12 @@ class Node:
                 return float(line.split()[1])
         sys.exit(f"bench: no metric {name}")
 
+    def warnings(self) -> list[str]:
+        """The last lines of its log that are warnings or errors."""
+        lines = self.log_path.read_text(errors="replace").splitlines()
+        levels = ('"level":"warn"', '"level":"error"')
+        return [line for line in lines if any(level in line for level in levels)][-20:]
+
     def cpu_seconds(self):
         """User and system time of the whole process so far."""
         stat = Path(f"/proc/{self.process.pid}/stat").read_text()
@@ -182,6 +188,9 @@ class Cluster:
     def check_leader(self):
         """Figures over a change of leaders would mean nothing."""
         if self.find_leader() is not self.leader:
+            for number, node in enumerate(self.nodes, 1):
+                for line in node.warnings():
+                    print(f"node {number}: {line}", file=sys.stderr)
             sys.exit("bench: the leader has changed during the run: measure again")
 
     def metric(self, name):

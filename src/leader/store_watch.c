@@ -18,13 +18,13 @@ static void on_transferred(void *context, const struct error *error)
         LOG_WARN("store", "the store hangs", FIELD_TEXT("reason", error->text));
 }
 
-/* cluster_transfer() fails on a node that does not lead. */
+/* A transfer fails on a node that does not lead. */
 static void on_timer(uv_timer_t *timer)
 {
     struct store_watch *watch = timer->data;
     uint64_t check_ms = uv_timer_get_repeat(timer);
     if (stall_ms(&watch->entries, clock_ms(), 2 * check_ms) >= STALLED_CHECKS * check_ms &&
-        cluster_transfer(watch->cluster, 0, on_transferred, watch) == 0)
+        cluster_transfer_for_stall(watch->cluster, &watch->entries, on_transferred, watch) == 0)
         LOG_WARN("store", "nothing can be applied: another is to lead",
                  FIELD_U64("entries", watch->entries.pending));
 }

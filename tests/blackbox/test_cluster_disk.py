@@ -135,6 +135,19 @@ def test_leader_whose_store_hangs_gives_way(cluster, receiver, writers):
     settle(cluster, receiver, writers, 1)
 
 
+def test_leader_stays_when_a_disk_that_all_share_returns(cluster, receiver, writers):
+    leader = cluster.wait_leader()
+    term = cluster.told_by(leader)["term"]
+    for node in [*cluster.others(leader), leader]:
+        node.strike("stall", "/data/log/")
+    wait_until(lambda: leader.has_said(LOG_HANGS), "it wants to give way")
+    for node in cluster.nodes:
+        node.repair()
+    writers.wait_count(8)
+    assert cluster.told_by(leader)["term"] == term
+    settle(cluster, receiver, writers, 0)
+
+
 def test_leadership_leaves_slow_disks(cluster, receiver, writers):
     """The heir alone has what was published last when it takes over: it commits
     that, and the old leader answers its publishers by the new one's log."""
