@@ -19,6 +19,8 @@ enum {
     CHECK_EVERY_MS = 250,
     RETRY_MS = 1000,
     RETRY_DECIDED_MS = 5000, /* After JOIN_ACCEPTED or JOIN_REFUSED. */
+    /* The wait doubles with each copy that fails, which costs the leader a view and its reads. */
+    RETRY_FAILED_MS_MAX = 30000,
 };
 
 enum step {
@@ -36,7 +38,8 @@ struct rebuild {
     uv_async_t fetched;
     enum step step;
     struct snapshot_fetch fetch;
-    uint64_t next_ms; /* The node does not ask before. */
+    uint64_t next_ms;   /* The node does not ask before. */
+    uint64_t failed_ms; /* The wait after the last copy that failed; 0: none has. */
     struct address_file hints;
     struct members_file members; /* As in DIR/members. */
     struct join_answer last;     /* Why the node still waits; verdict 0: it does not. */
@@ -123,6 +126,13 @@ static void note_reason(struct rebuild *rebuild, const struct join_answer *answe
                  FIELD_TEXT("reason", answer->text));
 }
 
+static void back_off(struct rebuild *rebuild)
+{
+    uint64_t wait_ms = rebuild->failed_ms == 0 ? RETRY_MS : 2 * rebuild->failed_ms;
+    rebuild->failed_ms = wait_ms < RETRY_FAILED_MS_MAX ? wait_ms : RETRY_FAILED_MS_MAX;
+    rebuild->next_ms = clock_ms() + rebuild->failed_ms;
+}
+
 static void on_fetched(uv_async_t *async)
 {
     struct rebuild *rebuild = async->data;
@@ -135,6 +145,8 @@ static void on_fetched(uv_async_t *async)
     bool decided = verdict == JOIN_REFUSED || verdict == JOIN_ACCEPTED;
     rebuild->step = WAITING;
     rebuild->next_ms = clock_ms() + (decided ? RETRY_DECIDED_MS : RETRY_MS);
+    if (verdict == JOIN_RETRY && rebuild->fetch.meter.began_ms != 0)
+        back_off(rebuild);
     if (verdict == JOIN_SNAPSHOT) {
         restart(rebuild, END_INSTALL);
     } else if (verdict == JOIN_REMOVED && !request->empty) {

@@ -26,7 +26,8 @@ struct snapshot {
     uint32_t node_id;
     struct wire wire;
     struct writer_waiter waiter;
-    uint64_t index; /* The least that is wanted; later that of the view. */
+    uint64_t keep_from; /* The loop's: the first value of `index`. */
+    uint64_t index;     /* The least that is wanted; later that of the view. */
     struct encoder meta;
     struct snapshot_meter meter;
     uint64_t file_bytes; /* Of the store, at the beginning. */
@@ -35,12 +36,19 @@ struct snapshot {
     struct error error;
 };
 
+/* The log that a member needs after its snapshot. */
+struct kept_log {
+    uint32_t node_id;
+    uint64_t index;
+    uint64_t until_ms; /* 0: the place is free. */
+};
+
 struct snapshot_sender {
     struct snapshot_sender_parts parts;
     uv_async_t async;
     uv_timer_t timer; /* Releases the log. */
     LIST_HEAD(, snapshot) snapshots;
-    uint64_t keep_from; /* UINT64_MAX: nothing is kept. */
+    struct kept_log kept[PEERS_MAX];
     _Atomic bool stopping;
 };
 
@@ -110,13 +118,47 @@ static void *run(void *argument)
 
 /* ---- The loop ---- */
 
+static void on_keep_over(uv_timer_t *timer);
+
+/* Keeps the log for the snapshots that are under way or have just been sent. */
+static void keep_log(struct snapshot_sender *sender)
+{
+    const struct snapshot *snapshot;
+    uint64_t now = clock_ms();
+    uint64_t from = UINT64_MAX;
+    uint64_t next_ms = UINT64_MAX;
+    if (sender->stopping)
+        return;
+    LIST_FOREACH(snapshot, &sender->snapshots, link)
+    {
+        from = snapshot->keep_from < from ? snapshot->keep_from : from;
+    }
+    for (const struct kept_log *kept = sender->kept; kept < sender->kept + PEERS_MAX; kept++) {
+        if (kept->until_ms <= now)
+            continue;
+        from = kept->index < from ? kept->index : from;
+        next_ms = kept->until_ms < next_ms ? kept->until_ms : next_ms;
+    }
+    cluster_keep_from(sender->parts.cluster, from);
+    if (next_ms != UINT64_MAX)
+        uv_timer_start(&sender->timer, on_keep_over, next_ms - now, 0);
+}
+
 static void on_keep_over(uv_timer_t *timer)
 {
-    struct snapshot_sender *sender = timer->data;
-    if (!LIST_EMPTY(&sender->snapshots) || sender->stopping)
-        return;
-    sender->keep_from = UINT64_MAX;
-    cluster_keep_from(sender->parts.cluster, UINT64_MAX);
+    keep_log(timer->data);
+}
+
+/* Returns the node's place, or else the one that is over first. */
+static struct kept_log *kept_for(struct snapshot_sender *sender, uint32_t node_id)
+{
+    struct kept_log *oldest = sender->kept;
+    for (struct kept_log *kept = sender->kept; kept < sender->kept + PEERS_MAX; kept++) {
+        if (kept->node_id == node_id)
+            return kept;
+        oldest = kept->until_ms < oldest->until_ms ? kept : oldest;
+    }
+    return oldest;
 }
 
 static void free_snapshot(struct snapshot *snapshot)
@@ -130,6 +172,7 @@ static void free_snapshot(struct snapshot *snapshot)
 
 static void finish(struct snapshot *snapshot)
 {
+    struct snapshot_sender *sender = snapshot->sender;
     pthread_join(snapshot->thread, NULL);
     if (snapshot->rc == 0)
         LOG_INFO("rebuild", "the state was copied to another member",
@@ -139,8 +182,16 @@ static void finish(struct snapshot *snapshot)
         LOG_WARN("rebuild", "a copy of the state failed; the other node will retry",
                  FIELD_U64("node", snapshot->node_id), FIELD_U64("bytes", snapshot->meter.bytes),
                  FIELD_TEXT("error", snapshot->error.text));
-    uv_timer_start(&snapshot->sender->timer, on_keep_over, KEEP_LOG_MS, 0);
+    /* A node that has asked again has not used its earlier snapshot. */
+    struct kept_log *kept = kept_for(sender, snapshot->node_id);
+    if (snapshot->rc == 0)
+        *kept = (struct kept_log){.node_id = snapshot->node_id,
+                                  .index = snapshot->keep_from,
+                                  .until_ms = clock_ms() + KEEP_LOG_MS};
+    else if (kept->node_id == snapshot->node_id)
+        kept->until_ms = 0;
     free_snapshot(snapshot);
+    keep_log(sender);
 }
 
 static void take_turns(uv_async_t *async)
@@ -167,18 +218,18 @@ void snapshot_sender_start(struct snapshot_sender *sender, uint32_t node_id, str
     *snapshot = (struct snapshot){.sender = sender,
                                   .node_id = node_id,
                                   .wire = *wire,
+                                  .keep_from = index,
                                   .index = index,
                                   .meter = {.began_ms = clock_ms()}};
     uv_sem_init(&snapshot->resume, 0);
     LIST_INSERT_HEAD(&sender->snapshots, snapshot, link);
     LOG_INFO("rebuild", "copying the state to another member", FIELD_U64("node", node_id));
-    if (index < sender->keep_from)
-        sender->keep_from = index;
-    cluster_keep_from(sender->parts.cluster, sender->keep_from);
+    keep_log(sender);
     if (pthread_create(&snapshot->thread, NULL, run, snapshot) == 0)
         return;
     LOG_ERROR("rebuild", "cannot start a thread to copy the state");
     free_snapshot(snapshot);
+    keep_log(sender);
 }
 
 unsigned snapshot_sender_progress(const struct snapshot_sender *sender, struct state_progress *ret,
@@ -198,7 +249,6 @@ struct snapshot_sender *snapshot_sender_new(const struct snapshot_sender_parts *
 {
     struct snapshot_sender *sender = memory_new_zeroed(1, sizeof *sender);
     sender->parts = *parts;
-    sender->keep_from = UINT64_MAX;
     uv_async_init(parts->loop, &sender->async, take_turns);
     uv_timer_init(parts->loop, &sender->timer);
     sender->async.data = sender;

@@ -3,8 +3,8 @@
  *     snapshot_sender_start() --> thread: opens a view of the store --> loop: encodes the
  *         log's metadata at that index --> thread: streams the view --> loop: joins the thread
  *
- * Each snapshot has its own thread. The log after it is kept meanwhile and for a while afterwards,
- * because the member needs it next. A slow receiver pins old pages of the store, and is
+ * Each snapshot has its own thread. The log after it is kept meanwhile and, unless it fails, for a
+ * while afterwards, because the member needs it next. A slow receiver pins old pages of the store, and is
  * disconnected before the store grows too large by that.
  * Thread: the loop. */
 #ifndef POSTOFFICE_REBUILD_SNAPSHOT_SENDER_H

@@ -14,6 +14,8 @@ import pytest
 from cluster import Cluster, ClusterWriters
 from marks import slow
 from node import SANITIZED, Node, wait_until
+from test_rules import metric
+from volume import MIB, Volume
 
 IN_FLIGHT = 8
 SHIM = Path(__file__).with_name("faulty_disk.c")
@@ -282,3 +284,32 @@ def test_a_member_that_was_away_too_long_is_rebuilt(tmp_path, new_cluster):
     message = leader.publish("after")["id"]
     local = f"/api/messages/{message}?consistency=local"
     wait_until(lambda: away.get(local).status == 200, "it has what came later")
+
+
+@slow
+def test_a_copy_that_keeps_failing_keeps_no_log(tmp_path, new_node):
+    """The disk of a node that joins is too small for the state."""
+    if shutil.disk_usage(tmp_path).free < 6 * GIB:
+        pytest.skip("less than 6 GiB of free disk")
+    leader = new_node()
+    leader.topic()
+    leader.topic("passing", retention_seconds=1)
+    bulk = ["0" * 1_000_000] * 10
+    for _ in range(15):
+        leader.publish_many(bulk)
+    volume = Volume(tmp_path).mount_memory(150 * MIB)
+    joining = Node("--node-id=2", f"--join={leader.url}", directory=volume.path / "data")
+    try:
+        joining.start(wait=False)
+        wait_until(lambda: "too little space" in joining.log(), "its copy fails")
+        for _ in range(170):
+            leader.publish_many(bulk, "passing")
+
+        def log_bytes():
+            return metric(leader, "postoffice_log_size_bytes")
+
+        wait_until(lambda: log_bytes() < 1.3 * GIB, "the log is within its bound")
+    finally:
+        joining.kill()
+        joining.remove()
+        volume.close()
