@@ -120,7 +120,8 @@ struct feed_item {
     bool doubt;         /* An earlier attempt may have arrived. */
     /* An attempt since the last manual retry or replay may have arrived. */
     bool undecided;
-    bool ordered; /* It keeps its place in the order. */
+    uint64_t decided_ms; /* The last change since a manual retry or replay; 0: there was none. */
+    bool ordered;        /* It keeps its place in the order. */
     /* From query_ahead(): discarded before its turn. It counts as examined, but is neither opened
      * nor parked. */
     bool discarded;

@@ -51,6 +51,28 @@ static int items_take(struct items *items, struct view *view, struct arena *aren
     return 0;
 }
 
+/* Marks the items that a lost cluster may have sent (struct doubt_row). */
+static int add_doubt(struct view *view, uint32_t publisher_id, struct feed_item *items,
+                     uint32_t count, struct error *error)
+{
+    struct slice key = slice_text(GLOBAL_KEY_DOUBT);
+    struct slice content;
+    struct doubt_row lost;
+    int rc = record_get(&view->transaction, DATABASE_GLOBAL, key, &content, error);
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (doubt_row_decode(content, &lost) != 0)
+        return record_error(error, ERR_CORRUPT, DATABASE_GLOBAL, key);
+    for (uint32_t i = 0; publisher_id < lost.next_publisher_id && i < count; i++) {
+        struct feed_item *item = &items[i];
+        if (item->message.id < lost.next_message_id && item->decided_ms <= lost.clock_ms) {
+            item->doubt = true;
+            item->undecided = true;
+        }
+    }
+    return 0;
+}
+
 /* ---- Messages by position ---- */
 
 int query_feed(struct view *view, uint32_t topic_id, uint64_t from, uint32_t count_max,
@@ -103,7 +125,10 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
         decided ? attempt_history_leaves_doubt(
                       &row->history, row->attempts - budget_used(row->attempts, row->budget_from))
                 : item->doubt;
+    item->decided_ms = decided ? row->since_ms : 0;
     item->ordered = row->ordered;
+    if (item->message.lost)
+        item->key = row->key;
 }
 
 static bool was_tried(const struct delivery_row *row, const struct due_range *range)
@@ -175,7 +200,7 @@ int query_due(struct view *view, uint32_t publisher_id, struct due_range range, 
         return rc;
     *ret_items = items.items;
     *ret_count = items.count;
-    return 0;
+    return add_doubt(view, publisher_id, items.items, items.count, error);
 }
 
 /* ---- Messages that are not sent yet ---- */
@@ -222,7 +247,7 @@ int query_ahead(struct view *view, uint32_t publisher_id, uint64_t from, uint32_
     for (uint32_t i = 0; rc == 0 && i < *ret_count; i++)
         rc = ahead_fill(view, &publisher, &progress, &(*ret_items)[i], error);
     progress_close(&progress);
-    return rc;
+    return rc == 0 ? add_doubt(view, publisher_id, *ret_items, *ret_count, error) : rc;
 }
 
 static int open_fill(struct view *view, uint32_t publisher_id, const struct open_position *open,
@@ -275,7 +300,7 @@ int query_open(struct view *view, uint32_t publisher_id, uint64_t from, uint32_t
         return rc;
     *ret_items = items.items;
     *ret_count = items.count;
-    return 0;
+    return add_doubt(view, publisher_id, items.items, items.count, error);
 }
 
 int query_parked(struct view *view, uint32_t publisher_id, uint64_t key, uint64_t from,
@@ -308,7 +333,7 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key, uint64_
         return rc;
     *ret_items = items.items;
     *ret_count = items.count;
-    return 0;
+    return add_doubt(view, publisher_id, items.items, items.count, error);
 }
 
 /* ---- Blocked keys ---- */

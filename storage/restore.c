@@ -85,12 +85,24 @@ static int put_identity(struct store *store, const struct restoration *restorati
     return rc == 0 ? machine_flush(store, error) : rc;
 }
 
+static int put_doubt(struct store *store, struct error *error)
+{
+    const struct doubt_row row = {.clock_ms = store->global.clock_ms,
+                                  .next_message_id = store->global.next_message_id,
+                                  .next_publisher_id = store->global.next_publisher_id};
+    doubt_row_encode(machine_scratch(store), &row);
+    return record_put(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY_DOUBT),
+                      encoder_slice(&store->scratch), error);
+}
+
 static int change_identity(struct store *store, const struct restoration *restoration,
                            struct error *error)
 {
     if (store->global.id_space == 0)
         return error_set(error, ERR_INVALID, "the state belongs to no cluster");
     int rc = machine_begin(store, error);
+    if (rc == 0)
+        rc = put_doubt(store, error);
     if (rc == 0)
         rc = put_identity(store, restoration, error);
     store->hash = store->transaction.hash;

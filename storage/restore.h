@@ -1,7 +1,8 @@
 /* restore.h - turns the store of a backup into the first state of a new cluster.
  *
  * The original cluster may still be running. So the new one gets its own identity, and unless it is
- * to take over at once, it sends nothing and recovers no messages from origin hosts. If the log's
+ * to take over at once, it sends nothing and recovers no messages from origin hosts. All
+ * deliveries that are not settled are in doubt (struct doubt_row). If the log's
  * clock is more than a minute ahead of `now_ms`, it is set back.
  * Thread: the store's writer, before any cluster uses the store. */
 #ifndef POSTOFFICE_STORAGE_RESTORE_H

@@ -209,6 +209,15 @@ static void global_row_serialize(struct serializer *s, struct global_row *row)
 DEFINE_ENCODER(global_row_encode, struct global_row, global_row_serialize)
 DEFINE_DECODER(global_row_decode, struct global_row, global_row_serialize)
 
+static void doubt_row_serialize(struct serializer *s, struct doubt_row *row)
+{
+    serialize_u64(s, &row->clock_ms);
+    serialize_u64(s, &row->next_message_id);
+    serialize_u32(s, &row->next_publisher_id);
+}
+DEFINE_ENCODER(doubt_row_encode, struct doubt_row, doubt_row_serialize)
+DEFINE_DECODER(doubt_row_decode, struct doubt_row, doubt_row_serialize)
+
 static void applied_row_serialize(struct serializer *s, struct applied_row *row)
 {
     serialize_u64(s, &row->index);

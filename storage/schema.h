@@ -13,6 +13,7 @@
  *     global      "state"                           identity, clock, next ids
  *                 "spaces"                          id spaces (id_space.h)
  *                 "clock"                           when the clock was set back
+ *                 "doubt"                           the last recover or restore
  *     msg         first id u64                      run of messages, or its first
  *                                                   chunk (body.h)
  *     chunk       first id u64, number u16          its further chunks
@@ -191,6 +192,7 @@ int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms, struct s
 #define GLOBAL_KEY "state"
 #define GLOBAL_KEY_SPACES "spaces" /* Only in a restored cluster: id_space.h. */
 #define GLOBAL_KEY_CLOCK "clock"   /* When the log's clock was set back. */
+#define GLOBAL_KEY_DOUBT "doubt"   /* struct doubt_row. */
 #define META_KEY_FORMAT "format"
 #define META_KEY_APPLIED "applied"
 #define META_KEY_VERSION "version" /* The program that raised the format. */
@@ -208,6 +210,17 @@ struct global_row {
 };
 void global_row_encode(struct encoder *out, const struct global_row *row);
 int global_row_decode(struct slice content, struct global_row *ret_row);
+
+/* Where the state stood when it was recovered or restored. The lost cluster may have gone on, and
+ * sent any of its messages to any of its publishers. Only restore.h writes the row, and apply never
+ * reads it. So older programs carry it along, and it needs no feature level. */
+struct doubt_row {
+    uint64_t clock_ms;
+    uint64_t next_message_id;
+    uint32_t next_publisher_id;
+};
+void doubt_row_encode(struct encoder *out, const struct doubt_row *row);
+int doubt_row_decode(struct slice content, struct doubt_row *ret_row);
 
 struct applied_row {
     uint64_t index;

@@ -16,8 +16,9 @@ static void warn(const struct recover_plan *plan)
     printf(
         "\n"
         "What may be lost: messages and changes that the other members acknowledged after that.\n"
-        "What may be sent again: deliveries whose result only the others know, marked "
+        "What may be sent again: all messages that wait here, marked "
         "postoffice-maybe-duplicate.\n"
+        "With at_most_once they become ambiguous instead.\n"
         "\n"
         "Never start the other nodes again with the data that they have. Move their data "
         "directories\n"

@@ -80,6 +80,7 @@ void pipeline_take_open(struct pipeline *pipeline, int code, const struct prefet
         slot->budget_from = messages[i].budget_from;
         slot->holds = messages[i].holds;
         slot->replay_id = messages[i].replay_id;
+        slot->doubt |= messages[i].doubt;
         slot->undecided = messages[i].undecided;
         slots_move(&pipeline->slots, slot, SLOT_READY);
     }

@@ -8,6 +8,7 @@ import shutil
 import pytest
 
 from node import run_program, wait_until
+from receiver import ok
 from test_check import check
 
 SEGMENT_BYTES = 64 * 1024 * 1024
@@ -193,3 +194,35 @@ def test_restore_breaks_off(node, new_node, tmp_path):
     assert done.returncode == 0, done
     copy.start()
     wait_payloads(copy, {"in the backup"})
+
+
+def test_what_the_lost_members_may_have_sent_is_in_doubt(cluster, new_receiver):
+    """The member that is recovered stopped before anything was sent."""
+    marking, once, later = (new_receiver(ok) for _ in range(3))
+    leader = cluster.wait_leader()
+    leader.topic()
+    first = leader.publisher(marking.url, active=False)["id"]
+    second = leader.publisher(once.url, active=False, guarantee="at_most_once")["id"]
+    old = [leader.publish(number)["id"] for number in range(20)]
+    cluster.wait_agreement()
+    for node in cluster.nodes:
+        node.kill()
+    assert recover(leader).returncode == 0
+    leader.start()
+    cluster.wait_leader()
+    new = leader.publish("new")["id"]
+    for publisher in (first, second):
+        assert leader.post(f"/api/publishers/{publisher}/resume").status == 200
+        leader.wait_backlog(publisher)
+    assert {each.message_id: each.marked for each in marking.arrived()} == {
+        **dict.fromkeys(old, True),
+        new: False,
+    }
+    assert once.counts() == {new: 1}
+    assert leader.publisher_state(second)["ambiguous"] == len(old)
+    # What a person decides now is carried out, and a new publisher has seen nothing.
+    assert leader.post(f"/api/messages/{old[0]}/retry", {"publisher": second}).status == 200
+    once.wait_messages([old[0]])
+    leader.publisher(later.url, guarantee="at_most_once")
+    later.wait_messages([*old, new])
+    assert not any(each.marked for each in later.arrived())

@@ -104,6 +104,9 @@ static void read_done(struct read *read)
     if (what->kind == READ_PUBLISHERS && read->code == 0 &&
         node->world->options.mutant == MUTANT_FORGET_DOUBT)
         forget_doubt(what);
+    if (what->kind == READ_OPEN && node->world->options.mutant == MUTANT_FORGET_DOUBT)
+        for (uint32_t i = 0; read->code == 0 && i < what->item_count; i++)
+            what->items[i].doubt = false;
     leadership_read_done(node->leadership, what, read->code, node_wall_ms(node));
 }
 
