@@ -87,7 +87,8 @@ static const struct series all[] = {
            "When all records of the store were last verified; 0: not yet."),
     SERIES("scrub_read_bytes_total", COUNTER, scrub_bytes, "Bytes of records read to verify them."),
     SERIES("scrub_errors_total", COUNTER, scrub_errors,
-           "Damaged records that were found by that verification."),
+           "Damaged records that this verification has found; at least 1 if another read has met "
+           "one."),
     SERIES("cluster_certificate_expiry_timestamp_seconds", GAUGE, certificate_expires_s,
            "When the certificate for other nodes expires; 0: there is none."),
     SERIES("disk_free_bytes", GAUGE, disk_free_bytes,

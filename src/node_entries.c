@@ -45,6 +45,8 @@ struct applying {
 static bool on_committed(void *context, const struct cluster_entry *entry)
 {
     struct node *node = context;
+    if (node->unapplied != 0 && entry->index >= node->unapplied)
+        return false;
     if (node->entries->applying_bytes > 0 &&
         node->entries->applying_bytes + entry->bytes.length > BOUND_APPLY_BYTES) {
         node->entries->blocked = true;
@@ -117,8 +119,10 @@ void node_die(struct node *node, const char *component, const struct error *erro
 static void tell_durable(struct node *node)
 {
     struct error failure;
-    if (writer_failure(node->writer, &failure) != 0)
+    if (writer_failure(node->writer, &failure) != 0) {
+        node_stop_applying(node, &failure);
         node_die(node, "store", &failure);
+    }
     uint64_t durable = writer_durable_index(node->writer);
     if (durable > node->entries->durable_told) {
         node->entries->durable_told = durable;

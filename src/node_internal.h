@@ -63,6 +63,8 @@ struct node {
     struct scrubber *scrubber;
     char damage[256];     /* What is wrong with the state; empty: nothing. */
     uint64_t gave_way_ms; /* Because of that, as the leader; 0: never. */
+    uint64_t unapplied;   /* This entry has met damage: apply stops before it. 0: none. */
+    bool lacks_space;     /* For a copy of the state, so that it stays in spite of that. */
     bool disputed;        /* The state is another one than that of other members. */
     struct cluster *cluster;
     struct catalog *catalog;
@@ -147,8 +149,11 @@ bool node_on_invited(void *node, const char *address);
 void node_damaged(struct node *node, const char *reason);
 /* Call it once a second. */
 void node_heal(struct node *node);
-/* For the scrubber. */
-void node_on_scrubbed(void *node, const struct error *error);
+/* Restarts the process without applying the entry that has met damage, or any later one. Returns if
+ * that cannot help. */
+void node_stop_applying(struct node *node, const struct error *reason);
+/* Reads what an earlier process has found. */
+void node_find_damage(struct node *node);
 
 /* node_stop.c: begins the shutdown, at whose end the loop has no more handles. */
 void node_stop(struct node *node, int signal_number);

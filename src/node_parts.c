@@ -62,6 +62,7 @@ int node_open_store(struct node *node, struct error *error)
         rc = store_open(node->dir.store, &options, &node->store, error);
     if (rc != 0)
         return rc;
+    store_set_last_copy(node->store, !node_has_others(node));
     node->empty =
         !node->lost && store_applied_index(node->store) == 0 && access(node->dir.log, F_OK) != 0;
     node->catalog = catalog_new();
@@ -345,7 +346,7 @@ static void make_background_parts(struct node *node, struct watermarks watermark
                                           .writer = node->writer,
                                           .watermarks = watermarks};
     node->backups = backups_new(&backups);
-    node->scrubber = scrubber_start(&node->loop, node->store, node_on_scrubbed, node);
+    node->scrubber = scrubber_start(node->store);
     const struct snapshot_sender_parts snapshot_sender = {.loop = &node->loop,
                                                           .store = node->store,
                                                           .writer = node->writer,
@@ -425,6 +426,7 @@ void node_make_service(struct node *node)
 
 void node_free_parts(struct node *node)
 {
+    scrubber_free(node->scrubber);
     service_free(node->service);
     event_source_free(node->events);
     notices_free(node->notices);

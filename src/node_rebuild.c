@@ -46,7 +46,6 @@ static bool has_old_state(const struct node *node)
 
 int node_find_state(struct node *node, struct error *error)
 {
-    struct address_file found;
     struct members_file members;
     int rc = install_finish(&node->dir, error);
     if (rc == 0)
@@ -63,8 +62,7 @@ int node_find_state(struct node *node, struct error *error)
     add_settings(node->settings, &node->known);
     if (node->lost && (has_old_state(node) || install_set_aside_was_interrupted(&node->dir)))
         return install_set_aside(&node->dir, error);
-    if (!node->lost && address_file_read(&node->dir, ADDRESS_FILE_DAMAGE, &found))
-        node_damaged(node, found.reason);
+    node_find_damage(node);
     return 0;
 }
 

@@ -64,7 +64,6 @@ static void on_dispatcher_closed(void *context)
     reads_close(node->reads, ignore_closed, node);
     reads_close(node->searches, ignore_closed, node);
     backups_close(node->backups, ignore_closed, node);
-    scrubber_close(node->scrubber, ignore_closed, node);
     if (node->again)
         process_hold_signals();
     uv_check_init(&node->loop, &node->stop->last_turn);

@@ -295,6 +295,8 @@ int row_of_open(struct store *store, uint32_t publisher_id, const struct open_po
     int rc = 0;
     if (open->recorded)
         rc = delivery_row_get(&store->transaction, publisher_id, open->position, ret_row, error);
+    if (record_is_lost(&store->transaction, rc))
+        rc = 0; /* Only the earlier attempts are missing. */
     if (rc == ERR_NOT_FOUND)
         return error_set(error, ERR_CORRUPT, "database exc lacks position %llu of publisher %u",
                          (unsigned long long)open->position, publisher_id);

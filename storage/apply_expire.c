@@ -100,8 +100,9 @@ static int first_left(struct store *store, uint32_t topic_id, uint64_t *ret_posi
     if (rc == 0)
         rc = log_walk_next(&walk, &pair, error);
     log_walk_close(&walk);
-    *ret_position = pair.position;
-    return rc == ERR_END ? 0 : rc;
+    if (rc != ERR_CORRUPT) /* Else the old position stays, which is not too high. */
+        *ret_position = pair.position;
+    return rc == ERR_END || rc == ERR_CORRUPT ? 0 : rc;
 }
 
 /* ---- The command ---- */
@@ -137,7 +138,7 @@ static int expire(struct store *store, struct topic_state *topic, const struct e
     if (rc == 0)
         rc = first_left(store, topic->id, &topic->row.first_position, error);
     topic->row.gone += expiry->count;
-    topic->row.bytes -= bytes;
+    topic->row.bytes -= bytes < topic->row.bytes ? bytes : topic->row.bytes;
     machine_touch_topic(store, topic);
     return rc;
 }

@@ -34,8 +34,10 @@ static int oldest(struct store *store, uint64_t from_ms, struct key *ret_key, st
 {
     struct key from = key_of_u64(from_ms);
     struct cursor cursor = {0};
-    int rc = cursor_open_at(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&from),
-                            &cursor, error);
+    int rc = cursor_open_lenient(&store->transaction, DATABASE_IDEMPOTENCY_TIME, key_slice(&from),
+                                 &cursor, error);
+    while (rc == 0 && cursor.damaged && (rc = cursor_delete(&cursor, error)) == 0)
+        rc = cursor_next(&cursor, error);
     if (rc == 0 && cursor.key.length > sizeof ret_key->bytes)
         rc = record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY_TIME, cursor.key);
     if (rc == 0) {
@@ -87,12 +89,16 @@ int idempotency_set_clock(struct store *store, struct error *error)
     return rc == ERR_END ? 0 : rc;
 }
 
-/* Errors: ERR_NOT_FOUND. */
+/* A key that is lost to damage has expired. Errors: ERR_NOT_FOUND. */
 static int find(struct transaction *transaction, struct slice key, struct idempotency_row *ret_row,
                 struct error *error)
 {
     struct slice content;
     int rc = record_get(transaction, DATABASE_IDEMPOTENCY, key, &content, error);
+    if (rc == ERR_CORRUPT && record_is_lost(transaction, rc)) {
+        *ret_row = (struct idempotency_row){0};
+        return 0;
+    }
     if (rc != 0)
         return rc;
     rc = idempotency_row_decode(content, ret_row);

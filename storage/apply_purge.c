@@ -26,7 +26,7 @@ static int purge_database(struct store *store, enum database database, struct ke
 {
     struct cursor cursor = {0};
     uint32_t gone = 0;
-    int rc = cursor_open_at(&store->transaction, database, key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_lenient(&store->transaction, database, key_slice(&prefix), &cursor, error);
     while (rc == 0 && gone < rows && cursor_within(&cursor, key_slice(&prefix))) {
         settlements_undo(&store->settlements, settled_in(database, &cursor));
         rc = cursor_delete(&cursor, error);
@@ -75,7 +75,7 @@ static int purge_find(struct store *store, const struct command *command, enum d
         result->code = ERR_NOT_FOUND;
         return 0;
     }
-    if (rc != 0)
+    if (rc != 0 && rc != ERR_CORRUPT) /* The row has no content. */
         return rc;
     if (purge.rows > PURGE_ROWS_MAX)
         purge.rows = PURGE_ROWS_MAX;
@@ -107,21 +107,22 @@ struct run_ids {
     struct key key;
 };
 
-/* Reads the topic's first run. Errors: ERR_END. */
+/* Reads the topic's first run. A damaged one has no ids: its messages stay. Errors: ERR_END. */
 static int first_run(struct store *store, uint32_t topic_id, struct run_ids *ret_run,
                      struct error *error)
 {
     struct cursor cursor = {0};
     struct key prefix = key_of_u32(topic_id);
-    struct log_run run;
+    struct log_run run = {0};
     uint32_t owner;
-    uint64_t first;
-    int rc = cursor_open_at(&store->transaction, DATABASE_LOG, key_slice(&prefix), &cursor, error);
+    uint64_t first = 0;
+    int rc =
+        cursor_open_lenient(&store->transaction, DATABASE_LOG, key_slice(&prefix), &cursor, error);
     if (rc == 0 && !cursor_within(&cursor, key_slice(&prefix)))
         rc = ERR_END;
     if (rc == 0) {
         rc = key_read_position(cursor.key, &owner, &first);
-        if (rc == 0)
+        if (rc == 0 && !cursor.damaged)
             rc = log_run_decode(first, cursor.content, &run);
         if (rc != 0)
             record_error(error, rc, DATABASE_LOG, cursor.key);
@@ -150,12 +151,7 @@ int messages_remove(struct store *store, uint64_t *ids, uint32_t count, uint64_t
     qsort(ids, count, sizeof *ids, by_number);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct key key = key_of_u64(ids[i]);
-        struct slice content;
-        rc = record_get(&store->transaction, DATABASE_RELEASED, key_slice(&key), &content, error);
-        if (rc == 0)
-            rc = record_delete(&store->transaction, DATABASE_RELEASED, key_slice(&key), error);
-        else if (rc == ERR_NOT_FOUND)
-            rc = 0;
+        rc = record_delete(&store->transaction, DATABASE_RELEASED, key_slice(&key), error);
     }
     return rc == 0 ? body_remove(&store->transaction, store->level, machine_scratch(store), ids,
                                  count, ret_bytes, error)
@@ -176,7 +172,7 @@ static int purge_runs(struct store *store, uint32_t topic_id, uint32_t rows, uin
         if (rc == 0)
             rc = record_delete(&store->transaction, DATABASE_LOG, key_slice(&run.key), error);
         if (rc == 0)
-            gone += run.count;
+            gone += run.count > 0 ? run.count : 1;
     }
     *ret_gone = gone;
     return rc == ERR_END ? 0 : rc;
@@ -192,10 +188,12 @@ static int purge_scheduled(struct store *store, uint32_t topic_id, uint32_t rows
     uint32_t gone = 0;
     if (rows > RUN_POSITIONS_MAX)
         rows = RUN_POSITIONS_MAX;
-    int rc =
-        cursor_open_at(&store->transaction, DATABASE_SCHEDULE, key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_lenient(&store->transaction, DATABASE_SCHEDULE, key_slice(&prefix),
+                                 &cursor, error);
     while (rc == 0 && gone < rows && cursor_within(&cursor, key_slice(&prefix))) {
         rc = key_read_due(cursor.key, &due_ms, &ids[gone]);
+        if (cursor.damaged)
+            ids[gone] = 0; /* The key may name a message of another topic. */
         if (rc != 0)
             rc = record_error(error, rc, DATABASE_SCHEDULE, cursor.key);
         else

@@ -1,6 +1,7 @@
 /* Gives scheduled messages their positions: when they are due, or when a user discards them
  * earlier. */
 #include "storage/apply.h"
+#include "storage/position.h"
 
 struct due {
     uint64_t due_ms;
@@ -31,22 +32,6 @@ static int due_collect(struct store *store, uint32_t topic_id, uint64_t upto_ms,
     return rc == ERR_END ? 0 : rc;
 }
 
-static int key_of_message(struct store *store, uint64_t id, uint64_t *ret_key, struct error *error)
-{
-    struct body_reader reader = {0};
-    struct message message;
-    int rc = body_reader_open(&store->transaction, &reader, error);
-    if (rc == 0)
-        rc = body_get_head(&reader, id, &message, error);
-    if (rc == 0)
-        *ret_key = key_hash(message.key);
-    else if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT, "database msg lacks message %llu",
-                       (unsigned long long)id);
-    body_reader_close(&reader);
-    return rc;
-}
-
 static int release_one(struct store *store, struct topic_state *topic, const struct due *due,
                        struct error *error)
 {
@@ -55,7 +40,7 @@ static int release_one(struct store *store, struct topic_state *topic, const str
     struct key id = key_of_u64(due->id);
     uint64_t hash = 0;
     uint64_t position = store->global.next_message_id++;
-    int rc = key_of_message(store, due->id, &hash, error);
+    int rc = message_key(transaction, due->id, &hash, error);
     if (rc == 0)
         rc = record_delete(transaction, DATABASE_SCHEDULE, key_slice(&schedule), error);
     schedule = key_of_position(topic->id, due->id);

@@ -22,7 +22,7 @@ static int job_read(struct store *store, uint32_t id, struct replay *ret_job, st
     struct slice content;
     int rc = record_get(&store->transaction, DATABASE_REPLAY, key_slice(&key), &content, error);
     if (rc != 0)
-        return rc;
+        return record_is_lost(&store->transaction, rc) ? ERR_NOT_FOUND : rc;
     rc = replay_row_decode(id, content, ret_job);
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_REPLAY, key_slice(&key));
 }
@@ -119,12 +119,13 @@ static int trim(struct store *store, struct error *error)
     int rc = record_count(&store->transaction, DATABASE_REPLAY, &count, error);
     if (rc != 0 || count <= BOUND_REPLAYS || store->level < FEATURE_LEVEL_CHUNKS)
         return rc;
-    rc = cursor_open_at(&store->transaction, DATABASE_REPLAY, slice_of(NULL, 0), &cursor, error);
+    rc = cursor_open_lenient(&store->transaction, DATABASE_REPLAY, slice_of(NULL, 0), &cursor,
+                             error);
     for (int i = 0; rc == 0 && count > BOUND_REPLAYS && i < TRIM_MAX; i++) {
         struct replay job;
-        if (replay_row_decode(0, cursor.content, &job) != 0)
+        if (!cursor.damaged && replay_row_decode(0, cursor.content, &job) != 0)
             rc = record_error(error, ERR_CORRUPT, DATABASE_REPLAY, cursor.key);
-        if (rc == 0 && job.state != REPLAY_RUNNING) {
+        if (rc == 0 && (cursor.damaged || job.state != REPLAY_RUNNING)) {
             rc = cursor_delete(&cursor, error);
             count--;
         }
@@ -203,8 +204,13 @@ static int next_orphan(struct store *store, uint32_t id, struct replay *ret_job,
 {
     struct cursor cursor = {0};
     struct key from = key_of_u32(id + 1);
-    int rc = cursor_open_at(&store->transaction, DATABASE_REPLAY, key_slice(&from), &cursor, error);
+    int rc =
+        cursor_open_lenient(&store->transaction, DATABASE_REPLAY, key_slice(&from), &cursor, error);
     while (rc == 0) {
+        if (cursor.damaged) {
+            rc = cursor_next(&cursor, error);
+            continue;
+        }
         rc = key_read_u32(cursor.key, &id);
         if (rc == 0)
             rc = replay_row_decode(id, cursor.content, ret_job);
@@ -270,7 +276,7 @@ static int from_no_row(struct store *store, struct publisher_state *publisher, u
 {
     struct log_walk walk = {0};
     struct log_pair pair = {0};
-    struct message_place place;
+    uint64_t key = 0;
     bool parked = false;
     int rc = log_walk_open(&store->transaction, publisher->topic_id, position, &walk, error);
     if (rc == 0)
@@ -279,10 +285,10 @@ static int from_no_row(struct store *store, struct publisher_state *publisher, u
     if (rc == ERR_END || (rc == 0 && pair.position != position))
         return 0;
     if (rc == 0 && publisher->progress.parked > 0) {
-        rc = message_place(&store->transaction, pair.id, &place, error);
+        rc = message_key(&store->transaction, pair.id, &key, error);
         if (rc == 0)
-            rc = parked_is(&store->transaction, &publisher->progress, publisher->id, place.key,
-                           position, &parked, error);
+            rc = parked_is(&store->transaction, &publisher->progress, publisher->id, key, position,
+                           &parked, error);
     }
     if (rc == 0 && !parked)
         *ret_counter = &publisher->progress.filtered;
@@ -366,7 +372,7 @@ static int discard(struct store *store, struct publisher_state *publisher, const
     bool wanted = false;
     struct log_walk walk = {0};
     struct log_pair pair = {0};
-    struct message_place place = {0};
+    uint64_t key = 0;
     *ret_matched = false;
     int rc = log_walk_open(&store->transaction, publisher->topic_id, position, &walk, error);
     if (rc == 0)
@@ -380,9 +386,8 @@ static int discard(struct store *store, struct publisher_state *publisher, const
     if (rc != 0 || !wanted)
         return rc;
     if (publisher->progress.parked > 0)
-        rc = message_place(&store->transaction, pair.id, &place, error);
-    return rc == 0 ? delivery_discard(store, publisher, position, place.key, ret_matched, error)
-                   : rc;
+        rc = message_key(&store->transaction, pair.id, &key, error);
+    return rc == 0 ? delivery_discard(store, publisher, position, key, ret_matched, error) : rc;
 }
 
 static bool step_well_formed(const struct command_replay_step *step, const struct replay *job)

@@ -167,23 +167,45 @@ static int start_get(struct body_reader *reader, struct slice *ret_start, struct
     return 0;
 }
 
-/* Makes the run under the cursor the current one. */
-static int run_take(struct body_reader *reader, struct error *error)
+/* Decodes the run under the cursor. */
+static int run_decode(struct body_reader *reader, struct error *error)
 {
-    struct slice key = reader->cursor.key;
     struct slice start;
-    if (key.length != sizeof(uint64_t))
-        return record_error(error, ERR_CORRUPT, DATABASE_MESSAGE, key);
-    reader->first_id = get_key_u64(key.data);
     int rc = start_get(reader, &start, error);
     if (rc != 0)
         return rc;
     rc = message_run_decode(start, &reader->run);
-    if (rc != 0)
-        return record_error(error, rc, DATABASE_MESSAGE, key);
+    return rc == 0 ? gone_get(reader, error)
+                   : record_error(error, rc, DATABASE_MESSAGE, reader->cursor.key);
+}
+
+/* Makes the run under the cursor the current one. */
+static int run_take(struct body_reader *reader, struct error *error)
+{
+    struct slice key = reader->cursor.key;
+    if (key.length != sizeof(uint64_t))
+        return record_error(error, ERR_CORRUPT, DATABASE_MESSAGE, key);
+    reader->first_id = get_key_u64(key.data);
     reader->chunk_number = 0;
-    rc = gone_get(reader, error);
-    reader->has_run = rc == 0;
+    int rc = run_decode(reader, error);
+    if (rc != 0 && rc != ERR_CORRUPT)
+        return rc;
+    if (rc != 0)
+        reader->run = (struct message_run){0};
+    reader->unreadable = rc != 0 || reader->cursor.damaged;
+    reader->has_run = true;
+    return 0;
+}
+
+int body_run_check(struct body_reader *reader, struct error *error)
+{
+    if (!reader->unreadable)
+        return 0;
+    int rc = cursor_check(&reader->cursor, error);
+    if (rc == 0)
+        rc = run_decode(reader, error);
+    if (!reader->cursor.damaged)
+        reader->run = (struct message_run){0};
     return rc;
 }
 
@@ -229,7 +251,9 @@ int body_reader_open(struct transaction *transaction, struct body_reader *reader
                      struct error *error)
 {
     *reader = (struct body_reader){.transaction = transaction};
-    return cursor_open(transaction, DATABASE_MESSAGE, &reader->cursor, error);
+    int rc = cursor_open(transaction, DATABASE_MESSAGE, &reader->cursor, error);
+    reader->cursor.lenient = true;
+    return rc;
 }
 
 void body_reader_close(struct body_reader *reader)
@@ -295,6 +319,8 @@ static int find(struct body_reader *reader, uint64_t id, size_t *ret_from, size_
                 struct error *error)
 {
     int rc = holds(reader, id) ? 0 : body_run_at(reader, id, error);
+    if (rc == 0)
+        rc = body_run_check(reader, error);
     if (rc != 0 && rc != ERR_END)
         return rc;
     if (rc == ERR_END || !holds(reader, id) || is_gone(reader, (uint32_t)(id - reader->first_id)))
@@ -331,6 +357,20 @@ int body_get(struct body_reader *reader, uint64_t id, struct message *ret, struc
     if (ret_record != NULL)
         *ret_record = record;
     return malformed(reader, rc, error);
+}
+
+int body_check_exists(struct body_reader *reader, uint64_t id, struct error *error)
+{
+    size_t from;
+    size_t length;
+    return body_expected(find(reader, id, &from, &length, error), id, error);
+}
+
+int body_expected(int rc, uint64_t id, struct error *error)
+{
+    return rc != ERR_NOT_FOUND ? rc
+                               : error_set(error, ERR_CORRUPT, "database msg lacks message %llu",
+                                           (unsigned long long)id);
 }
 
 int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret, struct error *error)
@@ -378,7 +418,7 @@ int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id, uint6
     size_t length = 0;
     int rc = find(reader, id, &from, &length, error);
     if (rc != 0)
-        return rc;
+        return rc == ERR_CORRUPT ? 0 : rc;
     if (level < FEATURE_LEVEL_CHUNKS) {
         *bytes += counted ? 0 : reader->run.records_bytes;
         return 0;
@@ -490,7 +530,12 @@ static int run_remove(struct removal *removal, uint32_t level, struct body_reade
     removal_begin(removal, reader, ids, count);
     bool again = removal->left > 0 && (!cut || needs_rewrite(&reader->run, removal->left));
     if (removal->removed > 0 && again)
-        rc = encode_rest(removal, reader, error);
+        rc = reader->unreadable ? ERR_CORRUPT : encode_rest(removal, reader, error);
+    /* Damaged bytes must not get a new checksum, so the messages are only marked. */
+    if (rc == ERR_CORRUPT) {
+        again = false;
+        rc = 0;
+    }
     body_reader_close(reader);
     if (rc != 0 || removal->removed == 0)
         return rc;

@@ -46,6 +46,8 @@ struct body_reader {
     bool has_run; /* There is a current run, which the next members describe. */
     uint64_t first_id;
     struct message_run run;
+    /* Its table is damaged. What `run` still says serves only to remove its messages. */
+    bool unreadable;
     struct encoder table;    /* Joins a table that spans two chunks. */
     struct slice gone;       /* Its row in `gone`; empty: nothing was removed. */
     uint32_t chunk_number;   /* The chunk that was read last; 0: none. */
@@ -66,6 +68,11 @@ int body_get(struct body_reader *reader, uint64_t id, struct message *ret, struc
 int body_get_head(struct body_reader *reader, uint64_t id, struct message *ret,
                   struct error *error);
 
+/* Returns ERR_CORRUPT unless the message exists. */
+int body_check_exists(struct body_reader *reader, uint64_t id, struct error *error);
+/* Turns ERR_NOT_FOUND into ERR_CORRUPT, for a message that another record refers to. */
+int body_expected(int rc, uint64_t id, struct error *error);
+
 /* Adds to *bytes an estimate of what apply reads and writes to remove this message together with
  * those of earlier calls. Errors: ERR_NOT_FOUND. */
 int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id, uint64_t *bytes,
@@ -75,5 +82,7 @@ int body_add_cost(struct body_reader *reader, uint32_t level, uint64_t id, uint6
  * or after it. Errors: ERR_END. */
 int body_run_at(struct body_reader *reader, uint64_t id, struct error *error);
 int body_run_from(struct body_reader *reader, uint64_t id, struct error *error);
+/* Returns ERR_CORRUPT, with the reason, if the current run is unreadable. */
+int body_run_check(struct body_reader *reader, struct error *error);
 
 #endif

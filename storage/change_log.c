@@ -26,11 +26,12 @@ static int trim_one(struct store *store, enum database database, uint64_t rows_m
     uint64_t count = 0;
     int rc = record_count(&store->transaction, database, &count, error);
     if (rc == 0)
-        rc = cursor_open_at(&store->transaction, database, slice_of(NULL, 0), &cursor, error);
-    if (rc == 0 && cursor.content.length < sizeof(uint64_t))
+        rc = cursor_open_lenient(&store->transaction, database, slice_of(NULL, 0), &cursor, error);
+    if (rc == 0 && !cursor.damaged && cursor.content.length < sizeof(uint64_t))
         rc = record_error(error, ERR_CORRUPT, database, cursor.key);
     if (rc == 0) {
-        bool old = get_u64(cursor.content.data) + days * DAY_MS < store->global.clock_ms;
+        bool old =
+            cursor.damaged || get_u64(cursor.content.data) + days * DAY_MS < store->global.clock_ms;
         rc = old || count > rows_max ? cursor_delete(&cursor, error) : ERR_END;
     }
     cursor_close(&cursor);

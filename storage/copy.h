@@ -39,6 +39,17 @@ typedef int (*copy_write)(void *context, struct slice bytes, struct error *error
 int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
               void *context, struct error *error);
 
+/* The same for a backup. It also reads every message, which a receiver cannot do in a stream. If no
+ * other member has the state, damaged records are left out. */
+int copy_send_backup(struct view *view, uint64_t created_ms, copy_write write, void *context,
+                     struct error *error);
+
+/* The end of a copy that was made of a damaged store. */
+struct copy_salvage {
+    uint64_t unreadable;    /* Records; 0 if all damaged ones were deleted before. */
+    struct state_hash hash; /* Of the records sent; it replaces the header's. */
+};
+
 struct copy_loader;
 
 /* Makes a new store in `directory`, which must be missing or empty. If it is NULL, the stream is
@@ -56,6 +67,12 @@ bool copy_loader_ended(const struct copy_loader *loader);
 
 /* Returns the header, or NULL if it has not arrived. It lives as long as the loader. */
 const struct copy_head *copy_loader_head(const struct copy_loader *loader);
+
+/* Returns NULL unless the stream has ended, and was made of a damaged store. */
+const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader);
+/* Says whether the records of an ended stream can be decoded, and its sender could read them all.
+ * A store can be made of it in spite of an ERR_CORRUPT. */
+int copy_loader_check(const struct copy_loader *loader, struct error *error);
 
 /* Verifies that nothing is missing, and syncs the store. Only then can store_open() open it.
  * Errors: ERR_CORRUPT if the stream was cut off. */

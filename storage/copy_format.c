@@ -164,13 +164,19 @@ int copy_writer_add(struct copy_writer *writer, enum database database, struct s
     return rc == 0 ? writer_put(writer, value, error) : rc;
 }
 
-int copy_writer_end(struct copy_writer *writer, struct error *error)
+int copy_writer_end(struct copy_writer *writer, const struct copy_salvage *salvage,
+                    struct error *error)
 {
     struct encoder payload = {0};
     int rc = writer->frame.length > 0 ? writer_flush(writer, error) : 0;
     if (rc != 0)
         return rc;
     encoder_u64(&payload, writer->records);
+    if (salvage != NULL) {
+        encoder_u64(&payload, salvage->unreadable);
+        encoder_u64(&payload, salvage->hash.low);
+        encoder_u64(&payload, salvage->hash.high);
+    }
     return write_whole(writer, COPY_FRAME_END, &payload, error);
 }
 

@@ -9,7 +9,8 @@
  *     RECORDS  part of {key length u16, value length u32, key, value} ...,
  *              of one database; a record may go on in the next frame. A value is
  *              content and check, as the store has them (record.h).
- *     END      records u64
+ *     END      records u64; of a damaged store also unreadable records u64,
+ *              state hash u64 u64
  *
  * The check is XXH3_64 over the payload. Its seed is the hash of the frame's first eight bytes,
  * whose seed is the frame's number, so that the check also finds frames that are missing or out of
@@ -78,7 +79,9 @@ int copy_writer_begin(struct copy_writer *writer, copy_write write, void *contex
 /* Adds a record; `value` ends with its checksum. */
 int copy_writer_add(struct copy_writer *writer, enum database database, struct slice key,
                     struct slice value, struct error *error);
-int copy_writer_end(struct copy_writer *writer, struct error *error);
+/* `salvage` is NULL for a sound store. */
+int copy_writer_end(struct copy_writer *writer, const struct copy_salvage *salvage,
+                    struct error *error);
 void copy_writer_close(struct copy_writer *writer);
 
 #endif

@@ -3,7 +3,7 @@
 #include "storage/copy_reader.h"
 #include "storage/environment.h"
 #include "storage/meta.h"
-#include "storage/record.h"
+#include "storage/row_check.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,6 +18,7 @@ struct copy_loader {
     struct transaction transaction;
     size_t pending; /* Bytes since the last commit. */
     struct error failure;
+    struct error undecoded; /* The first record that cannot be decoded. */
     _Atomic uint64_t bytes;
     _Atomic uint64_t about;
     _Atomic uint64_t records;
@@ -37,7 +38,10 @@ static int store_record(void *context, enum database database, struct slice key,
                         struct error *error)
 {
     struct copy_loader *loader = context;
+    struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     int rc = 0;
+    if (loader->undecoded.code == 0)
+        (void)row_check_alone(database, key, content, &loader->undecoded);
     if (loader->environment == NULL)
         return 0;
     if (loader->pending > 0 && loader->pending + value.length > COMMIT_BYTES)
@@ -116,6 +120,23 @@ bool copy_loader_ended(const struct copy_loader *loader)
 const struct copy_head *copy_loader_head(const struct copy_loader *loader)
 {
     return loader->reader.head.level == 0 ? NULL : &loader->reader.head;
+}
+
+const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader)
+{
+    return copy_loader_ended(loader) && loader->reader.salvaged ? &loader->reader.salvage : NULL;
+}
+
+int copy_loader_check(const struct copy_loader *loader, struct error *error)
+{
+    const struct copy_salvage *salvage = copy_loader_salvage(loader);
+    if (salvage != NULL && salvage->unreadable > 0)
+        return error_set(error, ERR_CORRUPT,
+                         "it was made of a damaged store, which could not read %llu of its records",
+                         (unsigned long long)salvage->unreadable);
+    return loader->undecoded.code == 0
+               ? 0
+               : error_set(error, ERR_CORRUPT, "%s", loader->undecoded.text);
 }
 
 /* Syncs the records, then writes `meta`, which makes them a store. */

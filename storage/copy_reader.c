@@ -141,6 +141,13 @@ static int end_frame(struct copy_reader *reader, struct slice payload, struct er
 {
     struct decoder in = decoder_of(payload);
     uint64_t records = decoder_u64(&in);
+    reader->salvaged = decoder_left(&in) > 0;
+    if (reader->salvaged) {
+        reader->salvage.unreadable = decoder_u64(&in);
+        reader->salvage.hash.low = decoder_u64(&in);
+        reader->salvage.hash.high = decoder_u64(&in);
+        reader->head.hash = reader->salvage.hash;
+    }
     if (!decoder_done(&in) || reader->rest.length > 0)
         return malformed(error);
     if (records != reader->records)

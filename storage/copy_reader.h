@@ -23,6 +23,8 @@ struct copy_reader {
     uint64_t number; /* The next frame's number. */
     bool begun;      /* The magic has arrived. */
     bool ended;
+    bool salvaged; /* It was made of a damaged store. */
+    struct copy_salvage salvage;
     struct key last_key; /* The previous key in the frame's database. */
     uint8_t *bytes;      /* The frame that is arriving. */
     size_t length;

@@ -46,7 +46,13 @@ struct environment {
     MDB_dbi databases[DATABASE_NUMBERS];
     int first; /* The range of its databases. */
     int end;
+    struct damage damage;
 };
+
+struct damage *environment_damage(struct environment *environment)
+{
+    return &environment->damage;
+}
 
 int environment_error(struct error *error, int lmdb_code, const char *words)
 {
@@ -65,6 +71,7 @@ int environment_error(struct error *error, int lmdb_code, const char *words)
     case MDB_PAGE_NOTFOUND:
     case MDB_INVALID:
     case MDB_INCOMPATIBLE:
+    case MDB_BAD_TXN: /* The transaction has met a broken page before. */
         code = ERR_CORRUPT;
         break;
     case MDB_VERSION_MISMATCH:
@@ -324,7 +331,8 @@ void environment_drop_cache(struct environment *environment)
 int transaction_begin(struct environment *environment, bool write, struct transaction *transaction,
                       struct error *error)
 {
-    *transaction = (struct transaction){.databases = environment->databases};
+    *transaction =
+        (struct transaction){.databases = environment->databases, .damage = &environment->damage};
     int rc = mdb_txn_begin(environment->env, NULL, write ? 0 : MDB_RDONLY, &transaction->txn);
     if (rc == 0)
         return 0;

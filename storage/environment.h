@@ -9,6 +9,7 @@
 #define POSTOFFICE_STORAGE_ENVIRONMENT_H
 
 #include "base/error.h"
+#include "storage/damage.h"
 #include "storage/schema.h"
 #include "storage/store.h"
 
@@ -42,12 +43,15 @@ int environment_space(struct environment *environment, struct store_space *ret_s
  * writing to it. */
 void environment_drop_cache(struct environment *environment);
 
+struct damage *environment_damage(struct environment *environment);
+
 /* Translates a code of LMDB into an error with this message. */
 int environment_error(struct error *error, int lmdb_code, const char *words);
 
 struct transaction {
     struct MDB_txn *txn;
     const unsigned *databases; /* LMDB's handles by enum database. */
+    struct damage *damage;     /* The environment's. */
     /* Each put and delete updates it; readers ignore it. */
     struct state_hash hash;
     /* Collects the settled deliveries (settlement.h); may be NULL. */

@@ -36,10 +36,15 @@ static int is_done(struct transaction *transaction, const struct expiry *expiry,
         *ret_done = (row.state == DELIVERY_DELIVERED || row.state == DELIVERY_DISCARDED) &&
                     is_old(expiry, row.since_ms);
     if (rc != ERR_NOT_FOUND)
-        return rc;
+        return rc == ERR_CORRUPT ? 0 : rc;
     rc = outcome_find(transaction, publisher->id, position, &item, error);
     if (rc == 0)
         *ret_done = is_old(expiry, item.processed_ms);
+    /* It was delivered or filtered out, unless it is parked. */
+    if (rc == ERR_CORRUPT || (rc == ERR_NOT_FOUND && message->unreadable)) {
+        *ret_done = progress->parked == 0;
+        return 0;
+    }
     if (rc != ERR_NOT_FOUND)
         return rc;
     rc = parked_is(transaction, progress, publisher->id, message->key, position, &parked, error);
@@ -76,21 +81,26 @@ static int look_at(struct transaction *transaction, struct body_reader *reader,
                  : body_add_cost(reader, expiry->level, pair.id, &bytes, error);
     if (rc == 0)
         rc = body_get_head(reader, pair.id, &message, error);
-    if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT, "database msg lacks message %llu",
-                       (unsigned long long)pair.id);
+    bool readable = rc != ERR_NOT_FOUND && rc != ERR_CORRUPT;
+    if (!readable)
+        rc = 0;
     if (rc == 0 && too_young(expiry, &message))
         rc = ERR_END;
     if (rc != 0)
         return rc;
     struct expired *expired = &expiry->expired[expiry->count];
-    *expired =
-        (struct expired){.position = pair.position, .id = pair.id, .key = key_hash(message.key)};
+    *expired = (struct expired){.position = pair.position,
+                                .id = pair.id,
+                                .key = key_hash(message.key),
+                                .unreadable = !readable};
     rc = all_done(transaction, expiry, expired, &done, error);
     if (rc == 0 && done) {
         expiry->count++;
         expiry->bytes = bytes;
     }
+    /* A message that cannot be read is old if a later one is. */
+    if (readable)
+        expiry->certain = expiry->count;
     return rc;
 }
 
@@ -102,6 +112,7 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct e
     uint32_t looks = 0;
     uint32_t each = expiry->publisher_count + 1;
     expiry->count = 0;
+    expiry->certain = 0;
     expiry->examined_upto = 0;
     expiry->next = 0;
     expiry->bytes = 0;
@@ -125,5 +136,6 @@ int expiry_scan(struct transaction *transaction, struct expiry *expiry, struct e
     }
     body_reader_close(&reader);
     log_walk_close(&walk);
-    return rc == ERR_END ? 0 : rc;
+    expiry->count = expiry->certain;
+    return rc == ERR_END || rc == ERR_CORRUPT ? 0 : rc;
 }

@@ -3,7 +3,7 @@
  * A message has expired if it arrived (or, if scheduled, was due) by the cutoff, and each of its
  * publishers has filtered it out, or has delivered or discarded it by then. Times rise with the
  * position, so a scan from the oldest message ends at the first one that is too young. It skips
- * older ones that a publisher still needs.
+ * older ones that a publisher still needs. Damage is no error: what it leaves uncertain stays.
  * Thread: the transaction's. */
 #ifndef POSTOFFICE_STORAGE_EXPIRY_H
 #define POSTOFFICE_STORAGE_EXPIRY_H
@@ -20,7 +20,8 @@ struct expiry_publisher {
 struct expired {
     uint64_t position;
     uint64_t id;
-    uint64_t key; /* key_hash() */
+    uint64_t key;    /* key_hash() */
+    bool unreadable; /* Its key is unknown. */
 };
 
 struct expiry {
@@ -42,6 +43,7 @@ struct expiry {
     /* The result. The caller provides room for EXPIRE_MAX items. */
     struct expired *expired; /* Ascending. */
     uint32_t count;
+    uint32_t certain;       /* During the scan: so many of them are known to be old. */
     uint64_t examined_upto; /* The last position examined; 0: none. */
     uint64_t next;          /* Where to continue; 0: no later message has expired. */
     uint64_t bytes;         /* The body_add_cost() of the expired messages. */

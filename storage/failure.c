@@ -104,10 +104,11 @@ static int make_room(struct transaction *transaction, uint32_t publisher_id, str
     struct cursor cursor = {0};
     uint64_t oldest_ms = UINT64_MAX;
     uint32_t count = 0;
-    int rc = cursor_open_at(transaction, DATABASE_FAILURE, key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_lenient(transaction, DATABASE_FAILURE, key_slice(&prefix), &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
-        struct failure_row row;
-        if (failure_row_decode(cursor.content, &row) != 0 || cursor.key.length != KEY_SIZE) {
+        struct failure_row row = {0}; /* A damaged one counts as the oldest. */
+        if ((!cursor.damaged && failure_row_decode(cursor.content, &row) != 0) ||
+            cursor.key.length != KEY_SIZE) {
             rc = record_error(error, ERR_CORRUPT, DATABASE_FAILURE, cursor.key);
             break;
         }
@@ -136,6 +137,8 @@ static int kind_put(struct transaction *transaction, struct encoder *scratch, ui
     int rc = record_get(transaction, DATABASE_FAILURE, key_slice(&key), &content, error);
     if (rc == 0 && failure_row_decode(content, &row) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_FAILURE, key_slice(&key));
+    else if (rc == ERR_CORRUPT)
+        rc = 0; /* The counts begin again. */
     else if (rc == ERR_NOT_FOUND)
         rc = make_room(transaction, publisher_id, error);
     if (rc != 0)
@@ -161,7 +164,7 @@ int failures_remove(struct transaction *transaction, uint32_t publisher_id, stru
 {
     struct key prefix = key_of_u32(publisher_id);
     struct cursor cursor = {0};
-    int rc = cursor_open_at(transaction, DATABASE_FAILURE, key_slice(&prefix), &cursor, error);
+    int rc = cursor_open_lenient(transaction, DATABASE_FAILURE, key_slice(&prefix), &cursor, error);
     while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
         rc = cursor_delete(&cursor, error);
         if (rc == 0)

@@ -54,9 +54,12 @@ static int take_run(struct index_batch *batch, struct body_reader *reader, struc
         rc = body_get(reader, id, &message, NULL, error);
         if (rc == 0)
             take_message(batch, &message);
-        else if (rc == ERR_NOT_FOUND)
+        else if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) /* No search can show it either. */
             rc = 0;
     }
+    /* A run of which nothing can be read is passed. */
+    if (rc == 0 && !batch_full(batch) && batch->state.upto < reader->first_id)
+        batch->state.upto = reader->first_id;
     return rc;
 }
 

@@ -10,6 +10,8 @@ static int enter_run(struct log_walk *walk, struct error *error)
     int rc = key_read_position(walk->cursor.key, &topic_id, &first);
     if (rc == 0 && topic_id != walk->topic_id)
         return ERR_END;
+    if (walk->cursor.damaged)
+        return cursor_check(&walk->cursor, error);
     if (rc == 0)
         rc = log_run_decode(first, walk->cursor.content, &walk->run);
     if (rc != 0)
@@ -44,6 +46,7 @@ int log_walk_open(struct transaction *transaction, uint32_t topic_id, uint64_t f
 {
     *walk = (struct log_walk){.topic_id = topic_id, .from = from};
     int rc = cursor_open(transaction, DATABASE_LOG, &walk->cursor, error);
+    walk->cursor.lenient = true; /* The walk also meets runs of other topics. */
     return rc == 0 ? log_walk_skip(walk, from, error) : rc;
 }
 

@@ -4,15 +4,18 @@
 
 #include <stdlib.h>
 
-/* Decodes the run under the cursor. Errors: ERR_NOT_FOUND if it is another publisher's. */
-static int run_here(const struct cursor *cursor, uint32_t publisher_id, struct outcome_run *ret_run,
-                    struct error *error)
+/* Decodes the run under the cursor. Errors: ERR_NOT_FOUND if it is another publisher's, or begins
+ * too early to hold the position. */
+static int run_here(const struct cursor *cursor, uint32_t publisher_id, uint64_t position,
+                    struct outcome_run *ret_run, struct error *error)
 {
     uint32_t owner;
     uint64_t first;
     int rc = key_read_position(cursor->key, &owner, &first);
-    if (rc == 0 && owner != publisher_id)
+    if (rc == 0 && (owner != publisher_id || position - first >= RUN_OUTCOMES_SPAN))
         return ERR_NOT_FOUND;
+    if (cursor->damaged)
+        return cursor_check(cursor, error);
     if (rc == 0)
         rc = outcome_run_decode(first, cursor->content, ret_run);
     if (rc != 0)
@@ -26,11 +29,12 @@ static int run_before(struct transaction *transaction, struct cursor *cursor, ui
 {
     struct key key = key_of_position(publisher_id, position);
     int rc = cursor_open(transaction, DATABASE_OUT, cursor, error);
+    cursor->lenient = true;
     if (rc == 0)
         rc = cursor_seek_back(cursor, key_slice(&key), error);
     if (rc == ERR_END)
         return ERR_NOT_FOUND;
-    return rc != 0 ? rc : run_here(cursor, publisher_id, ret_run, error);
+    return rc != 0 ? rc : run_here(cursor, publisher_id, position, ret_run, error);
 }
 
 static int run_to_join(struct transaction *transaction, uint32_t publisher_id, uint64_t position,
@@ -43,7 +47,7 @@ static int run_to_join(struct transaction *transaction, uint32_t publisher_id, u
         rc = error_set(error, ERR_CORRUPT, "position %llu of publisher %u was settled twice",
                        (unsigned long long)position, publisher_id);
     cursor_close(&cursor);
-    if (rc == 0 && !outcome_run_takes(ret_run, position))
+    if (cursor.damaged || (rc == 0 && !outcome_run_takes(ret_run, position)))
         rc = ERR_NOT_FOUND;
     if (rc == ERR_NOT_FOUND) {
         ret_run->first_position = position;
@@ -105,12 +109,9 @@ static int run_of(struct transaction *transaction, uint32_t publisher_id, uint64
     struct cursor cursor = {0};
     int rc = run_before(transaction, &cursor, publisher_id, position, ret_run, error);
     while (rc == 0 && outcome_run_find(ret_run, position) == NULL) {
-        if (position - ret_run->first_position >= RUN_OUTCOMES_SPAN)
-            rc = ERR_NOT_FOUND;
-        else
-            rc = cursor_previous(&cursor, error);
+        rc = cursor_previous(&cursor, error);
         if (rc == 0)
-            rc = run_here(&cursor, publisher_id, ret_run, error);
+            rc = run_here(&cursor, publisher_id, position, ret_run, error);
     }
     cursor_close(&cursor);
     return rc == ERR_END ? ERR_NOT_FOUND : rc;
@@ -146,7 +147,8 @@ int outcome_remove(struct transaction *transaction, struct encoder *scratch, uin
     struct outcome_run run = {0};
     for (uint32_t i = 0; i < count;) {
         int rc = run_of(transaction, publisher_id, positions[i], &run, error);
-        if (rc == ERR_NOT_FOUND) {
+        /* A damaged run stays: without it, its other deliveries would look unsettled. */
+        if (rc == ERR_NOT_FOUND || rc == ERR_CORRUPT) {
             i++;
             continue;
         }

@@ -31,5 +31,18 @@ int message_place(struct transaction *transaction, uint64_t id, struct message_p
         rc = position_of(transaction, &message, &ret_place->position, error);
     }
     body_reader_close(&reader);
-    return rc;
+    return record_is_lost(transaction, rc) ? ERR_NOT_FOUND : rc;
+}
+
+int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
+                struct error *error)
+{
+    struct body_reader reader = {0};
+    struct message message;
+    int rc = body_reader_open(transaction, &reader, error);
+    if (rc == 0)
+        rc = body_expected(body_get_head(&reader, id, &message, error), id, error);
+    *ret_key = rc == 0 ? key_hash(message.key) : 0;
+    body_reader_close(&reader);
+    return record_is_lost(transaction, rc) ? 0 : rc;
 }

@@ -20,5 +20,8 @@ struct message_place {
 /* Reads the message. Errors: ERR_NOT_FOUND. */
 int message_place(struct transaction *transaction, uint64_t id, struct message_place *ret_place,
                   struct error *error);
+/* Finds the hash of the key of a message that must exist. One that is lost to damage has none. */
+int message_key(struct transaction *transaction, uint64_t id, uint64_t *ret_key,
+                struct error *error);
 
 #endif

@@ -39,10 +39,7 @@ static int items_take(struct items *items, struct view *view, struct arena *aren
                       struct log_pair pair, struct error *error)
 {
     struct message message;
-    int rc = view_message(view, pair.id, arena, &message, error);
-    if (rc == ERR_NOT_FOUND)
-        return error_set(error, ERR_CORRUPT, "database msg lacks message %llu",
-                         (unsigned long long)pair.id);
+    int rc = view_message_to_deliver(view, pair.id, arena, &message, error);
     if (rc != 0)
         return rc;
     *items_add(items, arena) = (struct feed_item){
@@ -325,6 +322,8 @@ int query_parked(struct view *view, uint32_t publisher_id, uint64_t key, uint64_
             rc = log_walk_open(&view->transaction, publisher.topic_id, position, &walk, error);
         if (rc == 0)
             rc = position_take(&items, view, &walk, position, arena, error);
+        if (rc == 0)
+            items.items[items.count - 1].key = key; /* Also of a message that is lost. */
         log_walk_close(&walk);
         from = position + 1;
     }

@@ -317,7 +317,7 @@ int query_explain(struct view *view, uint64_t message_id, uint32_t publisher_id,
                   struct arena *arena, struct explain *ret, struct error *error)
 {
     struct message_view message = {0};
-    int rc = view_message(view, message_id, arena, &message.message, error);
+    int rc = view_message_strict(view, message_id, arena, &message.message, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "message %llu: %s", (unsigned long long)message_id,
                          error_text(rc));

@@ -189,6 +189,10 @@ int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max, ui
     if (rc == 0)
         rc = add_all(view, topic_id, &size, error);
     body_reader_close(&size.reader);
+    if (rc == ERR_CORRUPT) { /* Apply deletes the damaged record. */
+        *ret_rows = size.rows + 1;
+        return 0;
+    }
     /* The rows that remain after the last message are small. */
     *ret_rows = size.bytes < bytes_max ? rows_max : size.rows;
     return rc == ERR_END ? 0 : rc;

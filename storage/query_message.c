@@ -174,7 +174,7 @@ int query_message(struct view *view, uint64_t id, struct arena *arena, struct me
                   struct error *error)
 {
     uint64_t position;
-    int rc = view_message(view, id, arena, &ret->message, error);
+    int rc = view_message_strict(view, id, arena, &ret->message, error);
     if (rc == 0)
         rc = position_of(&view->transaction, &ret->message, &position, error);
     if (rc == 0)

@@ -86,10 +86,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     struct feed_item *item = &feed->items[feed->count];
     struct message message;
     struct delivery delivery = {.publisher_id = replay->publisher_id};
-    int rc = view_message(feed->view, pair.id, NULL, &message, error);
-    if (rc == ERR_NOT_FOUND)
-        rc = error_set(error, ERR_CORRUPT, "database msg lacks message %llu",
-                       (unsigned long long)pair.id);
+    int rc = view_message_to_deliver(feed->view, pair.id, NULL, &message, error);
     if (rc != 0 || !is_asked(feed, &message))
         return rc;
     uint64_t key = key_hash(message.key);
@@ -102,7 +99,7 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
                                .attempts = delivery.attempts,
                                .doubt = delivery.maybe_duplicate,
                                .key = key};
-    rc = view_message(feed->view, pair.id, feed->arena, &item->message, error);
+    rc = view_message_to_deliver(feed->view, pair.id, feed->arena, &item->message, error);
     if (rc != 0)
         return rc;
     feed->bytes += item->message.payload.length + item->message.attributes.length;

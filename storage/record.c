@@ -1,6 +1,6 @@
 /* Only this file writes, deletes and verifies records. A record's hash is added to the state hash
- * when it is written, and subtracted when the old one has been verified, so that the sum always
- * matches the records. */
+ * when it is written, and subtracted when it is removed, so that the sum always matches the records.
+ * A damaged record is subtracted as it is now, so the sum keeps showing that there was damage. */
 #include "storage/record.h"
 
 #include "base/bounds.h"
@@ -41,30 +41,44 @@ int record_error(struct error *error, int code, enum database database, struct s
                                            : "the record is malformed");
 }
 
-static int lmdb_error(struct error *error, int rc, enum database database, struct slice key)
+static int lmdb_error(struct transaction *transaction, struct error *error, int rc,
+                      enum database database, struct slice key)
 {
+    struct error found = {0};
     char words[80];
     snprintf(words, sizeof words, "database %s", database_name(database));
     if (rc == MDB_KEYEXIST)
         return name_record(error, ERR_CORRUPT, database, key, "the key exists already");
+    if (environment_error(&found, rc, words) == ERR_CORRUPT)
+        damage_note(transaction->damage, &found);
     return environment_error(error, rc, words);
 }
 
 /* ---- Checks ---- */
 
-/* Splits a value into content and check, and verifies it. */
-static int verify(enum database database, struct slice key, MDB_val value,
-                  struct slice *ret_content, struct state_hash *ret_term, struct error *error)
+static int checksum_error(struct error *error, enum database database, struct slice key)
 {
-    if (value.mv_size < RECORD_CHECK_SIZE)
-        return name_record(error, ERR_CORRUPT, database, key, "the record is truncated");
-    struct slice content = slice_of(value.mv_data, value.mv_size - RECORD_CHECK_SIZE);
-    struct state_hash term = state_hash_term((uint8_t)database, key, content);
-    if (get_u64(content.data + content.length) != term.low)
-        return name_record(error, ERR_CORRUPT, database, key, "the checksum does not match");
-    *ret_content = content;
-    *ret_term = term;
-    return 0;
+    return name_record(error, ERR_CORRUPT, database, key, "the checksum does not match");
+}
+
+/* Splits a value into content and check. Returns whether they match, and notes the damage if not. */
+static bool verify(struct transaction *transaction, enum database database, struct slice key,
+                   MDB_val value, struct slice *ret_content, struct state_hash *ret_term)
+{
+    bool has_check = value.mv_size >= RECORD_CHECK_SIZE;
+    *ret_content = slice_of(value.mv_data, has_check ? value.mv_size - RECORD_CHECK_SIZE : 0);
+    *ret_term = state_hash_term((uint8_t)database, key, *ret_content);
+    if (has_check && get_u64(ret_content->data + ret_content->length) == ret_term->low)
+        return true;
+    struct error found = {0};
+    checksum_error(&found, database, key);
+    damage_note(transaction->damage, &found);
+    return false;
+}
+
+bool record_is_lost(const struct transaction *transaction, int rc)
+{
+    return (rc == ERR_CORRUPT || rc == ERR_NOT_FOUND) && damage_is_final(transaction->damage);
 }
 
 static void count_in(struct transaction *transaction, enum database database,
@@ -89,27 +103,47 @@ static int open_for_reads(struct transaction *transaction, struct error *error)
     return transaction->deferred == NULL ? 0 : transaction->resume(transaction, error);
 }
 
-static int get(struct transaction *transaction, enum database database, struct slice key,
-               struct slice *ret_content, struct state_hash *ret_term, struct error *error)
+static int find(struct transaction *transaction, enum database database, struct slice key,
+                MDB_val *ret_value, struct error *error)
 {
     MDB_val found = val_of(key);
-    MDB_val value;
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
-    rc = mdb_get(transaction->txn, transaction->databases[database], &found, &value);
+    rc = mdb_get(transaction->txn, transaction->databases[database], &found, ret_value);
     if (rc == MDB_NOTFOUND)
         return ERR_NOT_FOUND;
-    if (rc != 0)
-        return lmdb_error(error, rc, database, key);
-    return verify(database, key, value, ret_content, ret_term, error);
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
 int record_get(struct transaction *transaction, enum database database, struct slice key,
                struct slice *ret_content, struct error *error)
 {
-    struct state_hash term = {0};
-    return get(transaction, database, key, ret_content, &term, error);
+    struct state_hash term;
+    struct slice content;
+    MDB_val value = {0};
+    int rc = find(transaction, database, key, &value, error);
+    if (rc != 0)
+        return rc;
+    if (!verify(transaction, database, key, value, &content, &term))
+        return checksum_error(error, database, key);
+    *ret_content = content;
+    return 0;
+}
+
+/* Takes a record that is about to be removed out of the state hash. Errors: ERR_NOT_FOUND. */
+static int count_out_old(struct transaction *transaction, enum database database, struct slice key,
+                         struct error *error)
+{
+    struct state_hash term;
+    struct slice content;
+    MDB_val value = {0};
+    int rc = find(transaction, database, key, &value, error);
+    if (rc != 0)
+        return rc;
+    (void)verify(transaction, database, key, value, &content, &term);
+    count_out(transaction, database, term);
+    return 0;
 }
 
 static int reserve(struct transaction *transaction, enum database database, struct slice key,
@@ -135,7 +169,7 @@ static int reserve(struct transaction *transaction, enum database database, stru
     rc = mdb_put(transaction->txn, transaction->databases[database], &at, &value,
                  flags | MDB_RESERVE);
     if (rc != 0)
-        return lmdb_error(error, rc, database, key);
+        return lmdb_error(transaction, error, rc, database, key);
     *ret_content = value.mv_data;
     return 0;
 }
@@ -217,24 +251,20 @@ int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, stru
 int record_put(struct transaction *transaction, enum database database, struct slice key,
                struct slice content, struct error *error)
 {
-    struct slice old;
     struct state_hash term = {0};
-    int rc = get(transaction, database, key, &old, &term, error);
+    int rc = count_out_old(transaction, database, key, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (rc == 0)
-        count_out(transaction, database, term);
     return put(transaction, database, key, content, 0, &term, error);
 }
 
 int record_replace(struct transaction *transaction, enum database database, struct slice key,
                    struct slice content, struct record_memory *memory, struct error *error)
 {
-    struct slice old;
-    int rc = memory->known ? 0 : get(transaction, database, key, &old, &memory->term, error);
+    int rc = memory->known ? 0 : count_out_old(transaction, database, key, error);
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if (rc == 0)
+    if (memory->known)
         count_out(transaction, database, memory->term);
     memory->known = true;
     return put(transaction, database, key, content, 0, &memory->term, error);
@@ -254,7 +284,7 @@ int record_write(struct transaction *transaction, const struct deferred_write *w
     MDB_val value = val_of(write->value);
     int rc = mdb_put(transaction->txn, transaction->databases[write->database], &key, &value,
                      write->flags);
-    return rc == 0 ? 0 : lmdb_error(error, rc, write->database, write->key);
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, write->database, write->key);
 }
 
 int record_reserve(struct transaction *transaction, enum database database, struct slice key,
@@ -267,17 +297,12 @@ int record_reserve(struct transaction *transaction, enum database database, stru
 int record_delete(struct transaction *transaction, enum database database, struct slice key,
                   struct error *error)
 {
-    struct slice old;
-    struct state_hash term = {0};
-    int rc = get(transaction, database, key, &old, &term, error);
-    if (rc == ERR_NOT_FOUND)
-        return name_record(error, ERR_CORRUPT, database, key, "the record is missing");
+    int rc = count_out_old(transaction, database, key, error);
     if (rc != 0)
-        return rc;
-    count_out(transaction, database, term);
+        return rc == ERR_NOT_FOUND ? 0 : rc;
     MDB_val at = val_of(key);
     rc = mdb_del(transaction->txn, transaction->databases[database], &at, NULL);
-    return rc == 0 ? 0 : lmdb_error(error, rc, database, key);
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
 /* The records are not read, so the database must be outside the state hash. */
@@ -288,7 +313,7 @@ int record_clear(struct transaction *transaction, enum database database, struct
     if (rc != 0)
         return rc;
     rc = mdb_drop(transaction->txn, transaction->databases[database], 0);
-    return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, slice_of(NULL, 0));
 }
 
 static int database_stat(struct transaction *transaction, enum database database,
@@ -298,7 +323,7 @@ static int database_stat(struct transaction *transaction, enum database database
     if (rc != 0)
         return rc;
     rc = mdb_stat(transaction->txn, transaction->databases[database], ret_stat);
-    return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, slice_of(NULL, 0));
 }
 
 int record_count(struct transaction *transaction, enum database database, uint64_t *ret_count,
@@ -328,7 +353,7 @@ int record_append(struct transaction *transaction, enum database database, struc
     MDB_val at = val_of(key);
     MDB_val bytes = val_of(value);
     int rc = mdb_put(transaction->txn, transaction->databases[database], &at, &bytes, MDB_APPEND);
-    return rc == 0 ? 0 : lmdb_error(error, rc, database, key);
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
 /* ---- Cursors ---- */
@@ -341,7 +366,7 @@ int cursor_open(struct transaction *transaction, enum database database, struct 
     if (rc != 0)
         return rc;
     rc = mdb_cursor_open(transaction->txn, transaction->databases[database], &cursor->cursor);
-    return rc == 0 ? 0 : lmdb_error(error, rc, database, slice_of(NULL, 0));
+    return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, slice_of(NULL, 0));
 }
 
 void cursor_close(struct cursor *cursor)
@@ -351,16 +376,23 @@ void cursor_close(struct cursor *cursor)
     cursor->cursor = NULL;
 }
 
+int cursor_check(const struct cursor *cursor, struct error *error)
+{
+    return cursor->damaged ? checksum_error(error, cursor->database, cursor->key) : 0;
+}
+
 /* Verifies the record at which LMDB's cursor has arrived. */
 static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, struct error *error)
 {
-    struct state_hash term = {0};
+    cursor->damaged = false;
     if (rc == MDB_NOTFOUND)
         return ERR_END;
     if (rc != 0)
-        return lmdb_error(error, rc, cursor->database, slice_of(NULL, 0));
+        return lmdb_error(cursor->transaction, error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
-    return verify(cursor->database, cursor->key, value, &cursor->content, &term, error);
+    cursor->damaged = !verify(cursor->transaction, cursor->database, cursor->key, value,
+                              &cursor->content, &cursor->term);
+    return cursor->lenient ? 0 : cursor_check(cursor, error);
 }
 
 static int move(struct cursor *cursor, MDB_cursor_op op, struct error *error)
@@ -388,7 +420,7 @@ int cursor_seek_back(struct cursor *cursor, struct slice key, struct error *erro
     if (rc == 0 && slice_equal(slice_of_val(at), key))
         return settle(cursor, rc, at, value, error);
     if (rc != 0 && rc != MDB_NOTFOUND)
-        return lmdb_error(error, rc, cursor->database, key);
+        return lmdb_error(cursor->transaction, error, rc, cursor->database, key);
     return move(cursor, rc == 0 ? MDB_PREV : MDB_LAST, error);
 }
 
@@ -396,6 +428,14 @@ int cursor_open_at(struct transaction *transaction, enum database database, stru
                    struct cursor *cursor, struct error *error)
 {
     int rc = cursor_open(transaction, database, cursor, error);
+    return rc == 0 ? cursor_seek(cursor, key, error) : rc;
+}
+
+int cursor_open_lenient(struct transaction *transaction, enum database database, struct slice key,
+                        struct cursor *cursor, struct error *error)
+{
+    int rc = cursor_open(transaction, database, cursor, error);
+    cursor->lenient = true;
     return rc == 0 ? cursor_seek(cursor, key, error) : rc;
 }
 
@@ -411,9 +451,7 @@ int cursor_previous(struct cursor *cursor, struct error *error)
 
 int cursor_delete(struct cursor *cursor, struct error *error)
 {
-    struct state_hash term =
-        state_hash_term((uint8_t)cursor->database, cursor->key, cursor->content);
-    count_out(cursor->transaction, cursor->database, term);
+    count_out(cursor->transaction, cursor->database, cursor->term);
     int rc = mdb_cursor_del(cursor->cursor, 0);
-    return rc == 0 ? 0 : lmdb_error(error, rc, cursor->database, cursor->key);
+    return rc == 0 ? 0 : lmdb_error(cursor->transaction, error, rc, cursor->database, cursor->key);
 }

@@ -1,5 +1,6 @@
 /* record.h - records with checksums. A database holds a record's content followed by 8 bytes of
- * checksum (state_hash.h), which each write computes and each read verifies.
+ * checksum (state_hash.h), which each write computes and each read verifies. Damage is noted
+ * (damage.h). It fails a read, but neither a put nor a delete.
  *
  * Content that was read is borrowed until the transaction ends, and in a write transaction only
  * until its next put or delete. Never pass borrowed content to a put.
@@ -22,6 +23,9 @@ enum { RECORD_CHECK_SIZE = 8 };
 /* Errors: ERR_NOT_FOUND. */
 int record_get(struct transaction *transaction, enum database database, struct slice key,
                struct slice *ret_content, struct error *error);
+/* Returns whether this result of reading something that must exist means that it is lost for good,
+ * so that the caller should go on without it. */
+bool record_is_lost(const struct transaction *transaction, int rc);
 /* Reads the cluster's own record. */
 int record_get_global(struct transaction *transaction, struct global_row *ret_row,
                       struct error *error);
@@ -47,7 +51,7 @@ struct record_memory {
 int record_replace(struct transaction *transaction, enum database database, struct slice key,
                    struct slice content, struct record_memory *memory, struct error *error);
 
-/* Deletes a record. Errors: ERR_CORRUPT if it does not exist. */
+/* Deletes a record. One that is missing was lost to damage, and is no error. */
 int record_delete(struct transaction *transaction, enum database database, struct slice key,
                   struct error *error);
 
@@ -87,6 +91,9 @@ struct cursor {
     enum database database;
     struct slice key; /* The current record. */
     struct slice content;
+    struct state_hash term;
+    bool damaged; /* Neither its key nor its content can be trusted. */
+    bool lenient; /* Moves arrive at a damaged record without an error. */
 };
 
 int cursor_open(struct transaction *transaction, enum database database, struct cursor *cursor,
@@ -99,6 +106,11 @@ int cursor_seek_back(struct cursor *cursor, struct slice key, struct error *erro
 /* Opens the cursor and seeks to the first record at or after the key. Close it also on failure. */
 int cursor_open_at(struct transaction *transaction, enum database database, struct slice key,
                    struct cursor *cursor, struct error *error);
+/* The same with `lenient` set. */
+int cursor_open_lenient(struct transaction *transaction, enum database database, struct slice key,
+                        struct cursor *cursor, struct error *error);
+/* Returns ERR_CORRUPT if the current record is damaged. */
+int cursor_check(const struct cursor *cursor, struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
 /* Deletes the current record; cursor_next() then moves to the one after it. */

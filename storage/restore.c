@@ -54,8 +54,8 @@ static int raise_level(struct journal *journal, uint32_t needed, struct error *e
 static int oldest_message(struct store *store, uint64_t *ret_id, struct error *error)
 {
     struct cursor cursor = {0};
-    int rc =
-        cursor_open_at(&store->transaction, DATABASE_MESSAGE, slice_of(NULL, 0), &cursor, error);
+    int rc = cursor_open_lenient(&store->transaction, DATABASE_MESSAGE, slice_of(NULL, 0), &cursor,
+                                 error);
     *ret_id = rc == 0 ? get_key_u64(cursor.key.data) : store->global.next_message_id;
     cursor_close(&cursor);
     return rc == ERR_END ? 0 : rc;

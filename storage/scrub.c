@@ -1,8 +1,8 @@
-/* Moving the cursor verifies each record. */
+/* Moving the cursor verifies each checksum. */
 #include "storage/scrub.h"
 
 #include "storage/machine.h"
-#include "storage/record.h"
+#include "storage/row_check.h"
 
 /* Moves to the smallest key after this one. */
 static void move_past(struct scrub *scrub, struct slice key)
@@ -50,7 +50,10 @@ static int scrub_database(struct transaction *transaction, struct scrub *scrub, 
         scrub->records++;
         scrub->bytes += cursor.key.length + cursor.content.length;
         move_past(scrub, cursor.key);
-        if (scrub->bytes >= until)
+        rc = row_check(&cursor, &scrub->bytes, error);
+        if (rc == ERR_VERSION) /* Nothing newer than its level may be in a store. */
+            rc = ERR_CORRUPT;
+        if (rc != 0 || scrub->bytes >= until)
             break;
         rc = cursor_next(&cursor, error);
     }

@@ -1,5 +1,5 @@
 /* scrub.h - reads the whole store in small steps, to find damage in records that nothing else
- * reads.
+ * reads. It verifies and decodes each (row_check.h).
  *
  * Each step has its own transaction, so that no old pages stay pinned. Records that are written
  * meanwhile may be skipped.

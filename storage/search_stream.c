@@ -13,6 +13,8 @@ static int key_number(struct stream *stream, uint64_t *ret_number, struct error 
     struct slice prefix = key_slice(&stream->prefix);
     if (!cursor_within(&stream->cursor, prefix))
         return ERR_END;
+    if (stream->cursor.damaged)
+        return cursor_check(&stream->cursor, error);
     if (stream->cursor.key.length != prefix.length + 8)
         return record_error(error, ERR_CORRUPT, stream->cursor.database, stream->cursor.key);
     *ret_number = get_key_u64(stream->cursor.key.data + prefix.length);
@@ -37,11 +39,9 @@ static int next_key(struct stream *stream, uint64_t *ret_number, struct error *e
 
 static int run_decode(struct stream *stream, uint64_t first)
 {
-    if (stream->kind == STREAM_TERM)
-        return term_run_decode(first, stream->cursor.content, &stream->run.term);
-    return stream->kind == STREAM_LOG
-               ? log_run_decode(first, stream->cursor.content, &stream->run.log)
-               : message_run_decode(stream->cursor.content, &stream->run.messages);
+    return stream->kind == STREAM_TERM
+               ? term_run_decode(first, stream->cursor.content, &stream->run.term)
+               : log_run_decode(first, stream->cursor.content, &stream->run.log);
 }
 
 /* Makes the run under the cursor, which begins at `first`, the current one. */
@@ -67,25 +67,38 @@ static int run_below(struct stream *stream, uint64_t before, struct error *error
     return rc == 0 ? run_take(stream, first, error) : rc;
 }
 
+/* Finds the number of places in the reader's run. One that is lost to damage has none. */
+static int bodies_count(struct body_reader *reader, uint32_t *ret_count, struct error *error)
+{
+    int rc = body_run_check(reader, error);
+    *ret_count = rc == 0 ? reader->run.count : 0;
+    return record_is_lost(reader->transaction, rc) ? 0 : rc;
+}
+
 /* Skips the empty places of removed messages. No run consists of those alone. */
 static int bodies_step(struct stream *stream, uint64_t before, struct error *error)
 {
-    int rc;
-    while ((rc = run_below(stream, before, error)) == 0) {
-        const struct message_run *run = &stream->run.messages;
-        uint64_t first = stream->run_first;
-        uint64_t end = first + run->count < before ? first + run->count : before;
-        while (end > first && message_run_place(run, (uint32_t)(end - 1 - first)).length == 0)
+    struct body_reader *reader = &stream->bodies;
+    for (; before > 1; before = reader->first_id) {
+        uint32_t count = 0;
+        int rc = reader->has_run && reader->first_id < before
+                     ? 0
+                     : body_run_at(reader, before - 1, error);
+        if (rc == 0)
+            rc = bodies_count(reader, &count, error);
+        if (rc != 0)
+            return rc;
+        uint64_t first = reader->first_id;
+        uint64_t end = first + count < before ? first + count : before;
+        while (end > first &&
+               message_run_place(&reader->run, (uint32_t)(end - 1 - first)).length == 0)
             end--;
         if (end > first) {
             stream->number = end - 1;
             return 0;
         }
-        before = first;
-        if (before <= 1)
-            return ERR_END;
     }
-    return rc;
+    return ERR_END;
 }
 
 static int log_step(struct stream *stream, uint64_t before, struct error *error)
@@ -156,22 +169,33 @@ static bool run_above(struct stream *stream, uint64_t after)
         stream->number = term_run_above(&stream->run.term, after);
         return stream->number != 0;
     }
-    if (stream->kind == STREAM_LOG) {
-        const struct log_run *run = &stream->run.log;
-        uint32_t at = log_run_find(run, least);
-        if (at == run->count)
-            return false;
-        struct log_pair pair = log_run_pair(run, at);
-        stream->number = pair.position;
-        stream->position_only = pair.id != pair.position;
-        return true;
+    const struct log_run *run = &stream->run.log;
+    uint32_t at = log_run_find(run, least);
+    if (at == run->count)
+        return false;
+    struct log_pair pair = log_run_pair(run, at);
+    stream->number = pair.position;
+    stream->position_only = pair.id != pair.position;
+    return true;
+}
+
+static int bodies_above(struct stream *stream, uint64_t after, struct error *error)
+{
+    struct body_reader *reader = &stream->bodies;
+    uint32_t count = 0;
+    int rc = reader->has_run ? 0 : body_run_at(reader, after + 1, error);
+    if (rc == ERR_END)
+        rc = body_run_from(reader, after + 1, error);
+    while (rc == 0 && (rc = bodies_count(reader, &count, error)) == 0) {
+        uint64_t first = reader->first_id;
+        for (uint64_t id = after + 1 > first ? after + 1 : first; id < first + count; id++) {
+            stream->number = id;
+            if (message_run_place(&reader->run, (uint32_t)(id - first)).length > 0)
+                return 0;
+        }
+        rc = body_run_from(reader, first + 1, error);
     }
-    const struct message_run *run = &stream->run.messages;
-    while (least < first + run->count &&
-           message_run_place(run, (uint32_t)(least - first)).length == 0)
-        least++;
-    stream->number = least;
-    return least < first + run->count;
+    return rc;
 }
 
 /* The next number is in the run that begins at or before it, or else in a later run. */
@@ -220,6 +244,8 @@ static int step_up(struct stream *stream, uint64_t after, struct error *error)
         rc = seek_above(stream, after, &stream->number, error);
     else if (stream->kind == STREAM_OPEN)
         rc = open_above(stream, after);
+    else if (stream->kind == STREAM_BODIES)
+        rc = bodies_above(stream, after, error);
     else
         rc = runs_above(stream, after, error);
     if (rc == ERR_END || stream->number > stream->ceiling)
@@ -284,9 +310,15 @@ static void sift_up(struct streams *streams, uint32_t at)
     }
 }
 
+static void stream_close(struct stream *stream)
+{
+    cursor_close(&stream->cursor);
+    body_reader_close(&stream->bodies);
+}
+
 static void drop_top(struct streams *streams)
 {
-    cursor_close(&streams->heap[0]->cursor);
+    stream_close(streams->heap[0]);
     streams->heap[0] = streams->heap[--streams->count];
     sift_down(streams, 0);
 }
@@ -312,12 +344,16 @@ int streams_add(struct streams *streams, struct transaction *transaction, struct
     struct stream *kept = arena_take(arena, sizeof *kept);
     int rc = 0;
     *kept = *stream;
-    if (kept->kind != STREAM_OPEN)
+    if (kept->kind == STREAM_BODIES)
+        rc = body_reader_open(transaction, &kept->bodies, error);
+    else if (kept->kind != STREAM_OPEN)
         rc = cursor_open(transaction, database, &kept->cursor, error);
+    /* It also meets records of other prefixes. Damage in the index must fail the search. */
+    kept->cursor.lenient = kept->kind != STREAM_TERM;
     if (rc == 0)
         rc = stream_step(streams, kept, from, error);
     if (rc != 0 || kept->number == 0) {
-        cursor_close(&kept->cursor);
+        stream_close(kept);
         return rc;
     }
     make_room(streams, arena);
@@ -345,6 +381,6 @@ int streams_step(struct streams *streams, struct error *error)
 void streams_close(struct streams *streams)
 {
     for (uint32_t i = 0; i < streams->count; i++)
-        cursor_close(&streams->heap[i]->cursor);
+        stream_close(streams->heap[i]);
     streams->count = 0;
 }

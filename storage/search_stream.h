@@ -10,9 +10,9 @@
 #define POSTOFFICE_STORAGE_SEARCH_STREAM_H
 
 #include "base/memory.h"
+#include "storage/body.h"
 #include "storage/progress.h"
 #include "storage/record.h"
-#include "storage/run.h"
 #include "storage/search_term.h"
 
 enum stream_kind {
@@ -31,9 +31,9 @@ struct stream {
     uint64_t ceiling;
     struct key prefix;
     struct cursor cursor;
-    uint64_t run_first; /* The first number of the current run; 0: none. */
+    struct body_reader bodies; /* Instead of it, for STREAM_BODIES. */
+    uint64_t run_first;        /* The first number of the current run; 0: none. */
     union {
-        struct message_run messages;
         struct log_run log;
         struct term_run term;
     } run;

@@ -18,6 +18,11 @@ static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below, uin
                     struct probe *ret_probe, struct error *error)
 {
     int rc = body_run_at(reader, id, error);
+    while (rc == 0 && reader->first_id > 0 &&
+           record_is_lost(reader->transaction, body_run_check(reader, error)))
+        rc = body_run_at(reader, reader->first_id - 1, error);
+    if (rc == 0)
+        rc = body_run_check(reader, error);
     if (rc != 0)
         return rc;
     struct probe probe = {
@@ -27,7 +32,7 @@ static int probe_at(struct body_reader *reader, uint64_t id, uint64_t below, uin
         if (probe.first_id + i >= below)
             break;
         rc = body_get_head(reader, probe.first_id + i, &message, error);
-        if (rc == ERR_NOT_FOUND)
+        if (rc == ERR_NOT_FOUND || record_is_lost(reader->transaction, rc))
             continue;
         if (rc != 0)
             return rc;

@@ -39,7 +39,7 @@ static int item_check(struct store *store, const struct settlement *item, bool *
         rc = outcome_find(&store->transaction, publisher->id, item->position, &settled, error);
     if (rc == 0)
         *ret_true = settled.processed_ms == item->ms;
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    return rc == ERR_NOT_FOUND || rc == ERR_CORRUPT ? 0 : rc;
 }
 
 /* The state of one sweep. */
@@ -89,18 +89,19 @@ static int run_sweep(struct sweep *sweep, struct error *error)
 {
     struct store *store = sweep->store;
     struct cursor cursor = {0};
-    struct settlement_run run;
+    struct settlement_run run = {0};
     struct key key = {0};
     bool rewrite = false;
-    int rc = cursor_open_at(&store->transaction, DATABASE_SETTLED, key_slice(&store->sweep_from),
-                            &cursor, error);
-    if (rc == 0 && settlement_run_decode(cursor.key, cursor.content, &run) != 0)
+    int rc = cursor_open_lenient(&store->transaction, DATABASE_SETTLED,
+                                 key_slice(&store->sweep_from), &cursor, error);
+    if (rc == 0 && !cursor.damaged && settlement_run_decode(cursor.key, cursor.content, &run) != 0)
         rc = record_error(error, ERR_CORRUPT, DATABASE_SETTLED, cursor.key);
     if (rc == 0) {
         memcpy(key.bytes, cursor.key.data, cursor.key.length);
         key.length = cursor.key.length;
         sweep->kept = arena_take(&store->arena, run.count * sizeof *sweep->kept);
         rc = run_check(sweep, &run, &rewrite, error);
+        rewrite |= cursor.damaged;
     }
     cursor_close(&cursor);
     if (rc == 0 && rewrite)

@@ -376,6 +376,16 @@ uint64_t store_backlog(struct store *store)
     return tally_totals(store).backlog;
 }
 
+bool store_damage(struct store *store, struct error *ret_first)
+{
+    return damage_found(environment_damage(store->environment), ret_first);
+}
+
+void store_set_last_copy(struct store *store, bool last)
+{
+    atomic_store(&environment_damage(store->environment)->last_copy, last);
+}
+
 int store_space(struct store *store, struct store_space *ret_space, struct error *error)
 {
     return environment_space(store->environment, ret_space, error);

@@ -4,8 +4,8 @@
  * same transaction, so a restart continues exactly after it. Apply is deterministic: it uses no
  * clock, no randomness and no I/O but LMDB. A command that cannot be carried out (unknown topic,
  * name taken, stale grant) has a result and is no failure. If apply itself fails (corruption,
- * disk), the node must stop rather than diverge. Every record carries a checksum, which is verified
- * when it is read.
+ * disk), the node must apply nothing more. Every record carries a checksum, which is verified when
+ * it is read. A damaged record that is only deleted or replaced is noted, and is no failure.
  *
  * Thread: one at a time for open, apply and commit (writer.h); commits may have a thread of their
  * own (store_start_committer()). Views (query.h) may be on any thread. */
@@ -98,6 +98,12 @@ struct state_marks store_marks(const struct store *store);
 
 /* Returns the backlog of all publishers together. Thread: the writer. */
 uint64_t store_backlog(struct store *store);
+
+/* Returns whether any read has met damage since the store was opened (damage.h). `ret_first` may be
+ * NULL. Any thread. */
+bool store_damage(struct store *store, struct error *ret_first);
+/* Says whether no other member has this state. Any thread. */
+void store_set_last_copy(struct store *store, bool last);
 
 struct store_space {
     uint64_t file_bytes;     /* The size of LMDB's data file. */

@@ -1,6 +1,7 @@
-/* Moving the cursor verifies each record, so this only adds up the hashes. */
+/* Moving the cursor verifies each checksum. */
 #include "storage/verify.h"
 
+#include "storage/row_check.h"
 #include "storage/state_hash.h"
 #include "storage/view.h"
 
@@ -13,12 +14,20 @@ static int verify_database(struct view *view, enum database database, struct ver
         report->records++;
         report->bytes += cursor.key.length + cursor.content.length;
         if (database_replicated(database))
-            state_hash_add(&report->hash,
-                           state_hash_term((uint8_t)database, cursor.key, cursor.content));
-        rc = cursor_next(&cursor, error);
+            state_hash_add(&report->hash, cursor.term);
+        rc = row_check(&cursor, &(uint64_t){0}, error);
+        if (rc == 0)
+            rc = cursor_next(&cursor, error);
     }
     cursor_close(&cursor);
     return rc == ERR_END ? 0 : rc;
+}
+
+int verify_hash_error(struct error *error)
+{
+    return error_set(
+        error, ERR_CORRUPT,
+        "the state hash does not match the records: some were damaged, lost or are old");
 }
 
 int verify_all(struct view *view, struct verify_report *ret_report, struct error *error)
@@ -31,7 +40,6 @@ int verify_all(struct view *view, struct verify_report *ret_report, struct error
     }
     *ret_report = report;
     if (!state_hash_equal(report.hash, view_state_hash(view)))
-        return error_set(error, ERR_CORRUPT,
-                         "the state hash does not match the records: some were lost or are old");
+        return verify_hash_error(error);
     return 0;
 }

@@ -10,9 +10,12 @@ struct verify_report {
     struct state_hash hash;
 };
 
-/* Reads every record, verifies its checksum, and compares the sum of all with the stored state
- * hash. It holds the view all that time. ERR_CORRUPT names the first bad record, or says that the
- * sums differ: then a record was lost, or an old one has come back. */
+/* Reads every record, verifies its checksum, decodes it (row_check.h), and compares the sum of all
+ * with the stored state hash. It holds the view all that time. ERR_CORRUPT names the first bad
+ * record, or says that the sums differ: then a record was lost, an old one has come back, or a
+ * damaged one was deleted. */
 int verify_all(struct view *view, struct verify_report *ret_report, struct error *error);
+/* Returns the error for sums that differ. */
+int verify_hash_error(struct error *error);
 
 #endif

@@ -128,8 +128,8 @@ int view_progress(struct view *view, uint32_t publisher_id, struct progress *ret
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_PROGRESS, key_slice(&key));
 }
 
-int view_message(struct view *view, uint64_t id, struct arena *arena, struct message *ret_message,
-                 struct error *error)
+int view_message_strict(struct view *view, uint64_t id, struct arena *arena,
+                        struct message *ret_message, struct error *error)
 {
     struct slice record;
     int rc = 0;
@@ -150,6 +150,26 @@ int view_message(struct view *view, uint64_t id, struct arena *arena, struct mes
     return message_next(&record, ret_message);
 }
 
+int view_message(struct view *view, uint64_t id, struct arena *arena, struct message *ret_message,
+                 struct error *error)
+{
+    int rc = view_message_strict(view, id, arena, ret_message, error);
+    return record_is_lost(&view->transaction, rc) ? ERR_NOT_FOUND : rc;
+}
+
+int view_message_to_deliver(struct view *view, uint64_t id, struct arena *arena,
+                            struct message *ret_message, struct error *error)
+{
+    struct message head = {0};
+    int rc = body_expected(view_message_strict(view, id, arena, ret_message, error), id, error);
+    if (!record_is_lost(&view->transaction, rc))
+        return rc;
+    *ret_message = (struct message){.id = id, .lost = true};
+    if (view->bodies_open && body_get_head(&view->bodies, id, &head, NULL) == 0)
+        ret_message->key = arena == NULL ? head.key : arena_copy(arena, head.key);
+    return 0;
+}
+
 int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
                        struct message *ret_message, struct error *error)
 {
@@ -161,7 +181,7 @@ int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
     log_walk_close(&walk);
     if (rc == 0)
         rc = view_message(view, pair.id, NULL, ret_message, error);
-    return rc == ERR_END ? ERR_NOT_FOUND : rc;
+    return rc == ERR_END || rc == ERR_CORRUPT ? ERR_NOT_FOUND : rc;
 }
 
 int view_first_due(struct view *view, uint32_t publisher_id, uint64_t *ret_due_ms,

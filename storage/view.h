@@ -41,10 +41,17 @@ int view_first_due(struct view *view, uint32_t publisher_id, uint64_t *ret_due_m
 void view_circuit(const struct progress *progress, struct arena *arena,
                   struct circuit *ret_circuit);
 /* Reads a message into the arena, or borrows it from the view if `arena` is NULL.
- * Errors: ERR_NOT_FOUND. */
+ * Errors: ERR_NOT_FOUND, also if it is lost to damage (damage.h). */
 int view_message(struct view *view, uint64_t id, struct arena *arena, struct message *ret_message,
                  struct error *error);
-/* Reads the topic's first message at or above the position. Errors: ERR_NOT_FOUND. */
+/* The same, but damage is always ERR_CORRUPT. */
+int view_message_strict(struct view *view, uint64_t id, struct arena *arena,
+                        struct message *ret_message, struct error *error);
+/* The same for a message that must exist. If it is lost, the result has `lost` set. */
+int view_message_to_deliver(struct view *view, uint64_t id, struct arena *arena,
+                            struct message *ret_message, struct error *error);
+/* Reads the topic's first message at or above the position. Errors: ERR_NOT_FOUND, also if it is
+ * damaged: it is only a detail of an answer. */
 int view_first_message(struct view *view, uint32_t topic_id, uint64_t position,
                        struct message *ret_message, struct error *error);
 

@@ -130,7 +130,7 @@ static void *backup_main(void *argument)
     wait_for_commit(backup);
     int rc = view_begin(backup->owner->parts.store, &view, &error);
     if (rc == 0)
-        rc = copy_send(view, clock_wall_ms(), slice_of(NULL, 0), write_part, backup, &error);
+        rc = copy_send_backup(view, clock_wall_ms(), write_part, backup, &error);
     view_end(view);
     if (rc == 0 && backup->filling.length > 0)
         rc = hand_on(backup, &error);

@@ -45,6 +45,7 @@ static int complete(const struct invocation *invocation, struct download *downlo
         rc = atomic_file_commit(&download->file, error);
     if (rc != 0)
         return failed(path, error->text);
+    backup_warn(download->loader);
     if (strcmp(path, "-") == 0)
         return STATUS_DONE;
     json_t *summary = backup_json(download->loader);

@@ -61,3 +61,17 @@ void progress_meter_clear(const struct progress_meter *meter)
     if (meter->shown_ms != 0)
         fputs("\r\033[K", stderr);
 }
+
+void backup_warn(const struct copy_loader *loader)
+{
+    struct error fault = {0};
+    if (copy_loader_check(loader, &fault) != 0)
+        fprintf(stderr,
+                "postoffice: warning: the backup is not whole: %s\n"
+                "  The rest can be restored. Keep your earlier backups.\n",
+                fault.text);
+    else if (copy_loader_salvage(loader) != NULL)
+        fputs("postoffice: warning: the backup was made of a store that had been damaged.\n"
+              "  All that is in it can be read. Keep your earlier backups.\n",
+              stderr);
+}

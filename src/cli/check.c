@@ -30,12 +30,17 @@ static int check_file(const struct invocation *invocation, const char *path)
         rc = backup_file_read(file, loader, progress_meter_show, &meter, &error);
     progress_meter_clear(&meter);
     json_t *result = rc == 0 ? backup_json(loader) : json_object();
+    bool restorable = rc == 0;
+    if (rc == 0)
+        rc = copy_loader_check(loader, &error);
     json_object_set_new(result, "sound", json_boolean(rc == 0));
     if (rc != 0)
         json_object_set_new(result, "fault", json_string(error.text));
-    if (rc == 0 || json)
+    if (restorable || json)
         object_print(result, json);
-    if (rc != 0)
+    if (restorable)
+        backup_warn(loader);
+    else
         fprintf(stderr,
                 "postoffice: %s is not an intact backup: %s\n"
                 "  Take another copy of it; `postoffice backup' makes a new one.\n",
@@ -144,8 +149,10 @@ static const struct flag flags[] = {
 const struct subcommand command_check = {
     .name = "check",
     .summary = "verify a backup, or the data of a stopped node",
-    .detail = "Every record is read and compared with its checksum, and all of them with the hash "
-              "of the state. Nothing is changed.",
+    .detail =
+        "Every record is compared with its checksum and decoded, and all of them are compared with "
+        "the hash "
+        "of the state. Entries of the log that are not applied yet are tried. Nothing is changed.",
     .arguments = "[FILE]",
     .flags = flags,
     .example = "postoffice check postoffice.backup\n"

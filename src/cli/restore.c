@@ -92,6 +92,8 @@ static int run(struct invocation *invocation)
         fprintf(stderr, "postoffice: nothing was restored: %s\n", error.text);
         return STATUS_FAILED;
     }
+    if (summary.fault.code != 0)
+        fprintf(stderr, "postoffice: warning: the backup is not whole: %s\n", summary.fault.text);
     json_t *result = summary_json(&options, &summary);
     object_print(result, json);
     json_decref(result);

@@ -44,8 +44,8 @@ static void add(struct filtered *filtered, const struct feed_item *item)
 {
     const struct delivery_read *read = filtered->read;
     const struct message *message = &item->message;
-    bool wanted =
-        item->discarded || filter_match(read->filter, message->attributes, message->payload);
+    bool wanted = item->discarded || message->lost ||
+                  filter_match(read->filter, message->attributes, message->payload);
     if (!wanted && !(read->keyed && item->key != 0)) {
         exclude(filtered, item->position);
         return;
@@ -134,7 +134,8 @@ static int read_parked(struct delivery_read *read, struct view *view, struct are
     for (uint32_t i = 0; i < read->item_count; i++) {
         const struct message *message = &read->items[i].message;
         marks[i] = (struct feed_mark){
-            .unwanted = !filter_match(read->filter, message->attributes, message->payload)};
+            .unwanted = !message->lost &&
+                        !filter_match(read->filter, message->attributes, message->payload)};
     }
     read->marks = marks;
     return 0;

@@ -350,6 +350,8 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delive
         return false;
     uint32_t at = 0;
     struct slot *slot = slots_next(slots, SLOT_READY, &at);
+    if (slot->shared->message.lost)
+        return false; /* The next step settles it. */
     slots_move(slots, slot, SLOT_SENDING);
     slot->probe = breaker_is_open(&pipeline->breaker);
     slot->old_target = false;

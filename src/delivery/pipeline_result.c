@@ -248,13 +248,16 @@ void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)
 {
     struct slot *slot;
     uint32_t at = 0;
-    if (pipeline->options.expire_after_seconds == 0 && pipeline->options.guarantee != AT_MOST_ONCE)
-        return;
     while ((slot = slots_next(&pipeline->slots, SLOT_READY, &at)) != NULL) {
+        if (slot->shared->message.lost)
+            settle(pipeline, slot, DELIVERY_DEAD, ATTEMPT_PROTOCOL,
+                   "not sent: the message is damaged on the node's disk", now_ms);
         /* It may have arrived before AT_MOST_ONCE was set. */
-        if (pipeline->options.guarantee == AT_MOST_ONCE && slot->undecided)
+        else if (pipeline->options.guarantee == AT_MOST_ONCE && slot->undecided)
             settle(pipeline, slot, DELIVERY_AMBIGUOUS, ATTEMPT_PROTOCOL,
-                   "not sent again: it was in doubt when at_most_once was asked for", now_ms);
+                   "not sent: it may have arrived before a recover or restore, or before "
+                   "at_most_once was set",
+                   now_ms);
         else if (pipeline_has_expired(pipeline, slot, now_ms))
             expire(pipeline, slot, now_ms);
     }

@@ -134,7 +134,8 @@ static struct shared_message *share(const struct delivery_topic *topic,
                                     const struct feed_item *item)
 {
     struct shared_message *cached;
-    if (message_cache_find(&topic->cached, item->position, &cached, 1) == 1 &&
+    if (!item->message.lost &&
+        message_cache_find(&topic->cached, item->position, &cached, 1) == 1 &&
         cached->position == item->position)
         return shared_message_ref(cached);
     return shared_message_new(item->position, &item->message);

@@ -80,3 +80,10 @@ bool address_file_read(const struct data_dir *dir, const char *name, struct addr
     fclose(from);
     return found;
 }
+
+bool address_file_take(const struct data_dir *dir, const char *name, struct address_file *ret)
+{
+    char path[PATH_MAX + 32];
+    snprintf(path, sizeof path, "%s/%s", dir->root, name);
+    return address_file_read(dir, name, ret) && unlink(path) == 0;
+}

@@ -4,6 +4,7 @@
  *     DIR/members     the other members as they were last known (members_file.h)
  *     DIR/rebuild     this node's state must not be used: why, and whom to ask for a snapshot
  *     DIR/damage      the state is damaged, and is used until the others can do without it
+ *     DIR/unapplied   for a restart: the entry that has met damage, and why
  *     DIR/unfinished  a command has not finished its work on this directory
  *
  *     first line    the reason, the command, or the node's id
@@ -26,6 +27,7 @@ enum {
 #define ADDRESS_FILE_MEMBERS "members"
 #define ADDRESS_FILE_REBUILD "rebuild"
 #define ADDRESS_FILE_DAMAGE "damage"
+#define ADDRESS_FILE_UNAPPLIED "unapplied"
 #define ADDRESS_FILE_UNFINISHED "unfinished"
 
 struct address_file {
@@ -42,5 +44,7 @@ int address_file_write(const struct data_dir *dir, const char *name,
                        const struct address_file *file, struct error *error);
 /* Returns false if the file cannot be read. */
 bool address_file_read(const struct data_dir *dir, const char *name, struct address_file *ret);
+/* The same, and deletes the file. */
+bool address_file_take(const struct data_dir *dir, const char *name, struct address_file *ret);
 
 #endif

@@ -1,7 +1,8 @@
 #include "inspect.h"
 
+#include "base/bounds.h"
 #include "offline_store.h"
-#include "raft/log_recovery.h"
+#include "old_log.h"
 #include "src/home/address_file.h"
 
 #include <errno.h>
@@ -90,6 +91,26 @@ static void compare(struct inspection *ret)
                   before, ret->applied_index);
 }
 
+/* Applies the entries that the next start would apply, and commits nothing. */
+static void try_pending(const struct data_dir *dir, struct inspection *ret)
+{
+    struct old_log old;
+    struct store *store = NULL;
+    uint64_t last = ret->log.last_index;
+    uint64_t bytes = 0;
+    if (inspection_failed(ret) || last <= ret->applied_index)
+        return;
+    int rc = old_log_open(dir, ret->vote.log_id, ret->applied_index, &old, &ret->log_fault);
+    if (rc == 0 && ret->log_fault.code == 0) {
+        bytes = old.found.positions.segments_count * (uint64_t)BOUND_SEGMENT_BYTES;
+        rc = offline_store_open_for(dir->store, bytes, &store, &ret->store_fault);
+    }
+    if (rc == 0 && store != NULL)
+        (void)old_log_apply(&old, store, UINT64_MAX, &last, &ret->log_fault, &ret->store_fault);
+    store_close(store);
+    old_log_close(&old);
+}
+
 /* ---- The directory ---- */
 
 /* Checks that this is a data directory, because opening one creates what is missing. */
@@ -118,6 +139,7 @@ int inspect_data_dir(const char *path, struct inspection *ret, struct error *err
         inspect_log(&dir, ret);
     if (ret->vote_fault.code == 0 && !ret->founding)
         compare(ret);
+    try_pending(&dir, ret);
     (void)data_dir_give_to_owner(&dir, NULL); /* LMDB's lock file may be new. */
     data_dir_close(&dir);
     return 0;

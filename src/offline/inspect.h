@@ -1,5 +1,5 @@
-/* inspect.h - verifies the data directory of a stopped node. It reads and checks everything, and
- * changes nothing. Thread: main; it blocks on the disk. */
+/* inspect.h - verifies the data directory of a stopped node. It reads and decodes everything,
+ * tries the entries that are not applied yet, and changes nothing. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_INSPECT_H
 #define POSTOFFICE_OFFLINE_INSPECT_H
 

@@ -15,12 +15,22 @@ uint64_t offline_map_bytes(uint64_t data_bytes)
 
 int offline_store_open(const char *directory, struct store **ret_store, struct error *error)
 {
+    return offline_store_open_for(directory, 0, ret_store, error);
+}
+
+int offline_store_open_for(const char *directory, uint64_t more_bytes, struct store **ret_store,
+                           struct error *error)
+{
     char path[PATH_MAX + 16];
     struct stat status;
     snprintf(path, sizeof path, "%s/data.mdb", directory);
     if (stat(path, &status) != 0)
         return errno == ENOENT ? error_set(error, ERR_NOT_FOUND, "%s is missing", path)
                                : error_system(error, errno, "open %s", path);
-    struct store_options options = {.map_bytes = offline_map_bytes((uint64_t)status.st_size)};
-    return store_open(directory, &options, ret_store, error);
+    struct store_options options = {.map_bytes =
+                                        offline_map_bytes((uint64_t)status.st_size + more_bytes)};
+    int rc = store_open(directory, &options, ret_store, error);
+    if (rc == 0)
+        store_set_last_copy(*ret_store, true);
+    return rc;
 }

@@ -9,5 +9,8 @@
 uint64_t offline_map_bytes(uint64_t data_bytes);
 /* Returns ERR_NOT_FOUND if there is no store, and otherwise the errors of store_open(). */
 int offline_store_open(const char *directory, struct store **ret_store, struct error *error);
+/* The same, with room for entries of so many bytes. */
+int offline_store_open_for(const char *directory, uint64_t more_bytes, struct store **ret_store,
+                           struct error *error);
 
 #endif

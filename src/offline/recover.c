@@ -5,13 +5,12 @@
 #include "base/memory.h"
 #include "raft/cluster_dir.h"
 #include "raft/disk.h"
-#include "raft/log_recovery.h"
 #include "src/home/install.h"
 #include "src/home/members_file.h"
 #include "src/offline/offline_store.h"
+#include "src/offline/old_log.h"
 #include "storage/restore.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <raft.h>
 #include <stdio.h>
@@ -20,47 +19,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum {
-    READ_ENTRIES = 64,
-    COMMIT_BYTES = 64 * 1024 * 1024,
-};
-
-/* ---- The log ---- */
-
-struct old_log {
-    int directory;
-    struct log_recovery found;
-};
-
-static int open_log(const struct recover_plan *plan, struct old_log *old, struct error *ret_fault)
-{
-    char path[PATH_MAX + 8];
-    *old = (struct old_log){.directory = -1};
-    snprintf(path, sizeof path, "%s/log", plan->dir.log);
-    int rc = disk_open_directory(AT_FDCWD, path, false, &old->directory, ret_fault);
-    if (rc == 0)
-        rc = log_salvage(old->directory, plan->vote.log_id, plan->applied_index, &old->found,
-                         ret_fault);
-    return rc;
-}
-
-static void close_log(struct old_log *old)
-{
-    log_recovery_close(&old->found);
-    if (old->directory >= 0)
-        close(old->directory);
-}
-
-static struct log_read *read_entries(const struct old_log *old, uint64_t first, uint64_t last)
-{
-    const struct positions *positions = &old->found.positions;
-    size_t count = (size_t)(last - first + 1);
-    struct log_read *read = log_read_new(first, count < READ_ENTRIES ? count : READ_ENTRIES);
-    for (size_t i = 0; i < read->count; i++)
-        read->positions[i] = *positions_find(positions, first + i);
-    log_read_now(old->directory, read);
-    return read;
-}
+enum { COMMIT_BYTES = 64 * 1024 * 1024 };
 
 /* ---- The old members ---- */
 
@@ -144,7 +103,7 @@ static int read_node(struct recover_plan *plan, uint32_t node_id, struct error *
         plan->vote = (struct vote){.term = 1, .node_id = node_id};
     plan->last_index = plan->applied_index;
     plan->last_term = plan->vote.term;
-    if (open_log(plan, &old, &plan->fault) == 0) {
+    if (old_log_open(&plan->dir, plan->vote.log_id, plan->applied_index, &old, &plan->fault) == 0) {
         const struct positions *positions = &old.found.positions;
         uint64_t last = positions_last(positions);
         plan->last_term = positions_term(positions, last);
@@ -152,7 +111,7 @@ static int read_node(struct recover_plan *plan, uint32_t node_id, struct error *
             plan->last_index = last;
         note_members(plan, &old);
     }
-    close_log(&old);
+    old_log_close(&old);
     return rc;
 }
 
@@ -180,42 +139,16 @@ void recover_close(struct recover_plan *plan)
 
 /* ---- Making the new cluster ---- */
 
-static int apply_read(struct store *store, const struct log_read *read, struct error *error)
-{
-    int rc = 0;
-    for (size_t i = 0; i < read->count && rc == 0; i++) {
-        const struct entry *entry = &read->entries[i];
-        struct arena arena = {0};
-        struct command_result *results;
-        uint32_t count;
-        if (entry->type == ENTRY_COMMAND)
-            rc = store_apply(store, entry->index, entry->payload, &arena, &results, &count, error);
-        arena_close(&arena);
-    }
-    return rc == 0 && store_pending_bytes(store) >= COMMIT_BYTES ? store_commit(store, error) : rc;
-}
-
 /* Applies the log up to its end, or up to the first unreadable entry. */
 static int apply_rest(struct recover_plan *plan, struct store *store, struct error *error)
 {
     struct old_log old;
-    uint64_t next = plan->applied_index + 1;
-    int rc = 0;
-    if (next > plan->last_index)
+    if (plan->applied_index >= plan->last_index)
         return 0;
-    rc = open_log(plan, &old, error);
-    while (rc == 0 && next <= plan->last_index) {
-        struct log_read *read = read_entries(&old, next, plan->last_index);
-        if (read->error.code != 0) {
-            plan->fault = read->error;
-            (void)log_read_keep(read);
-            plan->last_index = next + read->count - 1;
-        }
-        rc = apply_read(store, read, error);
-        next += read->count;
-        log_read_free(read);
-    }
-    close_log(&old);
+    int rc = old_log_open(&plan->dir, plan->vote.log_id, plan->applied_index, &old, error);
+    if (rc == 0)
+        rc = old_log_apply(&old, store, COMMIT_BYTES, &plan->last_index, &plan->fault, error);
+    old_log_close(&old);
     if (rc == 0)
         rc = store_commit(store, error);
     return rc == 0 ? store_sync(store, error) : rc;

@@ -72,6 +72,7 @@ static int load(const struct restore_options *options, const struct source *sour
     if (rc == 0) {
         summary->created_ms = copy_loader_head(loader)->created_ms;
         summary->bytes = copy_loader_progress(loader).bytes;
+        (void)copy_loader_check(loader, &summary->fault);
     }
     copy_loader_free(loader);
     return error_wrap(error, rc, "%s", options->file);

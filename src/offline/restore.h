@@ -33,6 +33,7 @@ struct restore_options {
 struct restore_summary {
     uint64_t created_ms; /* When the backup was made. */
     uint64_t bytes;
+    struct error fault; /* What the backup lacks (copy_loader_check()); code 0: nothing. */
     uint64_t applied_index;
     uint8_t cluster_id[16]; /* The id of the new cluster. */
     struct restored changes;

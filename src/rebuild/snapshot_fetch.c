@@ -18,8 +18,7 @@ enum {
 
 /* ---- Loading ---- */
 
-/* Reports a lack of space before the disk is full. */
-static int check_space(const char *root, uint64_t about, struct error *error)
+int snapshot_check_space(const char *root, uint64_t about, struct error *error)
 {
     struct statvfs disk;
     if (statvfs(root, &disk) != 0 ||
@@ -47,7 +46,7 @@ static int read_stream(struct snapshot_fetch *fetch, struct copy_loader *loader,
         const struct copy_head *head = copy_loader_head(loader);
         if (rc == 0 && head != NULL && fetch->meter.about == 0) {
             fetch->meter.about = head->bytes > 0 ? head->bytes : 1;
-            rc = check_space(fetch->dir->root, head->bytes, error);
+            rc = snapshot_check_space(fetch->dir->root, head->bytes, error);
         }
         fetch->meter.bytes += length;
     }

@@ -42,4 +42,8 @@ bool snapshot_fetch_start(struct snapshot_fetch *fetch);
 void snapshot_fetch_interrupt(struct snapshot_fetch *fetch);
 void snapshot_fetch_join(struct snapshot_fetch *fetch);
 
+/* Checks that the disk of a data directory has space for a copy of about so many bytes.
+ * Errors: ERR_NO_SPACE. Any thread. */
+int snapshot_check_space(const char *root, uint64_t about, struct error *error);
+
 #endif

@@ -3,6 +3,7 @@
 #include "storage/scrub.h"
 
 #include "base/clock.h"
+#include "base/logger.h"
 #include "base/memory.h"
 
 #include <assert.h>
@@ -29,15 +30,9 @@ enum {
  * lock. */
 struct scrubber {
     struct store *store;
-    void (*damaged)(void *context, const struct error *error);
-    void *context;
-    uv_async_t async;
-    void (*closed)(void *context);
-    void *closed_context;
     _Atomic uint64_t bytes;
     _Atomic uint64_t errors;
     _Atomic uint64_t completed_ms;
-    _Atomic(struct error *) damage; /* To be told; NULL: none. */
     pthread_t thread;
     pthread_mutex_t mutex; /* Guards `ending`. */
     pthread_cond_t changed;
@@ -64,14 +59,6 @@ static bool rest(struct scrubber *scrubber, uint64_t ms)
     return !ending;
 }
 
-static void tell(struct scrubber *scrubber, const struct error *error)
-{
-    struct error *damage = memory_new(sizeof *damage);
-    *damage = *error;
-    free(atomic_exchange(&scrubber->damage, damage));
-    uv_async_send(&scrubber->async);
-}
-
 /* False: it is to end. */
 static bool run_pass(struct scrubber *scrubber)
 {
@@ -87,7 +74,7 @@ static bool run_pass(struct scrubber *scrubber)
         atomic_fetch_add(&scrubber->errors, rc == ERR_CORRUPT);
         /* One bad block has many records. */
         if (rc == ERR_CORRUPT && !told)
-            tell(scrubber, &error);
+            LOG_ERROR("store", "a record cannot be read", FIELD_TEXT("error", error.text));
         told = told || rc == ERR_CORRUPT;
         uint64_t rest_ms = (clock_us() - began_us) * REST_TIMES / 1000;
         if (rc != 0 && rc != ERR_CORRUPT && rc != ERR_END)
@@ -116,26 +103,11 @@ static void *scrubber_main(void *argument)
 
 /* ---- The loop ---- */
 
-static void on_async(uv_async_t *async)
-{
-    struct scrubber *scrubber = async->data;
-    struct error *damage = atomic_exchange(&scrubber->damage, NULL);
-    if (damage != NULL)
-        scrubber->damaged(scrubber->context, damage);
-    free(damage);
-}
-
-struct scrubber *scrubber_start(uv_loop_t *loop, struct store *store,
-                                void (*damaged)(void *context, const struct error *error),
-                                void *context)
+struct scrubber *scrubber_start(struct store *store)
 {
     struct scrubber *scrubber = memory_new_zeroed(1, sizeof *scrubber);
     pthread_condattr_t attributes;
     scrubber->store = store;
-    scrubber->damaged = damaged;
-    scrubber->context = context;
-    uv_async_init(loop, &scrubber->async, on_async);
-    scrubber->async.data = scrubber;
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_mutex_init(&scrubber->mutex, NULL);
@@ -149,8 +121,10 @@ struct scrubber *scrubber_start(uv_loop_t *loop, struct store *store,
 
 struct scrub_figures scrubber_figures(const struct scrubber *scrubber)
 {
+    uint64_t errors = atomic_load(&scrubber->errors);
     return (struct scrub_figures){.bytes = atomic_load(&scrubber->bytes),
-                                  .errors = atomic_load(&scrubber->errors),
+                                  .errors =
+                                      errors > 0 ? errors : store_damage(scrubber->store, NULL),
                                   .completed_ms = atomic_load(&scrubber->completed_ms)};
 }
 
@@ -165,21 +139,11 @@ void scrubber_stop(struct scrubber *scrubber)
     pthread_join(scrubber->thread, NULL);
 }
 
-static void on_closed(uv_handle_t *handle)
+void scrubber_free(struct scrubber *scrubber)
 {
-    struct scrubber *scrubber = handle->data;
-    void (*closed)(void *) = scrubber->closed;
-    void *context = scrubber->closed_context;
+    if (scrubber == NULL)
+        return;
     pthread_mutex_destroy(&scrubber->mutex);
     pthread_cond_destroy(&scrubber->changed);
-    free(atomic_load(&scrubber->damage));
     free(scrubber);
-    closed(context);
-}
-
-void scrubber_close(struct scrubber *scrubber, void (*closed)(void *context), void *context)
-{
-    scrubber->closed = closed;
-    scrubber->closed_context = context;
-    uv_close((uv_handle_t *)&scrubber->async, on_closed);
 }

@@ -7,26 +7,21 @@
 #include "base/error.h"
 #include "storage/store.h"
 
-#include <uv.h>
-
 struct scrubber;
 
-/* `damaged` is called on the loop, once a pass, with the first damage that it has found. Starts the
- * thread. */
-struct scrubber *scrubber_start(uv_loop_t *loop, struct store *store,
-                                void (*damaged)(void *context, const struct error *error),
-                                void *context);
+/* Starts the thread. The store notes the damage that it meets (store_damage()). */
+struct scrubber *scrubber_start(struct store *store);
 
 struct scrub_figures {
-    uint64_t bytes;        /* Read since the start. */
-    uint64_t errors;       /* Damaged records found since the start. */
+    uint64_t bytes; /* Read since the start. */
+    uint64_t
+        errors; /* Bad records found since the start; at least 1 if another read has met damage. */
     uint64_t completed_ms; /* Wall clock: the end of the last pass; 0: none. */
 };
 struct scrub_figures scrubber_figures(const struct scrubber *scrubber);
 
 /* Waits for the thread. The store may be closed from then on. NULL is fine. */
 void scrubber_stop(struct scrubber *scrubber);
-/* Frees a stopped one, then calls closed(). */
-void scrubber_close(struct scrubber *scrubber, void (*closed)(void *context), void *context);
+void scrubber_free(struct scrubber *scrubber); /* Stopped, or NULL. */
 
 #endif

@@ -260,6 +260,8 @@ struct message {
     struct slice origin;      /* Where recovery found it; else empty. */
     struct slice attributes;  /* Encoded; walk with attribute_next(). */
     struct slice payload;     /* As published. */
+    /* It is lost to damage, and must not be sent. Only the id is set, and the key if it is known. */
+    bool lost;
 };
 
 /* Returns whether the message was scheduled for a time after its arrival. It then has no position

@@ -8,6 +8,7 @@ import pytest
 
 from marks import release_only
 from node import Node, wait_until
+from test_damage import NEEDLE, damage, rebuilt
 from volume import MIB, Volume
 
 
@@ -143,3 +144,24 @@ def test_most_disks_are_full(volumes, new_cluster, receiver):
     ballasts[0].remove()
     wait_until(takes_messages(leader), "two have room again")
     ballasts[1].remove()
+
+
+@release_only
+def test_a_damaged_member_stays_until_it_has_space_for_a_copy(volumes, new_cluster):
+    cluster = new_cluster(make=on_small_disks(volumes, 3))
+    leader, damaged = cluster.nodes[0], cluster.nodes[2]
+    lead(cluster, leader)
+    leader.topic()
+    identity = leader.publish(NEEDLE)["id"]
+    for _ in range(8):
+        leader.publish("0" * 1_000_000)
+    cluster.wait_agreement()
+    damage(damaged)
+    ballast = Ballast(damaged).leave(6 * MIB)
+    assert damaged.get(f"/api/messages/{identity}?consistency=local").status == 500
+    wait_until(lambda: "stays a member" in damaged.log(), "it says why")
+    assert not rebuilt(damaged)
+    ballast.remove()
+    wait_until(lambda: rebuilt(damaged), "it is rebuilt")
+    wait_until(damaged.ready, "it is back")
+    cluster.wait_agreement()

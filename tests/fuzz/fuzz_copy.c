@@ -89,7 +89,7 @@ static struct encoder make_sound(void)
     FUZZ_CHECK(copy_writer_begin(&writer, gather, &stream, &head, NULL) == 0);
     for (size_t i = 0; i < RECORDS; i++)
         add(&writer, (enum database)(1 + i / 3), slice_of(keys + i, 1), content);
-    FUZZ_CHECK(copy_writer_end(&writer, NULL) == 0);
+    FUZZ_CHECK(copy_writer_end(&writer, NULL, NULL) == 0);
     copy_writer_close(&writer);
     return stream;
 }
@@ -144,7 +144,7 @@ static void try_records(struct slice input, size_t piece)
         struct slice content = fuzz_line(&input);
         add(&writer, database, key, content);
     }
-    FUZZ_CHECK(copy_writer_end(&writer, NULL) == 0);
+    FUZZ_CHECK(copy_writer_end(&writer, NULL, NULL) == 0);
     copy_writer_close(&writer);
     (void)accepted(encoder_slice(&stream), piece);
     encoder_close(&stream);

@@ -63,7 +63,7 @@ static void end_commit(struct node *node)
 {
     struct error error = {0};
     node->committing = false;
-    if (store_commit_end(node->store, &error) != 0)
+    if (store_commit_end(node->store, &error) != 0 || store_damage(node->store, &error))
         damage_met(node, &error);
     else
         ledger_check_state(node->world->ledger, node);
@@ -142,7 +142,7 @@ static void on_apply(struct event *event)
         node->applying_end = &node->applying;
     int rc = store_apply(node->store, applying->entry.index, applying->entry.payload, &arena,
                          &results, &count, &error);
-    if (rc != 0) {
+    if (rc != 0 || store_damage(node->store, &error)) {
         damage_met(node, &error);
     } else {
         trace(world, TRACE_APPLY, node->id, applying->entry.index, count, 0);

@@ -87,6 +87,8 @@ static int run(int (*command)(struct error *error), unsigned calls)
 
 /* ---- A member of three ---- */
 
+static uint64_t spoiled_index; /* This entry cannot be applied; 0: none. */
+
 static void encode_entry(struct encoder *entry, uint64_t index)
 {
     const struct topic_options topic = fixture_topic("orders");
@@ -94,7 +96,9 @@ static void encode_entry(struct encoder *entry, uint64_t index)
     if (index == BASE) {
         command_init_encode(entry, 1000, &init);
         command_topic_create_encode(entry, 1000, &topic);
-    } else
+    } else if (index == spoiled_index)
+        command_id_encode(entry, COMMAND_EXPIRE, 1000, 1);
+    else
         encode_messages(entry, 1000 + index, 1, 1, "\"some\"");
 }
 
@@ -350,10 +354,37 @@ static void test_restore(void **state)
     assert_int_equal(unlink(backup), 0);
 }
 
+static void test_check_tries_the_entries_that_are_not_applied(void **state)
+{
+    struct inspection found;
+    struct data_dir dir;
+    struct error error = {0};
+    char directory[64];
+    (void)state;
+    for (int i = 0; i < 2; i++) {
+        expect_ok(inspect_data_dir(template, &found, &error), &error);
+        assert_false(inspection_failed(&found));
+        assert_int_equal(found.applied_index, APPLIED);
+    }
+    fixture_make_directory(directory);
+    expect_ok(data_dir_open(directory, &dir, &error), &error);
+    spoiled_index = LAST;
+    make_log(&dir);
+    make_store(&dir);
+    spoiled_index = 0;
+    data_dir_close(&dir);
+    expect_ok(inspect_data_dir(directory, &found, &error), &error);
+    assert_non_null(strstr(found.store_fault.text, "apply entry 20"));
+    char command[100];
+    snprintf(command, sizeof command, "rm -rf %s", directory);
+    assert_int_equal(system(command), 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_recover),
-                                       cmocka_unit_test(test_restore)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_recover), cmocka_unit_test(test_restore),
+        cmocka_unit_test(test_check_tries_the_entries_that_are_not_applied)};
     struct data_dir dir;
     struct error error = {0};
     if (!temporary_directory(template, sizeof template))

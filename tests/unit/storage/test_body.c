@@ -3,6 +3,7 @@
 
 #include "storage/body.h"
 #include "storage/model/feature_level.h"
+#include "storage/search_stream.h"
 #include "storage/view.h"
 
 enum { TOPIC = 1, NOW_MS = 1000000 };
@@ -64,6 +65,17 @@ static void expect_left(struct fixture *fixture, uint64_t first, uint64_t last)
         assert_true(slice_equal(message.payload, slice_text(payload)));
     }
     body_reader_close(&reader);
+    for (int rising = 0; rising < 2; rising++) {
+        const struct stream all = {.kind = STREAM_BODIES, .ceiling = UINT64_MAX};
+        struct streams streams = {.rising = rising};
+        expect_ok(streams_add(&streams, &view->transaction, &fixture->arena, &all, DATABASE_MESSAGE,
+                              rising ? 0 : UINT64_MAX, &error),
+                  &error);
+        if (first <= last)
+            assert_int_equal(streams_top(&streams)->number, rising ? first : last);
+        streams_close(&streams);
+    }
+    expect_ok(verify_all(view, &(struct verify_report){0}, &error), &error);
     view_end(view);
 }
 

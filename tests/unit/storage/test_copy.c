@@ -325,7 +325,7 @@ static void forge_record(struct forged *forged, enum database database, const ch
 static void expect_forged(struct forged *forged, int code, const char *words)
 {
     struct error error = {0};
-    expect_ok(copy_writer_end(&forged->writer, &error), &error);
+    expect_ok(copy_writer_end(&forged->writer, NULL, &error), &error);
     copy_writer_close(&forged->writer);
     expect_refused(encoder_slice(&forged->stream), code, words);
     encoder_close(&forged->stream);
@@ -402,7 +402,7 @@ static void test_the_bytes_are_frozen(void **state)
     forge(&forged, head);
     forge_record(&forged, DATABASE_TOPIC, "k", "v", 0);
     forge_record(&forged, DATABASE_HISTORY, "k", "w", 0);
-    expect_ok(copy_writer_end(&forged.writer, &error), &error);
+    expect_ok(copy_writer_end(&forged.writer, NULL, &error), &error);
     copy_writer_close(&forged.writer);
     expect_ok(try_copy(encoder_slice(&forged.stream), NULL, &error), &error);
     assert_int_equal(forged.stream.length, 182);

@@ -1,7 +1,9 @@
 /* Bits that flip and files that are cut: found, and named. */
 #include "story.h"
 
-#include "storage/schema.h"
+#include "storage/copy.h"
+#include "storage/machine.h"
+#include "storage/scrub.h"
 
 #include <fcntl.h>
 #include <lmdb.h>
@@ -180,8 +182,9 @@ static void test_a_file_of_garbage_is_refused(void **state)
 
 /* ---- Every database ---- */
 
-/* Flips one bit in the checksum's sight of the database's first record. */
-static void flip_first(const char *directory, enum database database)
+/* Flips one bit in the value of the database's record with this number. Returns false if there is
+ * none. */
+static bool flip_record(const char *directory, enum database database, unsigned number)
 {
     MDB_env *env;
     MDB_txn *txn;
@@ -195,8 +198,13 @@ static void flip_first(const char *directory, enum database database)
     assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
     assert_int_equal(mdb_dbi_open(txn, database_name(database), 0, &dbi), 0);
     assert_int_equal(mdb_cursor_open(txn, dbi, &cursor), 0);
-    if (mdb_cursor_get(cursor, &key, &value, MDB_FIRST) != 0)
-        fail_msg("database %s is empty", database_name(database));
+    for (unsigned i = 0; i <= number; i++) {
+        if (mdb_cursor_get(cursor, &key, &value, MDB_NEXT) != 0) {
+            mdb_txn_abort(txn);
+            mdb_env_close(env);
+            return false;
+        }
+    }
     uint8_t *copy = memory_new(value.mv_size);
     memcpy(copy, value.mv_data, value.mv_size);
     copy[value.mv_size / 2] ^= 4;
@@ -206,25 +214,33 @@ static void flip_first(const char *directory, enum database database)
     assert_int_equal(mdb_txn_commit(txn), 0);
     mdb_env_close(env);
     free(copy);
+    return true;
+}
+
+/* Makes a closed store with something in every database. */
+static void fill_all(struct story *story)
+{
+    struct command_circuit circuit = {.publisher_id = 1, .circuit = {.state = CIRCUIT_OPEN}};
+    story_begin_all(story);
+    story_add_newest(story);
+    command_circuit_encode(&story->entry, 2000, &circuit);
+    assert_int_equal(story_tell(story).code, 0);
+    fixture_commit(&story->fixture);
+    view_end(story->view);
+    story->view = NULL;
+    store_close(story->fixture.store);
+    story->fixture.store = NULL;
 }
 
 static void test_every_database_is_verified(void **state)
 {
-    struct command_circuit circuit = {.publisher_id = 1, .circuit = {.state = CIRCUIT_OPEN}};
     (void)state;
     for (int i = 0; i < DATABASE_COUNT; i++) {
         struct story story;
         struct error error = {0};
         char words[40];
-        story_begin_all(&story);
-        story_add_newest(&story);
-        command_circuit_encode(&story.entry, 2000, &circuit);
-        assert_int_equal(story_tell(&story).code, 0);
-        fixture_commit(&story.fixture);
-        view_end(story.view);
-        store_close(story.fixture.store);
-        story.fixture.store = NULL;
-        flip_first(story.fixture.directory, (enum database)i);
+        fill_all(&story);
+        assert_true(flip_record(story.fixture.directory, (enum database)i, 0));
         int rc = try_open(&story.fixture, &error);
         if (rc == 0) {
             struct view *view;
@@ -236,6 +252,156 @@ static void test_every_database_is_verified(void **state)
         snprintf(words, sizeof words, "database %s,", database_name((enum database)i));
         assert_int_equal(rc, ERR_CORRUPT);
         assert_non_null(strstr(error.text, words));
+        encoder_close(&story.entry);
+        fixture_close(&story.fixture);
+    }
+}
+
+/* Applies and commits what was encoded; a command may be refused. */
+static void tell_anyway(struct story *story)
+{
+    uint32_t count;
+    fixture_apply(&story->fixture, &story->entry, &count);
+    fixture_commit(&story->fixture);
+}
+
+/* Settles and removes everything, by each way that there is. */
+static void remove_all(struct story *story)
+{
+    const uint64_t late_ms = UINT64_C(1000) * 24 * 3600 * 1000;
+    const struct idempotency request = fixture_request("another", "body");
+    const struct command_expire expire = {.topic_id = 1, .upto = 99, .cutoff_ms = late_ms / 2};
+    const struct command_topic_delete deletion = {.topic_id = 1};
+    encode_outcome(&story->entry, 3000, 1, 4, DELIVERY_DELIVERED, 200, 0);
+    tell_anyway(story);
+    encode_messages_once(&story->entry, late_ms, &request, 1, 1, "{}");
+    command_expire_encode(&story->entry, late_ms, &expire);
+    tell_anyway(story);
+    command_id_encode(&story->entry, COMMAND_PUBLISHER_DELETE, late_ms, 1);
+    command_expire_encode(&story->entry, late_ms, &expire);
+    tell_anyway(story);
+    command_topic_delete_encode(&story->entry, late_ms, &deletion);
+    for (uint32_t id = 1; id <= 3; id++) {
+        command_purge_encode(&story->entry, late_ms, id, 1000);
+        for (int step = 0; step < 3; step++)
+            command_topic_purge_encode(&story->entry, late_ms, id, 1000);
+    }
+    tell_anyway(story);
+}
+
+static int write_to_loader(void *loader, struct slice bytes, struct error *error)
+{
+    return copy_loader_take(loader, bytes, error);
+}
+
+/* Returns the result of copying the store; `backup`: for a backup, else for a member. */
+static int try_copy(struct story *story, bool backup, uint64_t *ret_unreadable)
+{
+    struct error error = {0};
+    struct copy_loader *loader;
+    struct view *view = story_look(story);
+    expect_ok(copy_loader_new(NULL, 0, &loader, &error), &error);
+    int rc = backup ? copy_send_backup(view, 1, write_to_loader, loader, &error)
+                    : copy_send(view, 1, slice_of(NULL, 0), write_to_loader, loader, &error);
+    if (rc == 0)
+        rc = copy_loader_finish(loader, &error);
+    const struct copy_salvage *salvage = copy_loader_salvage(loader);
+    *ret_unreadable = salvage == NULL ? 0 : salvage->unreadable;
+    copy_loader_free(loader);
+    return rc;
+}
+
+static bool is_needed_to_open(enum database database)
+{
+    return database == DATABASE_META || database == DATABASE_GLOBAL || database == DATABASE_TOPIC ||
+           database == DATABASE_PUBLISHER || database == DATABASE_PROGRESS;
+}
+
+/* Calls the function for each record in turn, with an open store in which that one is damaged. */
+static void with_each_damaged(void (*check)(struct story *story))
+{
+    for (int i = 0; i < DATABASE_COUNT; i++) {
+        bool exists = !is_needed_to_open((enum database)i);
+        for (unsigned number = 0; exists; number++) {
+            struct story story;
+            struct error error = {0};
+            fill_all(&story);
+            exists = flip_record(story.fixture.directory, (enum database)i, number);
+            expect_ok(try_open(&story.fixture, &error), &error);
+            if (exists)
+                check(&story);
+            view_end(story.view);
+            encoder_close(&story.entry);
+            fixture_close(&story.fixture);
+        }
+    }
+}
+
+static void test_deleting_a_damaged_record_never_stops_apply(void **state)
+{
+    (void)state;
+    with_each_damaged(remove_all);
+}
+
+static void check_backups(struct story *story)
+{
+    uint64_t unreadable;
+    assert_false(store_damage(story->fixture.store, NULL));
+    assert_int_equal(try_copy(story, true, &unreadable), ERR_CORRUPT);
+    assert_true(store_damage(story->fixture.store, NULL));
+    store_set_last_copy(story->fixture.store, true);
+    assert_int_equal(try_copy(story, false, &unreadable), ERR_CORRUPT);
+    assert_int_equal(try_copy(story, true, &unreadable), 0);
+    assert_true(unreadable > 0);
+    remove_all(story);
+    assert_int_equal(try_copy(story, true, &unreadable), 0);
+}
+
+static void test_only_the_last_copy_is_backed_up_without_a_damaged_record(void **state)
+{
+    (void)state;
+    with_each_damaged(check_backups);
+}
+
+/* Every checksum holds, as after a fault of the program that wrote the record. */
+static void test_a_record_that_cannot_be_decoded_is_found(void **state)
+{
+    static const enum database databases[] = {
+        DATABASE_MESSAGE,  DATABASE_CHUNK,    DATABASE_GONE,        DATABASE_LOG,
+        DATABASE_OUT,      DATABASE_DELIVERY, DATABASE_IDEMPOTENCY, DATABASE_BLOCKED,
+        DATABASE_RELEASED, DATABASE_REPLAY,   DATABASE_TOKEN,       DATABASE_AUDIT,
+        DATABASE_FAILURE,  DATABASE_HISTORY,  DATABASE_SETTLED};
+    (void)state;
+    for (size_t i = 0; i < sizeof databases / sizeof *databases; i++) {
+        struct story story;
+        struct error error = {0};
+        struct cursor cursor;
+        struct verify_report report;
+        struct scrub scrub = {0};
+        struct key key = {0};
+        uint64_t unreadable;
+        fill_all(&story);
+        expect_ok(try_open(&story.fixture, &error), &error);
+        struct store *store = story.fixture.store;
+        expect_ok(machine_begin(store, &error), &error);
+        expect_ok(
+            cursor_open_at(&store->transaction, databases[i], key_slice(&key), &cursor, &error),
+            &error);
+        memcpy(key.bytes, cursor.key.data, cursor.key.length);
+        key.length = cursor.key.length;
+        cursor_close(&cursor);
+        expect_ok(record_put(&store->transaction, databases[i], key_slice(&key), slice_text("??"),
+                             &error),
+                  &error);
+        store->hash = store->transaction.hash;
+        int rc = verify_all(story_look(&story), &report, &error);
+        assert_true(rc == ERR_CORRUPT || rc == ERR_VERSION);
+        assert_int_equal(scrub_step(store, &scrub, UINT32_MAX, &error), ERR_CORRUPT);
+        assert_int_equal(try_copy(&story, true, &unreadable), 0);
+        assert_true(unreadable > 0);
+        /* The other members have the same record. */
+        assert_false(store_damage(store, NULL));
+        view_end(story.view);
         encoder_close(&story.entry);
         fixture_close(&story.fixture);
     }
@@ -267,6 +433,9 @@ int main(void)
         cmocka_unit_test(test_a_file_without_its_header_is_created_again),
         cmocka_unit_test(test_a_file_of_garbage_is_refused),
         cmocka_unit_test(test_every_database_is_verified),
+        cmocka_unit_test(test_deleting_a_damaged_record_never_stops_apply),
+        cmocka_unit_test(test_only_the_last_copy_is_backed_up_without_a_damaged_record),
+        cmocka_unit_test(test_a_record_that_cannot_be_decoded_is_found),
         cmocka_unit_test(test_the_state_of_all_is_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -240,9 +240,11 @@ static void test_the_index_reads_no_message_in_vain(void **state)
     fixture_flip(&house.fixture, slice_text("find this payload"), 3);
     assert_int_equal(step(&house), 0);
     assert_int_equal(index_upto(house.index), 10);
+    assert_false(store_damage(house.fixture.store, NULL));
     publish(&house, RICH, 5);
     fixture_flip(&house.fixture, slice_text("find this payload"), 3);
-    assert_int_equal(step(&house), ERR_CORRUPT);
+    assert_int_equal(step(&house), 0);
+    assert_true(store_damage(house.fixture.store, NULL));
     house_close(&house);
 }
 

@@ -1,0 +1,75 @@
+#include "src/offline/old_log.h"
+
+#include "raft/disk.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+enum { READ_ENTRIES = 64 };
+
+int old_log_open(const struct data_dir *dir, uint64_t log_id, uint64_t applied_index,
+                 struct old_log *old, struct error *ret_fault)
+{
+    char path[PATH_MAX + 8];
+    *old = (struct old_log){.directory = -1};
+    snprintf(path, sizeof path, "%s/log", dir->log);
+    int rc = disk_open_directory(AT_FDCWD, path, false, &old->directory, ret_fault);
+    if (rc == 0)
+        rc = log_salvage(old->directory, log_id, applied_index, &old->found, ret_fault);
+    return rc;
+}
+
+void old_log_close(struct old_log *old)
+{
+    log_recovery_close(&old->found);
+    if (old->directory >= 0)
+        close(old->directory);
+}
+
+static struct log_read *read_entries(const struct old_log *old, uint64_t first, uint64_t last)
+{
+    const struct positions *positions = &old->found.positions;
+    size_t count = (size_t)(last - first + 1);
+    struct log_read *read = log_read_new(first, count < READ_ENTRIES ? count : READ_ENTRIES);
+    for (size_t i = 0; i < read->count; i++)
+        read->positions[i] = *positions_find(positions, first + i);
+    log_read_now(old->directory, read);
+    return read;
+}
+
+static int apply_read(struct store *store, const struct log_read *read, struct error *error)
+{
+    int rc = 0;
+    for (size_t i = 0; i < read->count && rc == 0; i++) {
+        const struct entry *entry = &read->entries[i];
+        struct arena arena = {0};
+        struct command_result *results;
+        uint32_t count;
+        if (entry->type == ENTRY_COMMAND)
+            rc = store_apply(store, entry->index, entry->payload, &arena, &results, &count, error);
+        arena_close(&arena);
+    }
+    return rc;
+}
+
+int old_log_apply(const struct old_log *old, struct store *store, uint64_t commit_bytes,
+                  uint64_t *last_index, struct error *ret_fault, struct error *error)
+{
+    uint64_t next = store_applied_index(store) + 1;
+    int rc = 0;
+    while (rc == 0 && next <= *last_index) {
+        struct log_read *read = read_entries(old, next, *last_index);
+        if (read->error.code != 0) {
+            *ret_fault = read->error;
+            (void)log_read_keep(read);
+            *last_index = next + read->count - 1;
+        }
+        rc = apply_read(store, read, error);
+        if (rc == 0 && store_pending_bytes(store) >= commit_bytes)
+            rc = store_commit(store, error);
+        next += read->count;
+        log_read_free(read);
+    }
+    return rc;
+}

@@ -1,0 +1,26 @@
+/* old_log.h - the log of a stopped node, and applying the entries that its store lacks.
+ * Thread: main; it blocks on the disk. */
+#ifndef POSTOFFICE_OFFLINE_OLD_LOG_H
+#define POSTOFFICE_OFFLINE_OLD_LOG_H
+
+#include "raft/log_recovery.h"
+#include "src/home/data_dir.h"
+#include "storage/store.h"
+
+struct old_log {
+    int directory;
+    struct log_recovery found;
+};
+
+/* Reads what is readable, as log_salvage() does. Close it also on failure. */
+int old_log_open(const struct data_dir *dir, uint64_t log_id, uint64_t applied_index,
+                 struct old_log *old, struct error *ret_fault);
+void old_log_close(struct old_log *old);
+
+/* Applies the entries after the store's, up to *last_index. If one is unreadable, this sets
+ * *ret_fault and lowers *last_index. Commits whenever `commit_bytes` have gathered, but not at the
+ * end. Errors: those of store_apply(). */
+int old_log_apply(const struct old_log *old, struct store *store, uint64_t commit_bytes,
+                  uint64_t *last_index, struct error *ret_fault, struct error *error);
+
+#endif
