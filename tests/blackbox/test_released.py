@@ -99,6 +99,7 @@ def level(node):
         ("0.1.0", True, "format 10, this program knows 6"),
         ("0.1.0", False, "format 10, this program knows 6"),
         ("0.2.0", True, "format 10, written by"),
+        ("0.3.0", True, "format 10, written by"),
     ],
     indirect=["old_cluster"],
 )
