@@ -88,6 +88,10 @@ enum {
     /* ... or this much time has passed; nothing acknowledged depends on it: the log is the
      * durability. */
     BOUND_COMMIT_MS = 50,
+    /* A commit writes a page or more for each topic that got messages, however few. So it waits
+     * this long for each of them, if that is longer, but no longer than the second limit. */
+    BOUND_COMMIT_TOPIC_MS = 5,
+    BOUND_COMMIT_MS_MAX = 750,
     /* Written in memory while a commit is under way; beyond it apply waits for the end of the
      * commit. */
     BOUND_DEFERRED_BYTES = 8 * 1024 * 1024,
@@ -242,6 +246,8 @@ enum {
     /* Publishers that /metrics tells of one by one, each with some fifty series; a scraper is to
      * get its answer in a moment. */
     BOUND_METRICS_PUBLISHERS = 500,
+    /* Topics that it tells the size of, for the same reason. */
+    BOUND_METRICS_TOPICS = 500,
     /* A publisher's own headers: what receivers take without complaint. */
     BOUND_HEADERS = 32,
     BOUND_HEADER_NAME = 128,

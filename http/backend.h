@@ -63,6 +63,7 @@ struct backend_outcome {
     const char *detail;
     uint64_t id;
     bool replayed;
+    uint64_t limit_bytes; /* Its topic has reached this limit; 0: it has not. */
 };
 
 struct backend_publisher_create {
@@ -79,6 +80,7 @@ enum backend_topic_given {
     TOPIC_GIVES_RETENTION = 1 << 2,
     TOPIC_GIVES_BACKLOG = 1 << 3,
     TOPIC_GIVES_INDEXED = 1 << 4,
+    TOPIC_GIVES_WHEN_FULL = 1 << 5,
 };
 struct backend_topic_change {
     struct slice name;
@@ -169,6 +171,7 @@ struct backend_topics {
     /* These have one element for each topic. They are NULL after a local read. */
     const double *published_per_second;
     const struct backend_recovery *recoveries;
+    uint64_t default_bytes; /* --topic-max-bytes; 0: none. */
 };
 
 struct backend_publishers {
@@ -220,6 +223,9 @@ struct backend_result {
     int code;           /* 0 or ERR_*; http/problem.c maps it to a status. */
     const char *field;  /* The error is about this field of the request; NULL: about none. */
     const char *detail; /* NULL: the code's own text describes the error. */
+    /* ERR_NO_SPACE: this topic has reached this limit; 0: none has. */
+    struct slice full_topic;
+    uint64_t limit_bytes;
     const struct id_spaces *id_spaces; /* Public ids are made from them. */
     uint64_t applied_index;            /* A read has seen the state up to this entry. */
     /* Each operation of struct backend names the member that it sets. */
@@ -393,6 +399,8 @@ struct backend_metrics {
     uint64_t log_silenced;
     const struct backend_halted *halted; /* At most BOUND_METRICS_PUBLISHERS. */
     uint32_t halted_count;
+    const struct topic *sized; /* At most BOUND_METRICS_TOPICS. */
+    uint32_t sized_count;
     struct process_figures process;
 };
 

@@ -43,14 +43,17 @@ static void write_problem(struct request *request, const struct problem *problem
 }
 
 static void write_outcome(struct request *request, const struct id_spaces *id_spaces,
-                          const struct backend_outcome *outcome, uint32_t offset)
+                          const struct backend_outcome *outcome, struct slice topic,
+                          uint32_t offset)
 {
     if (outcome->code != 0) {
         struct problem problem = {0};
         request_problem(request,
                         &(struct backend_result){.code = outcome->code,
                                                  .field = outcome->field,
-                                                 .detail = outcome->detail},
+                                                 .detail = outcome->detail,
+                                                 .full_topic = topic,
+                                                 .limit_bytes = outcome->limit_bytes},
                         &problem);
         write_problem(request, &problem, &request->answer);
         return;
@@ -83,7 +86,7 @@ static void on_published(struct request *request, const struct backend_result *r
             continue;
         }
         write_outcome(request, result->id_spaces, &result->batch.outcomes[place->publish],
-                      place->offset);
+                      batch->publishes[place->publish].topic, place->offset);
         place++;
     }
     if (all_replayed(result))

@@ -2,6 +2,7 @@
  * units, and counters end with `_total`. */
 #include "http/metrics_members.h"
 #include "http/metrics_publishers.h"
+#include "http/metrics_topics.h"
 #include "http/resources.h"
 
 #include "base/clock.h"
@@ -155,6 +156,7 @@ static void on_metrics(struct request *request, const struct backend_result *res
     }
     backend->status(backend->context, &status);
     metrics_write_members(&request->answer, &status);
+    metrics_write_topics(&request->answer, result->publishers.metrics);
     metrics_write_publishers(&request->answer, result, clock_wall_ms());
     request_write_server_metrics(request);
     request_send(request, 200, "text/plain; version=0.0.4; charset=utf-8");

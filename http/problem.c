@@ -282,6 +282,10 @@ void problem_write(const struct problem *problem, struct slice instance, struct 
     json_member_text(&json, "instance", instance);
     json_member_string(&json, "code", problem->code);
     json_member_text(&json, "request_id", request_id);
+    if (problem->limit_bytes != 0) {
+        json_member_text(&json, "topic", problem->topic);
+        json_member_u64(&json, "limit_bytes", problem->limit_bytes);
+    }
     write_errors(&json, problem);
     write_original(&json, problem, detail);
     problem_write_warnings(&problem->warnings, &json);

@@ -53,7 +53,9 @@ struct problem {
     const char *code;     /* Programs read the code. */
     const char *detail;   /* People read the detail; NULL: the first error is used. */
     unsigned retry_after; /* It is in seconds; 0: the header is left out. */
-    bool close;           /* The connection cannot go on. */
+    struct slice topic;   /* It has reached `limit_bytes`, unless that is 0. */
+    uint64_t limit_bytes;
+    bool close; /* The connection cannot go on. */
     struct problem_error errors[PROBLEM_ERRORS_MAX];
     unsigned error_count;
     struct problem_warnings warnings; /* Warnings alone are no problem. */

@@ -209,6 +209,9 @@ bool request_failed(struct request *request, const struct problem *problem)
     return problem->status != 0;
 }
 
+/* Retention looks at a topic about so often. */
+enum { FULL_TOPIC_RETRY_SECONDS = 5 };
+
 void request_problem(const struct request *request, const struct backend_result *result,
                      struct problem *problem)
 {
@@ -216,6 +219,10 @@ void request_problem(const struct request *request, const struct backend_result 
         problem_set(problem, 422, "idempotency_key_reused",
                     "This Idempotency-Key came with another body less than 24 hours ago.");
     problem_from_code(problem, result->code, result->field, result->detail);
+    problem->topic = result->full_topic;
+    problem->limit_bytes = result->limit_bytes;
+    if (result->limit_bytes != 0)
+        problem->retry_after = FULL_TOPIC_RETRY_SECONDS;
     /* A GET has no body, so the error is in its query. */
     if (only_reads(request) && problem->error_count > 0)
         problem->errors[0].place = PROBLEM_IN_QUERY;

@@ -73,6 +73,12 @@ static uint32_t read_options(struct body_fields *fields, struct topic_options *o
         body_fields_integer_u64(fields, "max_backlog_bytes", 1, backlog_bytes_max,
                                 &options->max_backlog_bytes);
     }
+    uint32_t when_full = WHEN_FULL_DEFAULT;
+    if (body_fields_value(fields, "when_full") != NULL) {
+        given |= TOPIC_GIVES_WHEN_FULL;
+        body_fields_choice(fields, "when_full", when_full_words, &when_full);
+    }
+    options->when_full = when_full;
     if (body_fields_value(fields, "indexed_fields") != NULL) {
         given |= TOPIC_GIVES_INDEXED;
         read_indexed(fields, &options->indexed_fields);
@@ -86,6 +92,7 @@ static const char *const names[] = {"name",
                                     "indexed_fields",
                                     "retention_seconds",
                                     "max_backlog_bytes",
+                                    "when_full",
                                     NULL};
 
 void request_body_topic(struct slice body, struct arena *arena, struct problem *problem,

@@ -25,6 +25,10 @@ static void write_members(struct json_writer *json, const struct topic *topic)
     json_member_boolean(json, "recovery_enabled", topic->options.recovery_enabled);
     json_member_u64_or_null(json, "retention_seconds", topic->options.retention_seconds);
     json_member_u64_or_null(json, "max_backlog_bytes", topic->options.max_backlog_bytes);
+    enum when_full when_full = topic->options.when_full;
+    json_member_string(
+        json, "when_full",
+        when_full_words[when_full == WHEN_FULL_DEFAULT ? WHEN_FULL_FORGET_SETTLED : when_full]);
     write_indexed(json, topic->options.indexed_fields);
     json_member_time(json, "created_at", topic->created_ms);
     json_member_u64(json, "messages", topic->messages - topic->gone);
@@ -63,6 +67,8 @@ static void write_live(struct json_writer *json, const struct backend_result *re
 {
     json_write_begin(json, '{');
     write_members(json, &result->topics.all[index]);
+    if (result->topics.default_bytes != 0)
+        json_member_u64(json, "default_backlog_bytes", result->topics.default_bytes);
     write_recovery(json,
                    result->topics.recoveries == NULL ? NULL : &result->topics.recoveries[index]);
     if (result->topics.published_per_second == NULL)

@@ -228,7 +228,6 @@ static void watch_clock(struct node *node)
     node->clock_watch = (struct clock_watch){.cluster = node->cluster,
                                              .gateway = node->gateway,
                                              .leadership = node->leadership,
-                                             .maintenance = node->maintenance,
                                              .node_id = node->settings->node_id};
     clock_watch_start(&node->clock_watch, &node->loop);
 }
@@ -277,7 +276,7 @@ static const char *pubsub_project(const struct settings *settings)
     return project[0] != '\0' ? project : NULL;
 }
 
-static void make_delivery(struct node *node)
+static void make_delivery(struct node *node, struct watermarks watermarks)
 {
     const struct settings *settings = node->settings;
     uint32_t sends_max = share_of_descriptors(SENDS_MAX);
@@ -319,6 +318,9 @@ static void make_delivery(struct node *node)
         .reads = node->reads,
         .leadership = node->leadership,
         .retention_seconds = settings->retention_seconds,
+        .writer = node->writer,
+        .watermarks = watermarks,
+        .disk_watch = &node->disk_watch,
     };
     node->maintenance = maintenance_new(&maintenance);
 }
@@ -377,7 +379,7 @@ void node_make_service(struct node *node)
     const struct settings *settings = node->settings;
     const struct watermarks watermarks = {.store_bytes_max = settings->max_store_bytes,
                                           .free_bytes_min = settings->min_free_bytes};
-    make_delivery(node);
+    make_delivery(node, watermarks);
     make_background_parts(node, watermarks);
     node->handover =
         handover_new(&node->loop, node->leadership, node->cluster, settings->drain_seconds * 1000);
@@ -410,6 +412,8 @@ void node_make_service(struct node *node)
         .node_id = settings->node_id,
         .watermarks = watermarks,
         .disk_watch = &node->disk_watch,
+        .level_raise = &node->level_raise,
+        .topic_bytes_max = settings->topic_max_bytes,
         .url = node->url,
     };
     node->service = service_new(&parts);

@@ -53,6 +53,11 @@ apply_function apply_recovery_forget;
 /* Gives the topic's next position to a message. */
 void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair);
 
+/* Removes what the topic's `when_full` allows, so that so many bytes may fit its limit. Adds the
+ * deliveries that it discards to *dropped. Writes the entry's messages: apply_expire.c. */
+int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
+                    uint32_t *dropped, struct error *error);
+
 /* Gives a position to a scheduled message before it is due: apply_release.c. */
 int release_early(struct store *store, uint64_t id, uint64_t *ret_position, struct error *error);
 

@@ -361,8 +361,12 @@ static int decision_step(struct store *store, const struct command *command,
     rc = collect(store, &step, rows, positions, &count, error);
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         struct subject subject = {.publisher = publisher, .position = positions[i]};
-        int code;
-        rc = decide(store, &subject, &code, error);
+        struct delivery_row row = {0};
+        int code = ERR_CONFLICT;
+        if (step.cutoff_ms != 0)
+            rc = delivery_row_get(&store->transaction, publisher->id, positions[i], &row, error);
+        if (rc == 0 && row.since_ms <= step.cutoff_ms)
+            rc = decide(store, &subject, &code, error);
         result->count += code == 0;
     }
     result->id = publisher->id;

@@ -212,10 +212,14 @@ int apply_grant(struct store *store, const struct command *command, struct comma
     int rc = command_grant_decode(command->body, &store->arena, &grant);
     if (rc != 0)
         return command_error(error, rc, "grant");
+    struct publisher_state *publisher = machine_publisher(store, grant.publisher_id);
     result->code = grant_check(store, &grant);
+    if (result->code == ERR_STALE && publisher != NULL && grant.from < publisher->progress.next) {
+        result->id = publisher->id;
+        result->position = publisher->progress.next;
+    }
     if (result->code != 0)
         return 0;
-    struct publisher_state *publisher = machine_publisher(store, grant.publisher_id);
     rc = grant_check_end(store, publisher, &grant, &result->code, error);
     if (rc == 0 && result->code == 0)
         rc = grant_check_keys(store, publisher, &grant, &result->code, error);

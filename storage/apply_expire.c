@@ -1,5 +1,5 @@
-/* Applies retention: removes messages that no publisher needs any more, with all their rows. The
- * publishers' counters stay as they are. */
+/* Applies retention and topics' limits: removes messages with all their rows. The publishers go on
+ * counting them. */
 #include "storage/apply.h"
 #include "storage/change_log.h"
 #include "storage/delivery_row.h"
@@ -105,7 +105,7 @@ static int first_left(struct store *store, uint32_t topic_id, uint64_t *ret_posi
     return rc == ERR_END || rc == ERR_CORRUPT ? 0 : rc;
 }
 
-/* ---- The command ---- */
+/* ---- Messages ---- */
 
 static int key_index_forget(struct store *store, const struct expiry *expiry, struct error *error)
 {
@@ -156,6 +156,125 @@ static struct expiry_publisher *publishers_of(struct store *store, const struct 
     return list;
 }
 
+/* Discards the deliveries of the messages that were found. */
+static int drop(struct store *store, const struct expiry *expiry, uint32_t *dropped,
+                struct error *error)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < expiry->publisher_count; i++) {
+        struct publisher_state *publisher = machine_publisher(store, expiry->publishers[i].id);
+        for (uint32_t k = 0; rc == 0 && k < expiry->count; k++) {
+            const struct expired *message = &expiry->expired[k];
+            bool done = false;
+            if (message->position >= publisher->progress.start)
+                rc = delivery_discard(store, publisher, message->position, message->key, &done,
+                                      error);
+            if (rc == ERR_CORRUPT && record_is_lost(&store->transaction, rc))
+                rc = 0; /* Its message stays. */
+            *dropped += done;
+        }
+    }
+    return rc;
+}
+
+/* Moves publishers past messages that were discarded before their turn, as a grant would. */
+static void pass_discarded(struct store *store, const struct expiry *expiry)
+{
+    for (uint32_t i = 0; i < expiry->publisher_count; i++) {
+        const struct expiry_publisher *publisher = &expiry->publishers[i];
+        if (publisher->passed == 0)
+            continue;
+        publisher->progress->next = expiry->examined_upto + 1;
+        publisher->progress->passed += publisher->passed;
+        publisher->progress->ahead -= publisher->passed;
+        machine_touch_publisher(store, machine_publisher(store, publisher->id));
+    }
+}
+
+/* Scans one range, and removes what it finds. */
+static int remove_range(struct store *store, struct topic_state *topic, struct expiry *expiry,
+                        uint32_t *dropped, struct error *error)
+{
+    /* Messages of this entry are still in memory only. */
+    int rc = machine_write_messages(store, error);
+    if (rc == 0)
+        rc = expiry_scan(&store->transaction, expiry, error);
+    if (rc == 0 && expiry->kind == EXPIRY_ALL && expiry->count > 0) {
+        /* Those that are being sent cannot be discarded, and stay. */
+        struct expiry settled = *expiry;
+        settled.kind = EXPIRY_SETTLED;
+        settled.upto = expiry->examined_upto;
+        settled.freed_max = 0;
+        settled.skipped_max = 0;
+        rc = drop(store, expiry, dropped, error);
+        if (rc == 0)
+            rc = expiry_scan(&store->transaction, &settled, error);
+        expiry->count = settled.count;
+        expiry->examined_upto = settled.examined_upto;
+    }
+    if (rc == 0)
+        pass_discarded(store, expiry);
+    if (rc == 0 && expiry->count > 0)
+        rc = expire(store, topic, expiry, error);
+    return rc == 0 && expiry->count > 0 ? change_add_expired(store, topic, expiry->count, error)
+                                        : rc;
+}
+
+/* Prepares the scan for a command. Returns false if there is nothing to remove. */
+static bool prepare(struct store *store, const struct topic_state *topic,
+                    const struct command_expire *command, struct expiry *ret_expiry)
+{
+    const struct topic limited = {
+        .options = {.max_backlog_bytes = topic->bytes_max, .when_full = topic->when_full},
+        .bytes = topic->row.bytes,
+        .publishers = topic->row.publishers};
+    *ret_expiry = (struct expiry){
+        .topic_id = topic->id,
+        .from = command->from,
+        .upto = command->upto,
+        .cutoff_ms = command->cutoff_ms,
+        .clock_ms = store->global.clock_ms,
+        .clock_set_ms = store->clock_set_ms,
+        .bytes_max = UINT64_MAX,
+        .level = store->level,
+    };
+    if (!expiry_select(ret_expiry, command, &limited))
+        return false;
+    ret_expiry->expired = arena_take(&store->arena, (EXPIRE_MAX + 1) * sizeof(struct expired));
+    ret_expiry->publishers = publishers_of(store, topic, &ret_expiry->publisher_count);
+    return true;
+}
+
+/* ---- Room for a message ---- */
+
+/* The leader removes a topic's excess in the background, and this is for when messages come faster.
+ * All other entries wait meanwhile, so it does little. */
+enum { ROOM_SKIPPED_MAX = 64, ROOM_EXTRA_BYTES = 1024 * 1024 };
+
+int topic_make_room(struct store *store, struct topic_state *topic, uint64_t bytes,
+                    uint32_t *dropped, struct error *error)
+{
+    const struct command_expire command = {
+        .upto = UINT64_MAX, .mode = EXPIRE_EXCESS, .room_bytes = bytes};
+    struct expiry expiry;
+    if (bytes > topic->bytes_max || topic->row.bytes > topic->bytes_max ||
+        !prepare(store, topic, &command, &expiry))
+        return 0;
+    expiry.skipped_max = ROOM_SKIPPED_MAX;
+    if (expiry.freed_max > bytes + ROOM_EXTRA_BYTES)
+        expiry.freed_max = bytes + ROOM_EXTRA_BYTES;
+    for (;;) {
+        int rc = remove_range(store, topic, &expiry, dropped, error);
+        if (rc != 0 || expiry.next == 0 || topic->row.bytes + bytes <= topic->bytes_max)
+            return rc;
+        expiry.from = expiry.next;
+        expiry.freed_max -= expiry.freed;
+        expiry.skipped_max -= expiry.skipped;
+    }
+}
+
+/* ---- The command ---- */
+
 /* Checks the cutoff against the topic's own retention. Only the proposer knows the node's
  * default. */
 static bool cutoff_allowed(const struct store *store, const struct topic_state *topic,
@@ -178,29 +297,14 @@ int apply_expire(struct store *store, const struct command *command, struct comm
     struct topic_state *topic = machine_topic(store, decoded.topic_id);
     if (topic == NULL)
         result->code = ERR_NOT_FOUND;
-    else if (!cutoff_allowed(store, topic, decoded.cutoff_ms))
+    else if (decoded.mode == EXPIRE_OLD && !cutoff_allowed(store, topic, decoded.cutoff_ms))
         result->code = ERR_INVALID;
     if (result->code != 0)
         return 0;
-    struct expiry expiry = {
-        .topic_id = topic->id,
-        .from = decoded.from,
-        .upto = decoded.upto,
-        .cutoff_ms = decoded.cutoff_ms,
-        .clock_ms = store->global.clock_ms,
-        .clock_set_ms = store->clock_set_ms,
-        .bytes_max = UINT64_MAX,
-        .expired = arena_take(&store->arena, (EXPIRE_MAX + 1) * sizeof(struct expired)),
-    };
-    expiry.publishers = publishers_of(store, topic, &expiry.publisher_count);
-    /* Messages of this entry are still in memory only, and too young to expire. */
-    rc = machine_write_messages(store, error);
-    if (rc == 0)
-        rc = expiry_scan(&store->transaction, &expiry, error);
-    if (rc == 0 && expiry.count > 0)
-        rc = expire(store, topic, &expiry, error);
-    if (rc == 0 && expiry.count > 0)
-        rc = change_add_expired(store, topic, expiry.count, error);
+    struct expiry expiry;
+    if (prepare(store, topic, &decoded, &expiry))
+        rc = remove_range(store, topic, &expiry, &result->dropped, error);
+    result->topic_id = topic->id;
     result->id = topic->id;
     result->count = expiry.count;
     result->position = expiry.next;

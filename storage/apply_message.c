@@ -41,20 +41,20 @@ static int gather_all(struct store *store, struct slice records, uint32_t count,
     return records.length == 0 ? 0 : command_error(error, ERR_CORRUPT, "messages");
 }
 
-/* Returns whether the messages fit their topics' limits. All messages of a command belong to one
- * topic, so that all its bytes count. */
-static bool topics_have_room(struct store *store, size_t first, size_t bytes)
+/* Returns the topic whose limit the messages do not fit, or NULL. All messages of a command belong
+ * to one topic, so that all its bytes count. */
+static struct topic_state *full_topic(struct store *store, size_t first, size_t bytes)
 {
     const struct gathered *gathered = &store->gathered;
     uint32_t seen = 0;
     for (size_t i = first; i < gathered->count; i++) {
         uint32_t id = gathered->notes[i].topic_id;
-        const struct topic_state *topic = id == seen ? NULL : machine_topic(store, id);
+        struct topic_state *topic = id == seen ? NULL : machine_topic(store, id);
         if (topic != NULL && topic->bytes_max != 0 && topic->row.bytes + bytes > topic->bytes_max)
-            return false;
+            return topic;
         seen = id;
     }
-    return true;
+    return NULL;
 }
 
 /* ---- Ids and positions ---- */
@@ -88,7 +88,15 @@ static void allot(struct store *store, struct gathered_note *note, const struct 
         return;
     }
     note->position = note->id;
+    topic->fresh_bytes += piece->record.length;
     topic_place(store, topic, (struct log_pair){.position = note->id, .id = note->id});
+}
+
+/* Returns whether the last bytes have made the topic nearly full. */
+static bool has_filled(const struct topic_state *topic, uint64_t bytes)
+{
+    return topic_is_nearly_full(topic->row.bytes, topic->bytes_max) &&
+           !topic_is_nearly_full(topic->row.bytes - bytes, topic->bytes_max);
 }
 
 static int take(struct store *store, const struct command *command, struct command_result *result,
@@ -105,8 +113,23 @@ static int take(struct store *store, const struct command *command, struct comma
     rc = gather_all(store, records, count, &result->code, error);
     if (rc != 0)
         return rc;
-    if (result->code == 0 && !topics_have_room(store, before, bytes))
+    struct topic_state *full = result->code == 0 ? full_topic(store, before, bytes) : NULL;
+    if (full != NULL && full->when_full != WHEN_FULL_REFUSE) {
+        /* Making room writes what was gathered, which must not include these. */
+        gathered->count = before;
+        rc = topic_make_room(store, full, bytes, &result->dropped, error);
+        before = gathered->count;
+        if (rc == 0)
+            rc = gather_all(store, records, count, &result->code, error);
+        if (rc != 0)
+            return rc;
+        full = full_topic(store, before, bytes);
+    }
+    if (full != NULL) {
         result->code = ERR_NO_SPACE;
+        result->topic_id = full->id;
+        result->room_bytes = (uint32_t)bytes;
+    }
     if (result->code != 0) {
         gathered->count = before;
         return 0;
@@ -118,6 +141,8 @@ static int take(struct store *store, const struct command *command, struct comma
         result->id = gathered->notes[before].id;
         result->position = gathered->notes[before].position;
         result->topic_id = gathered->notes[before].topic_id;
+        if (has_filled(machine_topic(store, result->topic_id), bytes))
+            result->room_bytes = (uint32_t)bytes;
     }
     return 0;
 }

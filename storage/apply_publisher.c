@@ -337,6 +337,7 @@ int apply_publisher_delete(struct store *store, const struct command *command,
         return 0;
     }
     result->id = id;
+    result->topic_id = topic->id;
     rc = publisher_drop(store, publisher, error);
     return rc == 0 ? replays_cancel(store, error) : rc;
 }

@@ -20,6 +20,7 @@ struct deferred {
 enum deferred_kind {
     DEFERRED_RECORD,
     DEFERRED_OUTCOMES,  /* key: publisher's id; value: struct settled []. */
+    DEFERRED_POSITIONS, /* key: topic's id; value: struct log_pair []. */
     DEFERRED_FORGETTING /* key: an idempotency key; value: the request's time. */
 };
 

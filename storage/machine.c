@@ -11,8 +11,10 @@
 
 void machine_set_options(struct topic_state *topic, struct slice options)
 {
-    struct topic_options decoded;
-    topic->bytes_max = topic_options_decode(options, &decoded) == 0 ? decoded.max_backlog_bytes : 0;
+    struct topic_options decoded = {0};
+    (void)topic_options_decode(options, &decoded);
+    topic->bytes_max = decoded.max_backlog_bytes;
+    topic->when_full = decoded.when_full;
     uint8_t *copy = memory_new(options.length);
     memcpy(copy, options.data, options.length);
     free((void *)topic->row.options.data);

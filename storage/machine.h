@@ -30,7 +30,8 @@ struct topic_state {
     bool dirty;
     struct topic_row row; /* Owns its options. */
     struct record_memory stored;
-    uint64_t bytes_max;                       /* max_backlog_bytes of the options. */
+    uint64_t bytes_max; /* max_backlog_bytes of the options. */
+    enum when_full when_full;
     TAILQ_HEAD(, publisher_state) publishers; /* Ascending by id. */
     struct flow_state flow;
     bool flows;     /* It is in the store's `flowing`. */
@@ -39,6 +40,7 @@ struct topic_state {
     /* Positions allotted by the current entry. */
     struct log_pair *fresh;
     uint32_t fresh_count;
+    uint64_t fresh_bytes; /* The size of those messages that also arrived in it. */
     size_t fresh_capacity;
 };
 

@@ -2,6 +2,7 @@
 #include "storage/apply.h"
 
 #include "base/bounds.h"
+#include "storage/log_append.h"
 #include "storage/model/command.h"
 #include "storage/outcome.h"
 
@@ -26,6 +27,7 @@ static void gathered_reset(struct gathered *gathered)
 static void fresh_reset(struct topic_state *topic)
 {
     topic->fresh_count = 0;
+    topic->fresh_bytes = 0;
     if (topic->fresh_capacity <= KEPT_CAPACITY)
         return;
     free(topic->fresh);
@@ -33,24 +35,32 @@ static void fresh_reset(struct topic_state *topic)
     topic->fresh_capacity = 0;
 }
 
+/* Joining reads the store, so it is deferred as it is while a commit is under way. */
+static int log_put_joined(struct store *store, const struct topic_state *topic, struct error *error)
+{
+    struct transaction *transaction = &store->transaction;
+    struct key key = key_of_u32(topic->id);
+    size_t size = topic->fresh_count * sizeof *topic->fresh;
+    if (transaction->deferred == NULL ||
+        transaction->deferred->length + size > BOUND_DEFERRED_BYTES)
+        return log_join(transaction, &store->scratch, topic->id, topic->fresh, topic->fresh_count,
+                        error);
+    const struct deferred_write write = {
+        .kind = DEFERRED_POSITIONS, .key = key_slice(&key), .value = {.length = size}};
+    memcpy(deferred_add(transaction->deferred, &write), topic->fresh, size);
+    store->hash_waits = true;
+    return 0;
+}
+
 static int log_put(struct store *store, struct topic_state *topic, struct error *error)
 {
-    const struct log_pair *pairs = topic->fresh;
-    uint32_t left = topic->fresh_count;
-    size_t bytes_max = store->level >= FEATURE_LEVEL_CHUNKS ? RUN_CHUNK_BYTES : SIZE_MAX;
-    while (left > 0) {
-        uint32_t fit = log_run_fit(pairs, left, bytes_max);
-        struct key key = key_of_position(topic->id, pairs[0].position);
-        log_run_encode(machine_scratch(store), pairs, fit);
-        int rc = record_insert(&store->transaction, DATABASE_LOG, key_slice(&key),
-                               encoder_slice(&store->scratch), error);
-        if (rc != 0)
-            return rc;
-        pairs += fit;
-        left -= fit;
-    }
+    bool joins = store->level >= FEATURE_LEVEL_JOINED && topic->fresh_count < LOG_JOINED_MAX &&
+                 topic->fresh_bytes > 0 && topic->fresh_bytes <= LOG_JOINED_BYTES;
+    int rc = joins ? log_put_joined(store, topic, error)
+                   : log_add_runs(&store->transaction, &store->scratch, store->level, topic->id,
+                                  topic->fresh, topic->fresh_count, error);
     fresh_reset(topic);
-    return 0;
+    return rc;
 }
 
 /* Ids are consecutive, except where a release took some in between. */
@@ -200,6 +210,18 @@ static int write_outcomes(struct store *store, const struct deferred_write *writ
     return rc;
 }
 
+static int write_positions(struct store *store, const struct deferred_write *write,
+                           struct error *error)
+{
+    struct log_pair pairs[LOG_JOINED_MAX];
+    struct encoder scratch = {0};
+    memcpy(pairs, write->value.data, write->value.length);
+    int rc = log_join(&store->transaction, &scratch, get_key_u32(write->key.data), pairs,
+                      (uint32_t)(write->value.length / sizeof *pairs), error);
+    encoder_close(&scratch);
+    return rc;
+}
+
 static int write_one(struct store *store, const struct deferred_write *write, struct error *error)
 {
     switch (write->kind) {
@@ -207,6 +229,8 @@ static int write_one(struct store *store, const struct deferred_write *write, st
         return record_write(&store->transaction, write, error);
     case DEFERRED_OUTCOMES:
         return write_outcomes(store, write, error);
+    case DEFERRED_POSITIONS:
+        return write_positions(store, write, error);
     case DEFERRED_FORGETTING:
         return idempotency_forget(store, write->key, get_u64(write->value.data), error);
     }

@@ -9,6 +9,7 @@
 #ifndef POSTOFFICE_STORAGE_QUERY_H
 #define POSTOFFICE_STORAGE_QUERY_H
 
+#include "storage/model/command.h"
 #include "storage/model/history.h"
 #include "storage/model/id_space.h"
 #include "storage/model/results.h"
@@ -209,18 +210,37 @@ int query_schedules(struct view *view, uint32_t after_id, uint32_t limit, struct
 /* The messages that EXPIRE would remove among up to EXPIRE_MAX positions. */
 struct expirable {
     uint32_t topic_id;
-    uint64_t from; /* The first position. */
+    uint64_t from; /* The first position. EXPIRE_DISCARDED moves it to a discarded message. */
     uint64_t cutoff_ms;
+    enum expire_mode mode;
+    uint64_t room_bytes;
     /* The approximate limit of what apply reads and writes for it. */
     uint64_t bytes_max;
     /* The result: */
+    bool changes;  /* The command would change something. */
     uint64_t upto; /* The last position that was examined. */
     uint32_t count;
+    uint32_t skipped; /* Deliveries of the messages that were examined and stay. */
     uint64_t bytes;
     uint64_t next; /* Where to continue; 0: no later one can have expired. */
 };
 int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
                     struct error *error);
+/* The dead letters that are older than their publisher's dead_letter_seconds, among up to
+ * DECISION_ROWS_MAX of a topic. */
+struct old_letters {
+    uint32_t topic_id;
+    uint64_t now_ms;
+    /* Where to begin, and afterwards where to continue. Both 0: at the beginning, or nowhere. */
+    uint32_t publisher_id;
+    uint64_t position;
+    /* The result: */
+    struct command_decision_step step; /* Discards them. */
+    uint32_t count;
+    uint32_t skipped; /* Younger ones. */
+};
+int query_old_letters(struct view *view, struct old_letters *letters, struct arena *arena,
+                      struct error *error);
 /* Finds how many rows a step of TOPIC_PURGE may remove, from 1 to rows_max, so that apply reads and
  * writes about bytes_max. */
 int query_purge_rows(struct view *view, uint32_t topic_id, uint32_t rows_max, uint64_t bytes_max,

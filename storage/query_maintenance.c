@@ -1,6 +1,5 @@
-/* Queries for the leader's maintenance: scheduled messages, retention, purges and recovery. */
+/* Queries for the leader's maintenance: scheduled messages, purges and recovery. */
 #include "storage/body.h"
-#include "storage/expiry.h"
 #include "storage/log_walk.h"
 #include "storage/meta.h"
 #include "storage/query.h"
@@ -61,71 +60,6 @@ int query_schedules(struct view *view, uint32_t after_id, uint32_t limit, struct
         return rc;
     *ret_schedules = schedules;
     *ret_count = count;
-    return 0;
-}
-
-/* ---- Retention ---- */
-
-static int publishers_load(struct view *view, const struct topic *topic, struct arena *arena,
-                           struct expiry_publisher **ret_publishers, uint32_t *ret_count,
-                           struct error *error)
-{
-    uint32_t *ids;
-    uint32_t count;
-    int rc =
-        view_topic_publishers(view, topic->id, 0, topic->publishers, arena, &ids, &count, error);
-    if (rc != 0)
-        return rc;
-    struct expiry_publisher *list = arena_take(arena, count * sizeof *list);
-    struct progress *progresses = arena_take(arena, count * sizeof *progresses);
-    memset(progresses, 0, count * sizeof *progresses);
-    *ret_publishers = list;
-    *ret_count = count;
-    for (uint32_t i = 0; i < count; i++)
-        list[i] = (struct expiry_publisher){.id = ids[i], .progress = &progresses[i]};
-    for (uint32_t i = 0; rc == 0 && i < count; i++)
-        rc = view_progress(view, ids[i], &progresses[i], error);
-    return rc;
-}
-
-int query_expirable(struct view *view, struct expirable *expirable, struct arena *arena,
-                    struct error *error)
-{
-    struct topic topic;
-    struct global_row global = {0};
-    struct expiry_publisher *publishers = NULL;
-    uint32_t count = 0;
-    struct expiry expiry = {
-        .topic_id = expirable->topic_id,
-        .from = expirable->from,
-        .upto = UINT64_MAX,
-        .cutoff_ms = expirable->cutoff_ms,
-        .bytes_max = expirable->bytes_max,
-        .expired = arena_take(arena, (EXPIRE_MAX + 1) * sizeof(struct expired)),
-    };
-    int rc = meta_get_level(&view->transaction, &expiry.level, error);
-    if (rc == 0)
-        rc = record_get_global(&view->transaction, &global, error);
-    expiry.clock_ms = global.clock_ms;
-    if (rc == 0)
-        rc = record_get_clock_set(&view->transaction, &expiry.clock_set_ms, error);
-    if (rc == 0)
-        rc = query_topic(view, expirable->topic_id, arena, &topic, error);
-    if (rc != 0)
-        return rc;
-    rc = publishers_load(view, &topic, arena, &publishers, &count, error);
-    expiry.publishers = publishers;
-    expiry.publisher_count = count;
-    if (rc == 0)
-        rc = expiry_scan(&view->transaction, &expiry, error);
-    for (uint32_t i = 0; i < count; i++)
-        progress_close(publishers[i].progress);
-    if (rc != 0)
-        return rc;
-    expirable->upto = expiry.examined_upto;
-    expirable->count = expiry.count;
-    expirable->bytes = expiry.bytes;
-    expirable->next = expiry.next;
     return 0;
 }
 

@@ -49,7 +49,7 @@
  *     hist, histc entry index and number u64        the history (change_log.h)
  *
  * Nothing stays for ever. The leader removes most rows, in bounded steps
- * (src/leader/maintenance_steps.h):
+ * (src/leader/maintenance_steps.h, retention.h):
  *
  *     msg, chunk, gone, log, kidx,  by retention, once every publisher has settled the
  *     spos, out, exc, exs           message; or with the topic

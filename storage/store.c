@@ -354,6 +354,11 @@ uint64_t store_pending_bytes(const struct store *store)
     return store->pending_bytes;
 }
 
+uint64_t store_pending_topics(const struct store *store)
+{
+    return store->tally.topics_count;
+}
+
 struct state_hash store_state_hash(const struct store *store)
 {
     return store->hash;

@@ -48,10 +48,15 @@ struct command_result {
     uint64_t id;
     /* MESSAGES, RELEASE: the first position; 0: it is scheduled for later. PUBLISHER_CREATE: its
      * first position. Steps: where to continue; 0: done. DISCARD: the position that a scheduled
-     * message has got; 0: none. */
+     * message has got; 0: none. A stale GRANT: the publisher's `next`. */
     uint64_t position;
-    uint32_t topic_id; /* MESSAGES, RETRY, DISCARD: the message's topic. */
-    uint64_t time_ms;  /* The log's clock at this command. */
+    uint32_t topic_id; /* MESSAGES, RETRY, DISCARD, EXPIRE, PUBLISHER_DELETE: the topic. */
+    /* MESSAGES, EXPIRE: the deliveries that WHEN_FULL_DROP_OLDEST has discarded. A full topic may
+     * remove messages, and refuse the new ones all the same. */
+    uint32_t dropped;
+    /* MESSAGES: their size, if they were refused for it or have made their topic nearly full. */
+    uint32_t room_bytes;
+    uint64_t time_ms; /* The log's clock at this command. */
 };
 
 /* Applies the entry at `index`, beginning a transaction when none is open. An entry at or below the
@@ -87,6 +92,8 @@ uint64_t store_committed_index(const struct store *store); /* Any thread. */
 uint64_t store_durable_index(const struct store *store);   /* Any thread. */
 /* Since the last commit. */
 uint64_t store_pending_bytes(const struct store *store);
+/* Returns about how many topics those entries have added messages to. */
+uint64_t store_pending_topics(const struct store *store);
 
 /* The hash is known unless outcomes or requests with a key were applied during a commit that has
  * not been ended yet. Thread: the writer. */

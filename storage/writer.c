@@ -156,6 +156,14 @@ static int end_commit(struct writer *writer)
     return 0;
 }
 
+static uint64_t commit_delay_ms(const struct writer *writer)
+{
+    uint64_t ms = store_pending_topics(writer->store) * BOUND_COMMIT_TOPIC_MS;
+    return ms < BOUND_COMMIT_MS       ? BOUND_COMMIT_MS
+           : ms < BOUND_COMMIT_MS_MAX ? ms
+                                      : BOUND_COMMIT_MS_MAX;
+}
+
 /* Returns when to begin the next commit; 0: not yet known. */
 static uint64_t commit_due_ms(const struct writer *writer)
 {
@@ -163,7 +171,7 @@ static uint64_t commit_due_ms(const struct writer *writer)
         return 0;
     if (store_pending_bytes(writer->store) >= BOUND_COMMIT_BYTES)
         return 1;
-    uint64_t due = writer->changed_ms + BOUND_COMMIT_MS;
+    uint64_t due = writer->changed_ms + commit_delay_ms(writer);
     if (!STAILQ_EMPTY(&writer->waiting)) {
         uint64_t early = writer->committed_ms + BOUND_EARLY_COMMIT_MS;
         due = early < due ? early : due;
@@ -256,6 +264,9 @@ static bool wait_for_work(struct writer *writer)
     uint64_t wait_ms = SPACE_INTERVAL_MS;
     if (due != 0)
         wait_ms = due > now_ms ? due - now_ms : 0;
+    /* Entries that nobody awaits do not wake this thread while a commit is planned. */
+    if (due != 0 && wait_ms > BOUND_COMMIT_MS)
+        wait_ms = BOUND_COMMIT_MS;
     if (wait_ms == 0)
         return true;
     return queue_wait(&writer->todo, clock_wait_ns() + wait_ms * 1000000u);

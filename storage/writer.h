@@ -4,7 +4,7 @@
  *                              |
  *                        commit with sync on another thread, every
  *                        BOUND_COMMIT_MS or BOUND_COMMIT_BYTES, sooner when a
- *                        reader waits
+ *                        reader waits, later when many topics got messages
  *
  * Results return as soon as an entry is applied, before the commit, because the log makes it
  * durable. Publishing goes on while the store commits; an entry that must read the store waits for

@@ -49,7 +49,7 @@ unit_tests(delivery delivery)
 unit_tests(targets targets)
 unit_tests(access access)
 unit_tests(state state)
-unit_tests(leader leader)
+unit_tests(leader leader storage_tests)
 unit_tests(recovery recovery)
 unit_tests(api api)
 unit_tests(home home)
@@ -84,7 +84,8 @@ list(REMOVE_ITEM sim_sources ${sim_model_sources})
 add_executable(sim ${sim_sources} ${CMAKE_SOURCE_DIR}/src/state/proposer.c
     ${CMAKE_SOURCE_DIR}/src/state/log_clock.c
     ${CMAKE_SOURCE_DIR}/src/state/state_check.c
-    ${CMAKE_SOURCE_DIR}/src/leader/maintenance_steps.c)
+    ${CMAKE_SOURCE_DIR}/src/leader/maintenance_steps.c
+    ${CMAKE_SOURCE_DIR}/src/leader/retention.c)
 target_link_libraries(sim PRIVATE sim_model delivery storage raftlog)
 foreach(rule is_stale needs_barrier split settles_change is_sole_voter trim
         refusal_term takes_rejection fits_role writes_end may_change may_promote

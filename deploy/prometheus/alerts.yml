@@ -93,6 +93,15 @@ groups:
           summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
           description: "Below --min-free-bytes messages are refused with 507."
 
+      - alert: PostofficeTopicNearlyFull
+        expr: max by (namespace, job, topic) (postoffice_topic_bytes / postoffice_topic_limit_bytes) > 0.9
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "topic {{ $labels.topic }} has {{ $value | humanizePercentage }} of its max_backlog_bytes"
+          description: "Messages that do not fit are refused with 507."
+
       - alert: PostofficeDiskSlow
         expr: rate(postoffice_log_sync_seconds_total[5m]) / rate(postoffice_log_syncs_total[5m]) > 0.1
         for: 5m

@@ -298,6 +298,34 @@ tests:
               summary: "a synced write takes 250ms on n1"
               description: "Every message waits for one on a majority of the nodes."
 
+  # A topic that stays near its limit, one that makes room, and one without a limit.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_topic_bytes{job="postoffice",instance="n1",topic="orders"}'
+        values: '950x30'
+      - series: 'postoffice_topic_limit_bytes{job="postoffice",instance="n1",topic="orders"}'
+        values: '1000x30'
+      - series: 'postoffice_topic_bytes{job="postoffice",instance="n1",topic="readings"}'
+        values: '850 950 800 950 800 950 800 950 800 950 800 950'
+      - series: 'postoffice_topic_limit_bytes{job="postoffice",instance="n1",topic="readings"}'
+        values: '1000x30'
+      - series: 'postoffice_topic_bytes{job="postoffice",instance="n1",topic="free"}'
+        values: '5000x30'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PostofficeTopicNearlyFull
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: PostofficeTopicNearlyFull
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+              topic: orders
+            exp_annotations:
+              summary: "topic orders has 95% of its max_backlog_bytes"
+              description: "Messages that do not fit are refused with 507."
+
   # A member that was rebuilt in time, and a node that cannot be.
   - interval: 1m
     input_series:

@@ -4,17 +4,21 @@ Three nodes take 1 MB/s for 200 topics, whose messages expire after a minute. A 
 the topics has a dead target, whose messages stay for ever as dead letters or wait. On
 the way a backup is read slowly, a member is away, and a large topic is deleted. Nothing
 else may write to the disk meanwhile.
+
+Before that, a single node takes a batch with one message for each of many topics.
 """
 
+import argparse
 import http.client
 import json
 import os
+import statistics
 import threading
 import time
 from pathlib import Path
 
 from backlog import FastReceiver, add_publisher, add_topic, fill
-from nodes import Cluster, free_port
+from nodes import Cluster, Node, free_port
 
 TOPICS = 200
 RETENTION_SECONDS = 60
@@ -25,6 +29,11 @@ PARTS = 10
 LARGE_MESSAGES = 300  # Of 1 MB each.
 MB = 1e6
 SECTOR_BYTES = 512
+WIDE_TOPICS = 150
+WIDE_PAYLOAD_BYTES = 1000
+WIDE_BATCH_SECONDS = 0.15
+WIDE_RETENTION_SECONDS = 12
+WIDE_PARTS = 6
 
 
 class Sender:
@@ -188,7 +197,48 @@ def run(cluster, receiver, seconds):
     return rows
 
 
+def wide_part(node: Node, batches: Sender) -> float:
+    """Returns what is written for each published byte in the next ten seconds."""
+    written, sent = written_bytes(node.place), len(batches.took_ms)
+    time.sleep(10)
+    published = (len(batches.took_ms) - sent) * WIDE_TOPICS * WIDE_PAYLOAD_BYTES
+    return (written_bytes(node.place) - written) / published
+
+
+def wide_batches(arguments: argparse.Namespace) -> None:
+    """All topics share each run of messages, and each topic has its own positions."""
+    flags = [f"--retention={WIDE_RETENTION_SECONDS}", *arguments.flags]
+    node = Node(arguments.binary, arguments.data_dir, flags).start().begin()
+    try:
+        for number in range(WIDE_TOPICS):
+            add_topic(node, f"t{number}")
+        batch = "\n".join(
+            json.dumps({"topic": f"t{number}", "payload": "x" * WIDE_PAYLOAD_BYTES})
+            for number in range(WIDE_TOPICS)
+        )
+        time.sleep(2)  # The node prepares the next segment of its log.
+        batches = Sender(
+            node.port, "/api/messages/batch", batch, "application/x-ndjson", WIDE_BATCH_SECONDS
+        )
+        try:
+            first, _, *later = (wide_part(node, batches) for _ in range(2 + WIDE_PARTS))
+        finally:
+            batches.close()
+    finally:
+        node.close()
+    # The median leaves out the part in which a segment is prepared, as the first part does.
+    after = statistics.median(later)
+    print(
+        "| batches | written/published before anything expires | afterwards | ratio | failed |\n"
+        "|---|---|---|---|---|\n"
+        f"| {WIDE_TOPICS} topics, 1 KB each | {first:.1f} | {after:.1f} | {after / first:.2f} "
+        f"| {batches.failed} |\n",
+        flush=True,
+    )
+
+
 def bench(arguments):
+    wide_batches(arguments)
     seconds = arguments.minutes * 60
     cluster = Cluster(
         arguments.binary,

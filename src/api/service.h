@@ -25,6 +25,7 @@
 #include "storage/index.h"
 #include "storage/writer.h"
 
+struct level_raise;
 struct service;
 
 struct service_parts {
@@ -58,7 +59,9 @@ struct service_parts {
     uint32_t node_id;
     struct watermarks watermarks;
     const struct disk_watch *disk_watch;
-    const char *url; /* This node's API. */
+    const struct level_raise *level_raise;
+    uint64_t topic_bytes_max; /* --topic-max-bytes */
+    const char *url;          /* This node's API. */
 };
 
 struct service *service_new(const struct service_parts *parts);

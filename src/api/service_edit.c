@@ -167,8 +167,13 @@ static void start_topic(struct service_edit *edit)
         return;
     }
     struct command_topic_update update = {.topic_id = edit->id, .options = topic->options};
-    const struct topic_options *from = &edit->topic.options;
+    struct topic_options *from = &edit->topic.options;
     uint32_t given = edit->topic.given;
+    const char *too_new = service_topic_defaults(edit->service, from);
+    if (too_new != NULL) {
+        refuse(edit, service_level_code(edit->service), "when_full", too_new);
+        return;
+    }
     /* What was shown comes back without the password. */
     if (given & TOPIC_GIVES_ORIGIN_HOST &&
         !slice_equal(from->origin_host, target_masked(topic->options.origin_host, &edit->texts)))
@@ -179,6 +184,8 @@ static void start_topic(struct service_edit *edit)
         update.options.retention_seconds = from->retention_seconds;
     if (given & TOPIC_GIVES_BACKLOG)
         update.options.max_backlog_bytes = from->max_backlog_bytes;
+    if (given & TOPIC_GIVES_WHEN_FULL)
+        update.options.when_full = from->when_full;
     if (given & TOPIC_GIVES_INDEXED)
         update.options.indexed_fields = from->indexed_fields;
     if (update.options.recovery_enabled && update.options.origin_host.length == 0) {

@@ -129,7 +129,10 @@ void service_publish_each(void *context, uint64_t ticket, const struct backend_p
 void service_batches_free(struct service *service);
 
 /* service_topic.c */
-void service_topic_create(void *context, uint64_t ticket, const struct topic_options *options);
+/* Fills in the limit and `when_full` if a request has left them blank. Returns NULL, or why the
+ * feature level does not allow its `when_full`. */
+const char *service_topic_defaults(const struct service *service, struct topic_options *options);
+void service_topic_create(void *context, uint64_t ticket, const struct topic_options *request);
 void service_topic_list(void *context, uint64_t ticket, enum backend_consistency consistency,
                         const struct backend_page *page);
 void service_topic_get(void *context, uint64_t ticket, enum backend_consistency consistency,

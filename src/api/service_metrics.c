@@ -69,19 +69,43 @@ static void fill_metrics(struct service *service, struct backend_metrics *ret_me
     ret_metrics->writable = probes.writable;
 }
 
-/* ---- Figures by publisher ---- */
+/* ---- Figures by publisher and topic ---- */
 
 /* Figures that are read from the store and from /proc, on a reader thread. */
 struct read_figures {
     struct process_figures process;
     uint64_t idempotency_keys;
+    uint32_t topic_ids[BOUND_METRICS_TOPICS];
+    uint32_t topic_count;
+    struct topic *topics; /* Those of them that still exist. */
+    uint32_t found_count;
 };
+
+/* Topics with a limit come first, because an alert watches them. */
+static void choose_topics(const struct catalog *catalog, struct read_figures *figures)
+{
+    const struct topic *topic;
+    for (int limited = 1; limited >= 0; limited--)
+        for (uint32_t id = 0; figures->topic_count < BOUND_METRICS_TOPICS &&
+                              (topic = catalog_next_topic(catalog, &id)) != NULL;)
+            if ((topic->options.max_backlog_bytes != 0) == limited)
+                figures->topic_ids[figures->topic_count++] = id;
+}
+
+static void read_topics(struct view *view, struct arena *arena, struct read_figures *figures)
+{
+    figures->topics = arena_take(arena, figures->topic_count * sizeof *figures->topics);
+    for (uint32_t i = 0; i < figures->topic_count; i++)
+        figures->found_count += query_topic(view, figures->topic_ids[i], arena,
+                                            &figures->topics[figures->found_count], NULL) == 0;
+}
 
 static int run_metrics(struct service_read *read, struct view *view, struct error *error)
 {
     struct publisher_view *publishers;
     struct read_figures *figures = read->data;
     figures->process = process_measure();
+    read_topics(view, &read->job.arena, figures);
     int rc = query_idempotency_keys(view, &figures->idempotency_keys, error);
     if (rc != 0)
         return rc;
@@ -134,6 +158,8 @@ static bool metrics_then(struct service_read *read)
     fill_metrics(read->service, &metrics);
     fill_halted(read->service->parts.catalog, &read->job.arena, &metrics);
     metrics.process = figures->process;
+    metrics.sized = figures->topics;
+    metrics.sized_count = figures->found_count;
     metrics.idempotency_keys = figures->idempotency_keys;
     if (result->code != 0) {
         *result = (struct backend_result){.ticket = read->ticket};
@@ -156,5 +182,6 @@ void service_metrics(void *context, uint64_t ticket)
     struct service_read *read = service_read_new(context, ticket, run_metrics);
     read->then = metrics_then;
     read->data = memory_new_zeroed(1, sizeof(struct read_figures));
+    choose_topics(read->service->parts.catalog, read->data);
     service_read_submit(read, BACKEND_LOCAL);
 }

@@ -105,8 +105,11 @@ static struct backend_outcome outcome_of(struct service *service, int code,
     service->refused += result->code == ERR_NO_SPACE || result->code == ERR_BUSY;
     if (result->code == ERR_NOT_FOUND)
         outcome.field = "topic";
-    if (result->code == ERR_NO_SPACE)
+    if (result->code == ERR_NO_SPACE) {
+        const struct topic *topic = catalog_topic(service->parts.catalog, result->topic_id);
         outcome.detail = "the topic has reached its max_backlog_bytes";
+        outcome.limit_bytes = topic == NULL ? 0 : topic->options.max_backlog_bytes;
+    }
     if (result->code == ERR_BUSY)
         outcome.detail = "no more idempotency keys can be kept: each is kept for 24 hours";
     return outcome;
@@ -127,6 +130,10 @@ static void on_published(void *context, uint64_t ticket, int code, uint64_t inde
                                       .published = {.id = outcome.id,
                                                     .count = code == 0 ? result->count : 0,
                                                     .replayed = outcome.replayed}};
+    if (outcome.limit_bytes != 0) {
+        answered.full_topic = catalog_topic(service->parts.catalog, result->topic_id)->options.name;
+        answered.limit_bytes = outcome.limit_bytes;
+    }
     service_answer(service, &answered);
 }
 

@@ -110,6 +110,7 @@ static const struct backend_recovery *fill_recoveries(struct service_read *read)
 void service_add_topic_rates(struct service_read *read)
 {
     struct backend_result *result = &read->result;
+    result->topics.default_bytes = read->service->parts.topic_bytes_max;
     if (read->consistency == BACKEND_LOCAL)
         return;
     double *rates = arena_take(&read->job.arena, (result->topics.count + 1) * sizeof *rates);

@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
+#include "src/leader/level_raise.h"
+#include "storage/model/feature_level.h"
 
 #include <stdlib.h>
 
@@ -33,20 +35,40 @@ static void on_created(void *context, uint64_t ticket, int code, uint64_t index,
         service_topic_answer(service, ticket, (uint32_t)result->id, index);
 }
 
-void service_topic_create(void *context, uint64_t ticket, const struct topic_options *options)
+const char *service_topic_defaults(const struct service *service, struct topic_options *options)
+{
+    /* The first topic of a new cluster can follow the raise in the log before that is applied. */
+    bool known = catalog_identity(service->parts.catalog)->level >= FEATURE_LEVEL_QUOTAS ||
+                 service->parts.level_raise->proposed >= FEATURE_LEVEL_QUOTAS;
+    if (options->max_backlog_bytes == 0)
+        options->max_backlog_bytes = service->parts.topic_bytes_max;
+    if (options->when_full == WHEN_FULL_DEFAULT)
+        options->when_full = known ? WHEN_FULL_FORGET_SETTLED : WHEN_FULL_REFUSE;
+    return known || options->when_full == WHEN_FULL_REFUSE
+               ? NULL
+               : FEATURE_LEVEL_NEEDED("Any when_full but \"refuse\"", 5, "0.4.0");
+}
+
+void service_topic_create(void *context, uint64_t ticket, const struct topic_options *request)
 {
     struct service *service = context;
+    struct topic_options options = *request;
     const char *detail;
     int rc = service_publish_check(service, 0, &detail);
     if (rc != 0) {
         service_refuse(service, ticket, rc, NULL, detail);
         return;
     }
-    if (catalog_topic_named(service->parts.catalog, options->name) != NULL) {
+    if (catalog_topic_named(service->parts.catalog, options.name) != NULL) {
         service_refuse(service, ticket, ERR_EXISTS, "name", NULL);
         return;
     }
-    command_topic_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(), options);
+    detail = service_topic_defaults(service, &options);
+    if (detail != NULL) {
+        service_refuse(service, ticket, service_level_code(service), "when_full", detail);
+        return;
+    }
+    command_topic_create_encode(proposer_begin(service->parts.proposer), clock_wall_ms(), &options);
     service_propose(service, on_created, ticket);
 }
 

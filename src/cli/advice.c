@@ -139,8 +139,11 @@ void advise_on_answer(const struct invocation *invocation, const struct answer *
         advise("The request may have been carried out anyway: check before you repeat it.");
         break;
     case 507:
-        advise("Nothing was stored: free disk space, raise the node's --max-store-bytes, or the "
-               "topic's limit by `postoffice topic change NAME --max-backlog-bytes'.");
+        if (json_object_get(answer->json, "limit_bytes") != NULL)
+            advise("Nothing was stored: `postoffice status' shows what fills the topic, and "
+                   "`postoffice topic change NAME --max-backlog-bytes' raises its limit.");
+        else
+            advise("Nothing was stored: free disk space, or raise the node's --max-store-bytes.");
         break;
     default:
         break;

@@ -4,6 +4,7 @@
 #include "base/slice_parse.h"
 #include "member_notes.h"
 #include "status_delays.h"
+#include "status_limits.h"
 #include "terminal.h"
 
 #include <stdio.h>
@@ -141,6 +142,7 @@ static void show_cluster(struct client *client, const json_t *data, const struct
            writable->yes ? "takes messages" : "takes no messages now", terminal_colour_off(colour),
            (int)reason.length, reason.length == 0 ? "" : (const char *)reason.data);
     show_deliveries(client);
+    status_print_limits(client);
     status_print_delays(client);
     putchar('\n');
     grid_print(columns, json_object_get(data, "members"));

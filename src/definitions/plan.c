@@ -94,6 +94,18 @@ static bool is_held(const struct planner *planner, const json_t *wanted, const j
 
 /* ---- Changes of options ---- */
 
+/* Returns whether the node has this value for an option that the file does not mention, although it
+ * is not the file's default. */
+static bool is_nodes_default(const json_t *shown, const char *field)
+{
+    const json_t *value = json_object_get(shown, field);
+    if (strcmp(field, "max_backlog_bytes") == 0)
+        return json_equal(value, json_object_get(shown, "default_backlog_bytes")) != 0;
+    /* A topic from before when_full keeps refusing, and an older node lacks newer options. */
+    return value == NULL ||
+           (strcmp(field, "when_full") == 0 && strcmp(text_of(shown, field), "refuse") == 0);
+}
+
 /* Returns whether the option needs no change: it has the wanted value, or it is a credential that
  * the file does not mention. */
 static bool is_up_to_date(const struct planner *planner, const struct definition *wanted,
@@ -101,7 +113,8 @@ static bool is_up_to_date(const struct planner *planner, const struct definition
 {
     const json_t *given = json_object_get(wanted->body, field);
     bool credential = definition_is_credential(field);
-    if (credential && given == NULL)
+    if (given == NULL ? credential || is_nodes_default(shown, field)
+                      : json_is_null(given) && !credential && is_nodes_default(shown, field))
         return true;
     /* Keys cannot be compared, but a new certificate implies a new key. */
     if (strcmp(field, "client_key") == 0 && json_is_string(given) &&

@@ -111,7 +111,14 @@ void leadership_apply(struct leadership *leadership, const struct applied *appli
     const struct command_result *result = applied->result;
     if (leadership->scheduler == NULL)
         return;
+    if (result->dropped > 0) {
+        if (leadership->phase == PHASE_LOADING)
+            leadership->decided_ms = applied->time_ms;
+        scheduler_decided_topic(leadership->scheduler, result->topic_id, applied->time_ms);
+    }
     if (result->code != 0) {
+        if (applied->type == COMMAND_GRANT && result->position != 0)
+            scheduler_passed(leadership->scheduler, (uint32_t)result->id, result->position);
         if (applied->type == COMMAND_MESSAGES)
             scheduler_end_early_grant(leadership->scheduler);
         return;

@@ -296,6 +296,11 @@ void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms)
     unpark_stop(pipeline);
 }
 
+void pipeline_passed(struct pipeline *pipeline, uint64_t next)
+{
+    pipeline->feed.next = next;
+}
+
 void pipeline_pause(struct pipeline *pipeline, bool paused)
 {
     pipeline->run = paused ? PIPELINE_PAUSED : PIPELINE_RUNNING;

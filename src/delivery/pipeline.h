@@ -131,6 +131,8 @@ uint32_t pipeline_options_version(const struct pipeline *pipeline);
 
 /* The topic has messages up to this position. */
 void pipeline_published(struct pipeline *pipeline, uint64_t last_position);
+/* The store's `next` is this one. The refused grant that has shown it restarts the feed. */
+void pipeline_passed(struct pipeline *pipeline, uint64_t next);
 /* Messages behind the last position were proposed, and will be stored with these positions or not
  * at all. The next step may grant them behind that command, in the same entry. Messages that it
  * does not grant wait until they are published. Borrows them. */

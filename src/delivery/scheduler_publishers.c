@@ -178,6 +178,13 @@ void scheduler_decided_topic(struct scheduler *scheduler, uint32_t topic_id, uin
     decided(scheduler, publisher, now_ms);
 }
 
+void scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next)
+{
+    struct delivery_publisher *publisher = table_get(&scheduler->publishers, publisher_id);
+    if (publisher != NULL)
+        pipeline_passed(publisher->pipeline, next);
+}
+
 void scheduler_remove_topic(struct scheduler *scheduler, uint32_t topic_id)
 {
     struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);

@@ -12,7 +12,7 @@
 
 enum {
     KEPT_MS = 10 * 60 * 1000,
-    DEAD_LETTERS_MS = 10 * 60 * 1000, /* A publisher gets one notice in this time. */
+    REPEAT_MS = 10 * 60 * 1000, /* What goes on happening gets one notice in this time. */
     HOUR_MS = 60 * 60 * 1000,
     DAY_MS = 24 * HOUR_MS,
     EXPIRES_SOON_MS = 7 * DAY_MS,
@@ -52,7 +52,9 @@ struct event {
     uint64_t at_ms;
     uint64_t occurrence; /* It tells events with the same type and subject apart. */
     uint32_t publisher_id;
+    uint32_t topic_id; /* Only if there is no publisher. */
     uint32_t node_id;
+    uint64_t limit_bytes;
     struct slice reason;
     struct slice who;
     const struct attempt *attempt;
@@ -132,6 +134,10 @@ static void write_payload(struct encoder *out, const struct event *event, struct
                  (int)topic.length, topic.data, event->text);
         json_member_u64(&json, "publisher", event->publisher_id);
         json_member_text(&json, "topic", topic);
+    } else if (event->topic_id != 0) {
+        snprintf(text, sizeof text, "Topic %.*s %s.", (int)topic.length, topic.data, event->text);
+        json_member_text(&json, "topic", topic);
+        json_member_u64(&json, "limit_bytes", event->limit_bytes);
     } else {
         snprintf(text, sizeof text, "Node %u %s.", event->node_id, event->text);
         json_member_u64(&json, "node", event->node_id);
@@ -187,6 +193,11 @@ static void report(struct notices *notices, const struct event *event)
             return;
         topic = catalog_topic(notices->catalog, found->publisher.topic_id)->options.name;
         snprintf(subject, sizeof subject, "publisher-%u", event->publisher_id);
+    } else if (event->topic_id != 0) {
+        if (event->topic_id == own->id)
+            return;
+        topic = catalog_topic(notices->catalog, event->topic_id)->options.name;
+        snprintf(subject, sizeof subject, "topic-%u", event->topic_id);
     } else {
         snprintf(subject, sizeof subject, "node-%u", event->node_id);
     }
@@ -241,15 +252,33 @@ static void report_first(struct notices *notices, const struct applied *applied,
         report(notices, &(struct event){.type = type,
                                         .text = text,
                                         .at_ms = applied->time_ms,
-                                        .occurrence = applied->time_ms / DEAD_LETTERS_MS,
+                                        .occurrence = applied->time_ms / REPEAT_MS,
                                         .publisher_id = outcomes->publisher_id,
                                         .attempt = &outcomes->outcomes[i].attempt});
         return;
     }
 }
 
+static void report_limit(struct notices *notices, const struct applied *applied, const char *type,
+                         const char *text)
+{
+    const struct topic *topic = catalog_topic(notices->catalog, applied->result->topic_id);
+    if (topic != NULL)
+        report(notices, &(struct event){.type = type,
+                                        .text = text,
+                                        .at_ms = applied->time_ms,
+                                        .occurrence = applied->time_ms / REPEAT_MS,
+                                        .topic_id = topic->id,
+                                        .limit_bytes = topic->options.max_backlog_bytes});
+}
+
 void notices_apply(struct notices *notices, const struct applied *applied)
 {
+    if (applied->result->dropped > 0)
+        report_limit(notices, applied, "topic.dropped",
+                     "is full, and has dropped undelivered messages");
+    if (applied->type == COMMAND_MESSAGES && applied->result->code == ERR_NO_SPACE)
+        report_limit(notices, applied, "topic.full", "is full, and refuses messages");
     if (applied->result->code != 0)
         return;
     switch (applied->type) {

@@ -8,7 +8,7 @@
  * Every node derives the same notices from the log and keeps them for ten minutes. A new leader
  * publishes all that it has kept, and their idempotency keys drop those that its predecessor has
  * published. So a change of leader neither loses nor doubles them.
- * Nothing is queued while the topic does not exist, or about the topic's own publishers.
+ * Nothing is queued while the topic does not exist, or about it or its publishers.
  * No I/O, no clock. Thread: the loop. */
 #ifndef POSTOFFICE_EVENTS_NOTICES_H
 #define POSTOFFICE_EVENTS_NOTICES_H

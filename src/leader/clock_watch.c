@@ -40,7 +40,6 @@ static void on_timer(uv_timer_t *timer)
     if (agrees == leadership_trusts_clock(watch->leadership))
         return;
     leadership_trust_clock(watch->leadership, agrees);
-    maintenance_clock_changed(watch->maintenance);
     report(watch);
 }
 

@@ -11,7 +11,6 @@
 #ifndef POSTOFFICE_LEADER_CLOCK_WATCH_H
 #define POSTOFFICE_LEADER_CLOCK_WATCH_H
 
-#include "maintenance.h"
 #include "src/delivery/leadership.h"
 #include "src/state/gateway.h"
 
@@ -20,7 +19,6 @@ struct clock_watch {
     struct cluster *cluster;
     const struct gateway *gateway;
     struct leadership *leadership;
-    struct maintenance *maintenance;
     uint32_t node_id;
     int64_t ahead_ms; /* Voters' median minus our clock. */
 };

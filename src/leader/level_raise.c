@@ -16,7 +16,7 @@ static void on_raised(void *context, uint64_t token, int code, uint64_t index,
     struct level_raise *raise = context;
     (void)token;
     (void)index;
-    raise->proposed = false;
+    raise->proposed = 0;
     if (code == 0 && result->code == 0)
         LOG_INFO("node",
                  "the cluster's feature level is raised: members of an older version can no longer "
@@ -46,9 +46,9 @@ void level_raise_check(struct level_raise *raise)
 {
     const struct command_level next = {.level = next_level(raise->catalog, raise->cluster),
                                        .version = slice_text(POSTOFFICE_VERSION)};
-    if (next.level == 0 || raise->proposed || proposer_check(raise->proposer, 0) != 0)
+    if (next.level == 0 || raise->proposed != 0 || proposer_check(raise->proposer, 0) != 0)
         return;
-    raise->proposed = true;
+    raise->proposed = next.level;
     command_level_encode(proposer_begin(raise->proposer), clock_wall_ms(), &next);
     proposer_end(raise->proposer, on_raised, raise, 0);
 }

@@ -15,7 +15,7 @@ struct level_raise {
     const struct catalog *catalog;
     struct cluster *cluster;
     struct proposer *proposer;
-    bool proposed; /* A raise is on its way through the log. */
+    uint32_t proposed; /* This level is on its way through the log; 0: none. */
 };
 
 /* Whether somebody holds the level where it is. */

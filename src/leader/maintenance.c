@@ -1,5 +1,8 @@
 #include "maintenance.h"
 
+#include "disk_watch.h"
+#include "retention.h"
+
 #include "base/memory.h"
 
 #include <stdlib.h>
@@ -7,66 +10,155 @@
 enum {
     PURGE_PAUSE_MS = 20,
     REPLAY_PAUSE_MS = 5,
-    EXPIRE_PAUSE_MS = 20,
-    EXPIRE_INTERVAL_MS = 5000,
+    RETENTION_PAUSE_MS = 20,
+    SWEEP_MS = 5000,
+    /* A disk counts as full for so long afterwards, so that all of a large discard is freed, and
+     * not only what lets the first message in again. */
+    FULL_MS = 10 * 60 * 1000,
+    /* Each scan makes the store commit, so refused messages begin one at most this often. */
+    REFUSED_MS = 250,
+    WAKINGS_MAX = 1024, /* Any further topics wait for the sweep, or for the end of their rest. */
 };
 
-enum { PURGE, REPLAY, EXPIRE, JOBS };
+enum { PURGE, REPLAY, RETENTION, JOBS };
 
-static const struct maintenance_job_kind kinds[JOBS] = {
-    [PURGE] = {"purge", maintenance_find_purge, PURGE_PAUSE_MS, 0},
-    [REPLAY] = {"replay", maintenance_find_replay, REPLAY_PAUSE_MS, 0},
-    [EXPIRE] = {"retention", maintenance_find_expired, EXPIRE_PAUSE_MS, EXPIRE_INTERVAL_MS},
+struct waking {
+    uint32_t topic_id;
+    uint32_t room_bytes; /* 0: it is not about the topic's limit. */
 };
 
 struct maintenance {
-    const struct leadership *leadership;
+    struct maintenance_parts parts;
     struct maintenance_job *jobs[JOBS];
-    bool leading;
+    /* A scan uses `retention` on another thread, so the topics to wake wait for the next one. */
+    struct retention retention;
+    struct waking wakings[WAKINGS_MAX];
+    uint32_t waking_count;
+    uint64_t full_until_ms;
+    uint64_t refused_ms;
     unsigned open;
     void (*closed)(void *context);
     void *closed_context;
+};
+
+static void prepare_retention(void *context, struct maintenance_step *step)
+{
+    struct maintenance *maintenance = context;
+    const struct maintenance_parts *parts = &maintenance->parts;
+    struct retention *retention = &maintenance->retention;
+    struct writer_statistics store = writer_statistics(parts->writer);
+    if (watermarks_reason(&store, &parts->watermarks) != NULL ||
+        disk_watch_reason(parts->disk_watch) != NULL)
+        maintenance->full_until_ms = step->monotonic_ms + FULL_MS;
+    retention->disk_full = step->monotonic_ms < maintenance->full_until_ms;
+    retention->clock_wrong = !leadership_trusts_clock(parts->leadership);
+    while (maintenance->waking_count > 0) {
+        struct waking waking = maintenance->wakings[--maintenance->waking_count];
+        if (waking.room_bytes != 0)
+            retention_wake_full(retention, waking.topic_id, waking.room_bytes);
+        else
+            retention_wake(retention, waking.topic_id);
+    }
+    step->retention = retention;
+}
+
+static const struct maintenance_job_kind kinds[JOBS] = {
+    [PURGE] = {"purge", maintenance_find_purge, PURGE_PAUSE_MS, NULL},
+    [REPLAY] = {"replay", maintenance_find_replay, REPLAY_PAUSE_MS, NULL},
+    [RETENTION] = {"retention", retention_find, RETENTION_PAUSE_MS, prepare_retention},
 };
 
 struct maintenance *maintenance_new(const struct maintenance_parts *parts)
 {
     struct maintenance *maintenance = memory_new_zeroed(1, sizeof *maintenance);
     for (unsigned i = 0; i < JOBS; i++)
-        maintenance->jobs[i] = maintenance_job_new(&kinds[i], parts);
-    maintenance->leadership = parts->leadership;
+        maintenance->jobs[i] = maintenance_job_new(&kinds[i], parts, maintenance);
+    maintenance->parts = *parts;
+    maintenance->retention =
+        (struct retention){.seconds = parts->retention_seconds, .sweep_ms = SWEEP_MS};
     maintenance->open = JOBS;
     return maintenance;
 }
 
 void maintenance_lead(struct maintenance *maintenance)
 {
-    maintenance->leading = true;
     for (unsigned i = 0; i < JOBS; i++)
-        if (i != EXPIRE || leadership_trusts_clock(maintenance->leadership))
-            maintenance_job_wake(maintenance->jobs[i]);
+        maintenance_job_wake(maintenance->jobs[i]);
 }
 
 void maintenance_stop(struct maintenance *maintenance)
 {
-    maintenance->leading = false;
     for (unsigned i = 0; i < JOBS; i++)
         maintenance_job_stop(maintenance->jobs[i]);
 }
 
-void maintenance_clock_changed(struct maintenance *maintenance)
+/* ---- Applied commands ---- */
+
+static void note_topic(struct maintenance *maintenance, uint32_t topic_id, uint32_t room_bytes)
 {
-    if (leadership_trusts_clock(maintenance->leadership) && maintenance->leading)
-        maintenance_job_wake(maintenance->jobs[EXPIRE]);
-    else
-        maintenance_job_stop(maintenance->jobs[EXPIRE]);
+    const struct waking waking = {topic_id, room_bytes};
+    uint32_t count = maintenance->waking_count;
+    if (count < WAKINGS_MAX &&
+        (count == 0 || memcmp(&maintenance->wakings[count - 1], &waking, sizeof waking) != 0))
+        maintenance->wakings[maintenance->waking_count++] = waking;
+}
+
+static uint32_t topic_of(const struct maintenance *maintenance, uint64_t publisher_id)
+{
+    const struct catalog_publisher *found =
+        catalog_publisher(maintenance->parts.catalog, (uint32_t)publisher_id);
+    return found == NULL ? 0 : found->publisher.topic_id;
+}
+
+/* Returns the topic that may have more to remove after this command, or 0. */
+static uint32_t changed_topic(const struct maintenance *maintenance, const struct applied *applied)
+{
+    const struct command_result *result = applied->result;
+    switch (applied->type) {
+    case COMMAND_TOPIC_UPDATE:
+        return (uint32_t)result->id;
+    case COMMAND_PUBLISHER_UPDATE:
+        return topic_of(maintenance, result->id);
+    case COMMAND_PUBLISHER_DELETE:
+    case COMMAND_RETRY:
+    case COMMAND_DISCARD:
+        return result->topic_id;
+    case COMMAND_RETRY_STEP:
+    case COMMAND_DISCARD_STEP:
+        return applied->decision_step.cutoff_ms == 0 ? topic_of(maintenance, result->id) : 0;
+    case COMMAND_REPLAY_STEP:
+        return result->count > 0 ? topic_of(maintenance, result->id) : 0;
+    default:
+        return 0;
+    }
+}
+
+static void on_full(struct maintenance *maintenance, const struct command_result *result)
+{
+    const struct topic *topic = catalog_topic(maintenance->parts.catalog, result->topic_id);
+    uint64_t now_ms = uv_now(maintenance->parts.loop);
+    if (topic == NULL || topic->options.when_full == WHEN_FULL_REFUSE ||
+        (result->code != 0 && now_ms < maintenance->refused_ms + REFUSED_MS))
+        return;
+    if (result->code != 0)
+        maintenance->refused_ms = now_ms;
+    note_topic(maintenance, result->topic_id, result->room_bytes);
+    maintenance_job_wake(maintenance->jobs[RETENTION]);
 }
 
 void maintenance_applied(struct maintenance *maintenance, const struct applied *applied)
 {
+    uint32_t topic_id = applied->result->code == 0 ? changed_topic(maintenance, applied) : 0;
     if (applied->type == COMMAND_PUBLISHER_DELETE || applied->type == COMMAND_TOPIC_DELETE)
         maintenance_job_wake(maintenance->jobs[PURGE]);
     else if (applied->type == COMMAND_REPLAY_START)
         maintenance_job_wake(maintenance->jobs[REPLAY]);
+    else if (applied->result->room_bytes != 0)
+        on_full(maintenance, applied->result);
+    if (topic_id == 0)
+        return;
+    note_topic(maintenance, topic_id, 0);
+    maintenance_job_wake(maintenance->jobs[RETENTION]);
 }
 
 static void on_closed(void *context)
@@ -76,6 +168,7 @@ static void on_closed(void *context)
         return;
     void (*closed)(void *) = maintenance->closed;
     void *closed_context = maintenance->closed_context;
+    retention_close(&maintenance->retention);
     free(maintenance);
     closed(closed_context);
 }

@@ -1,5 +1,5 @@
 /* maintenance.h - the leader's background jobs: removes the records of deleted topics and
- * publishers, runs replays, removes messages past their retention.
+ * publishers, runs replays, removes messages past their retention or their topic's limit.
  * Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_MAINTENANCE_H
 #define POSTOFFICE_LEADER_MAINTENANCE_H
@@ -13,10 +13,6 @@ struct maintenance *maintenance_new(const struct maintenance_parts *parts);
 /* Starts and stops the jobs, when this node is elected and deposed. */
 void maintenance_lead(struct maintenance *maintenance);
 void maintenance_stop(struct maintenance *maintenance);
-
-/* Starts or stops retention after leadership_trust_clock(): with a wrong clock it removes
- * nothing. */
-void maintenance_clock_changed(struct maintenance *maintenance);
 
 /* Wakes the job that an applied command concerns. Call it while leading. */
 void maintenance_applied(struct maintenance *maintenance, const struct applied *applied);

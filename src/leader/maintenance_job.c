@@ -1,7 +1,5 @@
 #include "maintenance_job.h"
 
-#include "job_interval.h"
-
 #include "base/clock.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -13,7 +11,6 @@ enum { PAUSE_FAILED_MS = 500 }; /* After a failed scan or step. */
 struct scan {
     struct read_job read;
     struct maintenance_job *job;
-    uint64_t took_us; /* Without the time in the queue. */
     struct maintenance_step step;
 };
 
@@ -21,8 +18,8 @@ struct maintenance_job {
     const struct maintenance_job_kind *kind;
     struct maintenance_parts parts;
     uv_timer_t timer;
-    struct maintenance_cursor cursor;
-    struct job_interval interval;
+    void *context; /* For prepare(). */
+    uint32_t replay_id;
     uint64_t proposed_ms; /* When the last step was. */
     bool leads;
     bool working; /* Scans, proposes or pauses. */
@@ -43,16 +40,11 @@ static void scan_after(struct maintenance_job *job, uint64_t ms)
     uv_timer_start(&job->timer, on_timer, ms, 0);
 }
 
-static void rest(struct maintenance_job *job)
+static void rest(struct maintenance_job *job, uint64_t ms)
 {
-    uint64_t rest_ms = job_interval_ms(&job->interval, job->kind->interval_ms);
-    job->working = false;
-    job->interval = (struct job_interval){0};
-    job->cursor = (struct maintenance_cursor){0};
-    if (job->again)
-        start_scan(job);
-    else if (job->kind->interval_ms > 0)
-        scan_after(job, rest_ms);
+    job->working = job->again;
+    if (job->again || ms > 0)
+        scan_after(job, job->again || ms < job->kind->pause_ms ? job->kind->pause_ms : ms);
 }
 
 static void on_step(void *context, uint64_t token, int code, uint64_t index,
@@ -85,10 +77,7 @@ static void propose(struct maintenance_job *job, struct slice commands)
 static int run(struct read_job *read, struct view *view, struct error *error)
 {
     struct scan *scan = (struct scan *)read;
-    uint64_t began_us = clock_us();
-    int rc = scan->job->kind->find(&scan->step, view, &read->arena, error);
-    scan->took_us = clock_us() - began_us;
-    return rc;
+    return scan->job->kind->find(&scan->step, view, &read->arena, error);
 }
 
 static void done(struct read_job *read)
@@ -102,14 +91,13 @@ static void done(struct read_job *read)
                  FIELD_TEXT("error", read->error.text));
         scan_after(job, PAUSE_FAILED_MS);
     } else {
-        job->cursor = scan->step.cursor;
-        job_interval_add_scan(&job->interval, scan->took_us, scan->step.commands.length > 0);
+        job->replay_id = scan->step.replay_id;
         if (scan->step.commands.length > 0)
             propose(job, encoder_slice(&scan->step.commands));
         else if (scan->step.more)
             scan_after(job, job->kind->pause_ms);
         else
-            rest(job);
+            rest(job, scan->step.rest_ms);
     }
     arena_close(&read->arena);
     encoder_close(&scan->step.commands);
@@ -124,8 +112,10 @@ static void start_scan(struct maintenance_job *job)
     job->again = false;
     scan->job = job;
     scan->step.now_ms = clock_wall_ms();
-    scan->step.retention_seconds = job->parts.retention_seconds;
-    scan->step.cursor = job->cursor;
+    scan->step.monotonic_ms = clock_ms();
+    scan->step.replay_id = job->replay_id;
+    if (job->kind->prepare != NULL)
+        job->kind->prepare(job->context, &scan->step);
     scan->read.run = run;
     scan->read.done = done;
     scan->read.waiter.index = catalog_applied_index(job->parts.catalog);
@@ -133,11 +123,12 @@ static void start_scan(struct maintenance_job *job)
 }
 
 struct maintenance_job *maintenance_job_new(const struct maintenance_job_kind *kind,
-                                            const struct maintenance_parts *parts)
+                                            const struct maintenance_parts *parts, void *context)
 {
     struct maintenance_job *job = memory_new_zeroed(1, sizeof *job);
     job->kind = kind;
     job->parts = *parts;
+    job->context = context;
     uv_timer_init(parts->loop, &job->timer);
     job->timer.data = job;
     return job;
@@ -160,8 +151,6 @@ void maintenance_job_wake(struct maintenance_job *job)
 void maintenance_job_stop(struct maintenance_job *job)
 {
     job->leads = false;
-    job->interval = (struct job_interval){0};
-    job->cursor = (struct maintenance_cursor){0};
     if (uv_is_active((uv_handle_t *)&job->timer)) {
         uv_timer_stop(&job->timer);
         job->working = false;

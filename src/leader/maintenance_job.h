@@ -15,14 +15,17 @@
 #include "src/delivery/leadership.h"
 #include "src/state/proposer.h"
 #include "src/state/reads.h"
+#include "src/state/watermarks.h"
+
+struct disk_watch;
 
 struct maintenance_job_kind {
     const char *name; /* In the log. */
     int (*find)(struct maintenance_step *step, struct view *view, struct arena *arena,
                 struct error *error);
     uint32_t pause_ms; /* Between two steps. */
-    /* Time between two rounds, or more (job_interval.h); 0: until woken. */
-    uint32_t interval_ms;
+    /* Completes the step before each scan, on the loop; may be NULL. */
+    void (*prepare)(void *context, struct maintenance_step *step);
 };
 
 /* All borrowed. */
@@ -33,12 +36,16 @@ struct maintenance_parts {
     struct reads *reads;
     const struct leadership *leadership; /* Knows whether to trust the clock. */
     uint64_t retention_seconds;          /* For topics without their own. */
+    /* These say whether messages are refused for lack of space. */
+    struct writer *writer;
+    struct watermarks watermarks;
+    const struct disk_watch *disk_watch;
 };
 
 struct maintenance_job;
 
 struct maintenance_job *maintenance_job_new(const struct maintenance_job_kind *kind,
-                                            const struct maintenance_parts *parts);
+                                            const struct maintenance_parts *parts, void *context);
 
 /* Starts a round: this node leads, and there may be something to do. */
 void maintenance_job_wake(struct maintenance_job *job);

@@ -7,7 +7,6 @@
 enum {
     PURGE_ROWS = 1000,
     REPLAY_MESSAGES = 512,
-    TOPICS_PER_SCAN = 64,
 };
 
 /* ---- Records of deleted topics and publishers ---- */
@@ -62,76 +61,13 @@ int maintenance_find_replay(struct maintenance_step *step, struct view *view, st
     struct feed_item *items;
     uint32_t count;
     uint64_t upto;
-    int rc = query_replays(view, true, step->cursor.id, 1, arena, &replay, &count, error);
-    if (rc == 0 && count == 0 && step->cursor.id != 0)
+    int rc = query_replays(view, true, step->replay_id, 1, arena, &replay, &count, error);
+    if (rc == 0 && count == 0 && step->replay_id != 0)
         rc = query_replays(view, true, 0, 1, arena, &replay, &count, error);
     if (rc != 0 || count == 0)
         return rc;
-    step->cursor.id = replay->id;
+    step->replay_id = replay->id;
     rc = query_replay_feed(view, replay, replay->cursor, REPLAY_MESSAGES, BOUND_FEED_BYTES, arena,
                            &items, &count, &upto, error);
     return rc == 0 ? encode_replay(step, replay, items, count, upto, arena, error) : rc;
-}
-
-/* ---- Retention ---- */
-
-static uint64_t cutoff_of(const struct maintenance_step *step, const struct topic *topic)
-{
-    uint64_t seconds = topic->options.retention_seconds != 0 ? topic->options.retention_seconds
-                                                             : step->retention_seconds;
-    return seconds < step->now_ms / 1000 ? step->now_ms - seconds * 1000 : 0;
-}
-
-/* What one step removes, of all topics. */
-struct expired_size {
-    uint32_t messages;
-    uint64_t bytes;
-};
-
-/* Scans one range of a topic. Encodes a command if some of it has expired. */
-static int find_expired_in(struct maintenance_step *step, struct view *view,
-                           const struct topic *topic, struct expired_size *size,
-                           struct arena *arena, struct error *error)
-{
-    struct expirable expirable = {.topic_id = topic->id,
-                                  .from = step->cursor.position,
-                                  .cutoff_ms = cutoff_of(step, topic),
-                                  .bytes_max = BOUND_MAINTENANCE_BYTES - size->bytes};
-    bool is_empty = topic->messages == topic->gone;
-    int rc = is_empty ? 0 : query_expirable(view, &expirable, arena, error);
-    if (rc != 0)
-        return rc;
-    if (expirable.count > 0) {
-        struct command_expire expire = {.topic_id = topic->id,
-                                        .from = expirable.from,
-                                        .upto = expirable.upto,
-                                        .cutoff_ms = expirable.cutoff_ms};
-        command_expire_encode(&step->commands, step->now_ms, &expire);
-    }
-    size->messages += expirable.count;
-    size->bytes += expirable.bytes;
-    step->cursor.position = expirable.next;
-    if (expirable.next == 0)
-        step->cursor.id = topic->id; /* This topic is finished. */
-    return 0;
-}
-
-/* The cursor is the last finished topic, and the position in the next one. Many topics share a
- * step: each entry costs a sync of the log and a commit. */
-int maintenance_find_expired(struct maintenance_step *step, struct view *view, struct arena *arena,
-                             struct error *error)
-{
-    struct topic *topics;
-    struct expired_size size = {0};
-    uint32_t count;
-    int rc = query_topics(view, step->cursor.id, TOPICS_PER_SCAN, arena, &topics, &count, error);
-    for (uint32_t i = 0;
-         rc == 0 && i < count && size.messages < EXPIRE_MAX && size.bytes < BOUND_MAINTENANCE_BYTES;
-         i++) {
-        rc = find_expired_in(step, view, &topics[i], &size, arena, error);
-        if (step->cursor.position != 0)
-            break;
-    }
-    step->more = count > 0;
-    return rc;
 }

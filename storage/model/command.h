@@ -303,15 +303,28 @@ void command_release_encode(struct encoder *out, uint64_t time_ms,
                             const struct command_release *release);
 int command_release_decode(struct slice body, struct command_release *ret);
 
-/* Removes messages at positions [from, upto] that arrived by `cutoff_ms` and that every publisher
- * has delivered, filtered or discarded by then. Pending, open, dead and ambiguous deliveries keep
- * their messages. Examines at most EXPIRE_MAX positions; the result has the number removed and the
- * position to continue from (0: done). */
+/* Which messages EXPIRE removes. All but the first need FEATURE_LEVEL_QUOTAS. */
+enum expire_mode {
+    /* Those that arrived by `cutoff_ms` and that every publisher has delivered, filtered or
+     * discarded by then. Pending, open, dead and ambiguous deliveries keep their messages. */
+    EXPIRE_OLD = 0,
+    /* Those of any age that are settled in this way, and that a publisher has discarded. */
+    EXPIRE_DISCARDED = 1,
+    /* What the topic's `when_full` allows, until its topic_excess_bytes() are gone. */
+    EXPIRE_EXCESS = 2,
+};
+
+/* Removes messages at positions [from, upto]. From FEATURE_LEVEL_QUOTAS on it moves a publisher's
+ * `next` past messages that were discarded before their turn, so that they are removed although the
+ * publisher is paused or its target is down. Examines at most EXPIRE_MAX positions; the result has
+ * the number removed and the position to continue from (0: done). */
 struct command_expire {
     uint32_t topic_id;
     uint64_t from;
     uint64_t upto;
-    uint64_t cutoff_ms;
+    uint64_t cutoff_ms; /* For EXPIRE_OLD. */
+    enum expire_mode mode;
+    uint64_t room_bytes; /* For EXPIRE_EXCESS. */
 };
 enum { EXPIRE_MAX = 2048 };
 void command_expire_encode(struct encoder *out, uint64_t time_ms,
@@ -433,6 +446,8 @@ struct command_decision_step {
     uint64_t from;
     uint64_t upto;
     uint32_t rows_max;
+    /* Only those that have been in the state since then; 0: all. Needs FEATURE_LEVEL_QUOTAS. */
+    uint64_t cutoff_ms;
 };
 enum { DECISION_ROWS_MAX = 1000 };
 void command_decision_step_encode(struct encoder *out, enum command_type type, uint64_t time_ms,

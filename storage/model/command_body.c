@@ -167,6 +167,11 @@ static void expire_serialize(struct serializer *s, struct command_expire *expire
     serialize_u64(s, &expire->from);
     serialize_u64(s, &expire->upto);
     serialize_u64(s, &expire->cutoff_ms);
+    if (!serialize_has_more(s, expire->mode != EXPIRE_OLD))
+        return;
+    serialize_enum(s, &expire->mode, EXPIRE_EXCESS);
+    serialize_check(s, expire->mode != EXPIRE_OLD);
+    serialize_u64(s, &expire->room_bytes);
 }
 DEFINE_COMMAND_ENCODER(command_expire_encode, COMMAND_EXPIRE, struct command_expire,
                        expire_serialize)
@@ -321,6 +326,10 @@ static void decision_step_serialize(struct serializer *s, struct command_decisio
     serialize_u64(s, &step->from);
     serialize_u64(s, &step->upto);
     serialize_u32(s, &step->rows_max);
+    if (!serialize_has_more(s, step->cutoff_ms != 0))
+        return;
+    serialize_u64(s, &step->cutoff_ms);
+    serialize_check(s, step->cutoff_ms != 0);
 }
 DEFINE_SHARED_ENCODER(command_decision_step_encode, struct command_decision_step,
                       decision_step_serialize)

@@ -16,6 +16,16 @@
     case name:                                                                                     \
         return text;
 
+/* What a topic removes, before its retention, to stay below max_backlog_bytes. */
+enum when_full {
+    WHEN_FULL_REFUSE = 0,         /* Nothing. */
+    WHEN_FULL_FORGET_SETTLED = 1, /* Its oldest messages that all its publishers have settled. */
+    WHEN_FULL_DROP_OLDEST = 2,    /* Its oldest messages, after discarding their deliveries. */
+    WHEN_FULL_DEFAULT = 3,        /* Only in requests: the leader chooses by the feature level. */
+};
+extern const char
+    *const when_full_words[]; /* The API's names of the first three; ends with NULL. */
+
 struct topic_options {
     struct slice name;
     struct slice origin_host;
@@ -23,7 +33,21 @@ struct topic_options {
     uint64_t retention_seconds;  /* 0: the node's default. */
     uint64_t max_backlog_bytes;  /* Limit of struct topic's `bytes`; 0: none. */
     struct slice indexed_fields; /* List of JSON pointers. */
+    enum when_full when_full;
 };
+
+/* Returns whether a topic with these bytes is above 90 % of its limit (0: none). */
+static inline bool topic_is_nearly_full(uint64_t bytes, uint64_t limit)
+{
+    return limit != 0 && bytes > limit - limit / 10;
+}
+
+/* Returns how many bytes a topic must remove to be at 80 % of its limit, and to have `room` left. */
+static inline uint64_t topic_excess_bytes(uint64_t bytes, uint64_t limit, uint64_t room)
+{
+    uint64_t goal = limit - (room > limit / 5 && room <= limit ? room : limit / 5);
+    return limit != 0 && bytes > goal ? bytes - goal : 0;
+}
 
 /* Returns whether the name matches [A-Za-z0-9._~-]{1,255}. */
 bool topic_name_is_valid(struct slice name);
@@ -78,6 +102,7 @@ struct publisher_options {
     enum guarantee guarantee;
     struct slice description;       /* Empty: none, here and below. */
     uint32_t expire_after_seconds;  /* 0: never. */
+    uint32_t dead_letter_seconds;   /* 0: dead letters stay. */
     uint32_t rate_limit_per_second; /* 0: none. */
     enum ordering ordering;
     enum poison on_poison;

@@ -27,6 +27,8 @@
 #define PUBLISHER_ROW(...) ROW(publisher_options, __VA_ARGS__)
 #define INTERNAL_ROW(tag, member, ...) PUBLISHER_ROW(tag, member, NULL, __VA_ARGS__)
 
+const char *const when_full_words[] = {"refuse", "forget_settled", "drop_oldest", NULL};
+
 /* clang-format off */
 static const struct option_info topic_rows[] = {
     TOPIC_ROW(1, name, NULL, OPTION_TEXT)
@@ -35,6 +37,7 @@ static const struct option_info topic_rows[] = {
     TOPIC_ROW(4, retention_seconds, "retention_seconds", OPTION_U64)
     TOPIC_ROW(5, max_backlog_bytes, "max_backlog_bytes", OPTION_U64)
     TOPIC_ROW(6, indexed_fields, "indexed_fields", OPTION_LIST)
+    TOPIC_ROW(7, when_full, "when_full", OPTION_CHOICE, .highest = WHEN_FULL_DROP_OLDEST)
 };
 /* clang-format on */
 static const struct option_info publisher_rows[] = {PUBLISHER_OPTIONS(PUBLISHER_ROW, INTERNAL_ROW)};

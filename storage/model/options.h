@@ -118,7 +118,9 @@ extern const struct option_table publisher_option_table;
            .traits = OPTION_CREDENTIAL, .part_of = 27) \
     OPTION(32, oauth_auth_method, "oauth_auth_method", \
            CHOICE("client_secret_basic", "client_secret_post"), \
-           .traits = OPTION_CREDENTIAL, .part_of = 27)
+           .traits = OPTION_CREDENTIAL, .part_of = 27) \
+    OPTION(33, dead_letter_seconds, "dead_letter_seconds", NUMBER(0, 1, DAYS(3650)), \
+           LEVEL("dead_letter_seconds", 5, "0.4.0"))
 /* clang-format on */
 
 /* Expands to the names in the API and a final NULL. */

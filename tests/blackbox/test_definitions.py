@@ -38,6 +38,7 @@ EVERY_OPTION = {
     "max_in_flight": 4,
     "max_attempts": 20,
     "expire_after_seconds": 86400,
+    "dead_letter_seconds": 604800,
     "rate_limit_per_second": 50,
     "ordering": "key",
     "on_poison": "block",

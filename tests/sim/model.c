@@ -189,6 +189,7 @@ static struct command_result tell(struct model *model, const struct command *com
     switch (command->type) {
     case COMMAND_LEVEL:
         model->naive->has_level_4 |= result->code == 0 && result->id >= 4;
+        model->naive->has_level_5 |= result->code == 0 && result->id >= 5;
         break;
     case COMMAND_CIRCUIT:
         return record_circuit(model, command);

@@ -21,7 +21,7 @@
 #include "raft/replica.h"
 #include "raft/sender.h"
 #include "src/delivery/leadership_transfer.h"
-#include "src/leader/maintenance_steps.h"
+#include "src/leader/retention.h"
 #include "src/state/proposer.h"
 #include "storage/copy.h"
 #include "storage/store.h"
@@ -137,7 +137,8 @@ struct node {
     uint8_t programs[NODES_MAX];
     bool raising;           /* A higher level is proposed. */
     bool maintenance_works; /* Scans, proposes or pauses. */
-    struct maintenance_cursor cursors[NODE_JOBS];
+    uint32_t replay_id;
+    struct retention retention;
     /* What the oracle has seen of this process. */
     uint64_t seen_commit;
     uint64_t seen_term;

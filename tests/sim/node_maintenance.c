@@ -7,7 +7,6 @@
 #include "world.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum {
     STEP_MS = 5,
@@ -17,7 +16,7 @@ enum {
 
 static int (*const find[NODE_JOBS])(struct maintenance_step *step, struct view *view,
                                     struct arena *arena, struct error *error) = {
-    maintenance_find_purge, maintenance_find_replay, maintenance_find_expired};
+    maintenance_find_purge, maintenance_find_replay, retention_find};
 
 /* ---- In small steps ---- */
 
@@ -92,21 +91,17 @@ static void on_step(void *context, uint64_t token, int code, uint64_t index,
     scan_after(node, STEP_MS);
 }
 
-/* Each job has its own cursor, which is reset after a round that finds nothing. */
 static int run(struct read *read, struct view *view, struct error *error)
 {
     struct scan *mine = (struct scan *)read;
     struct node *node = read->event.owner;
     int rc = 0;
     mine->seen = view_applied_index(view);
-    for (unsigned i = 0; i < NODE_JOBS && rc == 0 && mine->step.commands.length == 0; i++) {
-        mine->step.more = false;
-        mine->step.cursor = node->cursors[i];
+    mine->step.replay_id = node->replay_id;
+    mine->step.retention = &node->retention;
+    for (unsigned i = 0; i < NODE_JOBS && rc == 0 && mine->step.commands.length == 0; i++)
         rc = find[i](&mine->step, view, &read->arena, error);
-        if (mine->step.commands.length == 0 && !mine->step.more)
-            mine->step.cursor = (struct maintenance_cursor){0};
-        node->cursors[i] = mine->step.cursor;
-    }
+    node->replay_id = mine->step.replay_id;
     return rc;
 }
 
@@ -143,7 +138,7 @@ static void on_maintenance(struct event *event)
     mine->read.done = done;
     mine->read.forget = forget;
     mine->step.now_ms = node_wall_ms(node);
-    mine->step.retention_seconds = RETENTION_SECONDS;
+    mine->step.monotonic_ms = node_clock_ms(node);
     node_reads_submit(node, &mine->read, catalog_applied_index(node->catalog));
 }
 
@@ -152,6 +147,7 @@ void node_maintenance_lead(struct node *node)
     if (node->maintenance_works)
         return; /* The scans of an earlier epoch continue. */
     node->maintenance_works = true;
-    memset(node->cursors, 0, sizeof node->cursors);
+    retention_close(&node->retention);
+    node->retention = (struct retention){.seconds = RETENTION_SECONDS, .sweep_ms = IDLE_MS};
     scan_after(node, STEP_MS);
 }

@@ -216,6 +216,7 @@ void node_store_crash(struct node *node)
     node->committing = false;
     node->commit_wanted = 0;
     catalog_free(node->catalog);
+    retention_close(&node->retention);
     node->catalog = NULL;
     if (node->store != NULL)
         node->stored_index = store_committed_index(node->store);

@@ -234,7 +234,7 @@ static void test_topics(void **state)
     expect_log("topic orders h\n");
     expect_body("{\"data\":{\"id\":1,\"name\":\"orders\",\"origin_host\":\"h\","
                 "\"recovery_enabled\":false,\"retention_seconds\":null,"
-                "\"max_backlog_bytes\":null,\"indexed_fields\":[],"
+                "\"max_backlog_bytes\":null,\"when_full\":\"refuse\",\"indexed_fields\":[],"
                 "\"created_at\":\"2023-11-14T22:13:20.123Z\",\"messages\":5,"
                 "\"scheduled\":0,\"bytes\":0,"
                 "\"publishers\":2,\"recovery\":null,"

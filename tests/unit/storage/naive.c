@@ -164,6 +164,7 @@ struct command_result naive_publisher_delete(struct naive *naive, uint32_t id)
     struct command_result result = naive_answer(naive, 0);
     if (naive_find(naive, id) == NULL)
         return naive_answer(naive, ERR_NOT_FOUND);
+    result.topic_id = naive->publishers[id].topic_id;
     naive_publisher_drop(naive, id);
     naive_happened(naive, HISTORY_PUBLISHER, HISTORY_DELETED, id);
     result.id = id;

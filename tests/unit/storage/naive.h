@@ -58,6 +58,10 @@ enum naive_twist {
     TWIST_BYTES_STAY,
     TWIST_CIRCUIT_SURVIVES_MOVE,
     TWIST_DISCARD_KEEPS_DUE,
+    TWIST_DISCARDED_AWAITS_TURN,
+    TWIST_NOTHING_DROPPED,
+    TWIST_NO_ROOM_MADE,
+    TWIST_YOUNG_LETTERS_DISCARDED,
     TWIST_COUNT,
 };
 
@@ -128,6 +132,8 @@ struct naive_topic {
     char name[8];
     uint64_t retention_seconds;
     uint64_t bytes;
+    uint64_t bytes_max;
+    enum when_full when_full;
 };
 
 /* A message, by its id. */
@@ -177,6 +183,7 @@ struct naive {
     uint64_t at[NAIVE_MESSAGES + 1]; /* The id at a position; 0: none. */
     struct naive_key keys[NAIVE_KEYS];
     bool has_level_4;
+    bool has_level_5;
     uint32_t replay_count;
     struct replay replays[NAIVE_REPLAYS + 1];
     uint64_t event_count;                    /* That ever were. */
@@ -241,6 +248,11 @@ uint64_t naive_last_position(const struct naive *naive, uint32_t topic_id);
 struct naive_cell *naive_cell_in(struct naive *naive, uint32_t publisher_id, uint64_t position,
                                  enum naive_status status);
 void naive_settled(struct naive *naive, uint32_t replay_id, enum naive_status status);
+
+/* Discards the message at all its publishers. Returns at how many that has changed something. */
+uint32_t naive_drop(struct naive *naive, uint64_t position);
+/* Removes what the topic allows for so many bytes more. Returns the discarded deliveries. */
+uint32_t naive_make_room(struct naive *naive, uint32_t topic_id, uint64_t bytes);
 
 /* Retention may let go of it. */
 bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms);

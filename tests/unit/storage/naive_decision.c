@@ -114,6 +114,13 @@ static void decide_all(struct naive *naive, bool is_discard, uint64_t position, 
         result->code = worst == ERR_EXISTS ? 0 : worst;
 }
 
+uint32_t naive_drop(struct naive *naive, uint64_t position)
+{
+    struct command_result result = {0};
+    decide_all(naive, true, position, naive->messages[naive->at[position]].topic_id, &result);
+    return result.count;
+}
+
 /* It takes the next position, and was due now; an error otherwise. */
 static int place_scheduled(struct naive *naive, struct naive_message *message,
                            const struct command_decision *discard)
@@ -200,7 +207,9 @@ struct command_result naive_decision_step(struct naive *naive, bool is_discard,
             (int)publisher->cells[p].status == status) {
             looked++;
             last = p;
-            result.count += decide(naive, is_discard, step->publisher_id, p) == 0;
+            if (step->cutoff_ms == 0 || publisher->cells[p].since_ms <= step->cutoff_ms ||
+                naive->twist == TWIST_YOUNG_LETTERS_DISCARDED)
+                result.count += decide(naive, is_discard, step->publisher_id, p) == 0;
         }
     if (looked > 0 && looked == step->rows_max && last < step->upto)
         result.position = last + 1;

@@ -169,10 +169,14 @@ static void cell_open(const struct naive_publisher *publisher, uint64_t position
 struct command_result naive_grant(struct naive *naive, const struct command_grant *grant)
 {
     struct command_result result = naive_answer(naive, grant_code(naive, grant));
-    if (result.code != 0)
-        return result;
     uint32_t id = grant->publisher_id;
     struct naive_publisher *publisher = naive_find(naive, id);
+    if (result.code == ERR_STALE && publisher != NULL && grant->from < publisher->next) {
+        result.id = id;
+        result.position = publisher->next;
+    }
+    if (result.code != 0)
+        return result;
     for (uint64_t p = grant->from; p <= grant->upto; p++)
         if (naive_wants(naive, id, p) && !listed(grant->discarded, grant->discarded_count, p))
             publisher->cells[p].status = NAIVE_FILTERED;

@@ -1,4 +1,4 @@
-/* The naive model's topics and messages: publishing, schedules, retention. */
+/* The naive model's topics and messages: publishing and schedules. */
 #include "naive.h"
 
 #include <stdio.h>
@@ -31,6 +31,8 @@ struct command_result naive_topic_update(struct naive *naive,
     if (result.code != 0)
         return result;
     topic->retention_seconds = update->options.retention_seconds;
+    topic->bytes_max = update->options.max_backlog_bytes;
+    topic->when_full = update->options.when_full;
     naive_happened(naive, HISTORY_TOPIC, HISTORY_CHANGED, update->topic_id);
     return result;
 }
@@ -88,6 +90,18 @@ uint64_t naive_last_position(const struct naive *naive, uint32_t topic_id)
 
 /* ---- Publishing ---- */
 
+/* Returns the first of their topics that cannot take them all, or 0. */
+static uint32_t full_topic(const struct naive *naive, const struct message *messages,
+                           uint32_t count, uint64_t bytes)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        const struct naive_topic *topic = &naive->topics[messages[i].topic_id];
+        if (topic->bytes_max != 0 && topic->bytes + bytes > topic->bytes_max)
+            return messages[i].topic_id;
+    }
+    return 0;
+}
+
 struct command_result naive_messages(struct naive *naive, const struct message *messages,
                                      uint32_t count)
 {
@@ -95,6 +109,16 @@ struct command_result naive_messages(struct naive *naive, const struct message *
     for (uint32_t i = 0; i < count; i++)
         if (naive_topic(naive, messages[i].topic_id) == NULL)
             return naive_answer(naive, ERR_NOT_FOUND);
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += message_encoded_size(&messages[i]);
+    if (full_topic(naive, messages, count, bytes) != 0)
+        result.dropped = naive_make_room(naive, full_topic(naive, messages, count, bytes), bytes);
+    result.topic_id = full_topic(naive, messages, count, bytes);
+    if (result.topic_id != 0) {
+        result.code = ERR_NO_SPACE;
+        return result;
+    }
     result.count = count;
     for (uint32_t i = 0; i < count; i++) {
         uint64_t id = ++naive->sequence;
@@ -151,72 +175,6 @@ struct command_result naive_release(struct naive *naive, const struct command_re
         naive->at[position] = id;
         if (result.count++ == 0)
             result.position = position;
-    }
-    return result;
-}
-
-/* ---- Retention ---- */
-
-static bool nobody_needs(const struct naive *naive, uint64_t position, uint32_t topic_id,
-                         uint64_t cutoff_ms)
-{
-    for (uint32_t id = 1; id <= naive->publisher_count; id++) {
-        const struct naive_publisher *publisher = &naive->publishers[id];
-        if (!publisher->exists || publisher->topic_id != topic_id || position < publisher->start)
-            continue;
-        const struct naive_cell *cell = &publisher->cells[position];
-        bool settled = cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED ||
-                       (cell->status == NAIVE_DEAD && naive->twist == TWIST_DEAD_EXPIRES);
-        bool done = (settled && cell->since_ms <= cutoff_ms && position < publisher->next) ||
-                    cell->status == NAIVE_FILTERED ||
-                    (cell->status == NAIVE_PARKED && naive->twist == TWIST_PARKED_EXPIRES);
-        if (!done)
-            return false;
-    }
-    return true;
-}
-
-bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms)
-{
-    const struct naive_message *message = &naive->messages[id];
-    return message->position != 0 && message->received_ms <= cutoff_ms &&
-           message->schedule_ms <= cutoff_ms &&
-           nobody_needs(naive, message->position, message->topic_id, cutoff_ms);
-}
-
-struct command_result naive_expire(struct naive *naive, const struct command_expire *expire)
-{
-    struct naive_topic *topic = naive_topic(naive, expire->topic_id);
-    struct command_result result = naive_answer(naive, 0);
-    uint32_t each = 1;
-    uint32_t looked = 0;
-    if (topic == NULL)
-        return naive_answer(naive, ERR_NOT_FOUND);
-    if (expire->cutoff_ms > naive->clock_ms ||
-        (naive->clock_ms - expire->cutoff_ms) / 1000 < topic->retention_seconds)
-        return naive_answer(naive, ERR_INVALID);
-    result.id = expire->topic_id;
-    for (uint32_t id = 1; id <= naive->publisher_count; id++)
-        each += naive->publishers[id].exists && naive->publishers[id].topic_id == expire->topic_id;
-    for (uint64_t p = expire->from; p <= naive->sequence; p++) {
-        struct naive_message *message = &naive->messages[naive->at[p]];
-        if (naive->at[p] == 0 || message->topic_id != expire->topic_id || message->gone)
-            continue;
-        if (p > expire->upto)
-            break;
-        if (looked == EXPIRE_MAX || (looked > 0 && looked * each > 10000)) {
-            result.position = p;
-            break;
-        }
-        if (message->received_ms > expire->cutoff_ms || message->schedule_ms > expire->cutoff_ms)
-            break;
-        looked++;
-        if (!nobody_needs(naive, p, expire->topic_id, expire->cutoff_ms))
-            continue;
-        message->gone = true;
-        result.count++;
-        if (naive->twist != TWIST_BYTES_STAY)
-            topic->bytes -= message->size;
     }
     return result;
 }

@@ -60,7 +60,7 @@ void story_begin_all(struct story *story)
 void story_add_newest(struct story *story)
 {
     char payload[RUN_CHUNK_BYTES + 1];
-    struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
+    struct command_level level = {.level = FEATURE_LEVEL_CHUNKS, .version = slice_text("0")};
     struct topic_options topic = fixture_topic("removed");
     struct command_topic_delete deletion = {.topic_id = 3};
     uint32_t count;

@@ -15,7 +15,7 @@ struct story {
 void story_begin(struct story *story, enum ordering ordering, enum poison on_poison);
 /* With something in every database of the first feature level, but that of circuits. */
 void story_begin_all(struct story *story);
-/* Adds what only the newest level writes: a run in chunks, of which the message of a deleted topic
+/* Adds what needs FEATURE_LEVEL_CHUNKS: a run in chunks, of which the message of a deleted topic
  * was removed. */
 void story_add_newest(struct story *story);
 void story_end(struct story *story);

@@ -420,6 +420,13 @@ static void test_the_state_of_all_is_frozen(void **state)
     hash = store_state_hash(story.fixture.store);
     assert_int_equal(hash.high, 0x6751493748ff50cd);
     assert_int_equal(hash.low, 0x87bbaf58cf2b9abb);
+    command_level_encode(&story.entry, 2000,
+                         &(struct command_level){FEATURE_LEVEL_JOINED, slice_text("0")});
+    story_tell(&story);
+    story_publish(&story, (const int[]){-1, -1}, 2);
+    hash = store_state_hash(story.fixture.store);
+    assert_int_equal(hash.high, 0x7f08f957b258b76b);
+    assert_int_equal(hash.low, 0xa89972e79519df51);
     story_end(&story);
 }
 

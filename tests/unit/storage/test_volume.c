@@ -13,6 +13,7 @@
 enum {
     TOPICS = 100,
     ENTRIES = 300,
+    MEASURED = 50,
     MESSAGE_BYTES = 1000,
     ENTRY_MS = 1000,
 };
@@ -117,14 +118,16 @@ static uint64_t expire(struct volume *volume, uint32_t topic_id, uint64_t from, 
 }
 
 /* What stands beside the messages that expire is not written again: once they begin to expire, each
- * published byte costs at most half as much again as before. */
+ * published byte costs at most half as much again as it does in a store of that size without. */
 static void test_retention_costs_no_more_than_publishing(void **state)
 {
     struct volume volume;
     (void)state;
     begin(&volume, FEATURE_LEVEL_KNOWN);
+    for (int i = 0; i < ENTRIES - MEASURED; i++)
+        publish(&volume);
     uint64_t at_first = bytes_written();
-    for (int i = 0; i < ENTRIES; i++)
+    for (int i = 0; i < MEASURED; i++)
         publish(&volume);
     uint64_t then = bytes_written();
     for (int i = 0; i < ENTRIES; i++) {
@@ -136,10 +139,12 @@ static void test_retention_costs_no_more_than_publishing(void **state)
         }
     }
     uint64_t now = bytes_written();
-    print_message("written for each published byte: %.2f, then %.2f\n",
-                  (double)(then - at_first) / ENTRIES / TOPICS / MESSAGE_BYTES,
-                  (double)(now - then) / ENTRIES / TOPICS / MESSAGE_BYTES);
-    assert_true(now - then < (then - at_first) * 3 / 2);
+    double before = (double)(then - at_first) / MEASURED / TOPICS / MESSAGE_BYTES;
+    double after = (double)(now - then) / ENTRIES / TOPICS / MESSAGE_BYTES;
+    print_message("written for each published byte: %.2f, then %.2f\n", before, after);
+    assert_true(after < before * 1.5);
+    /* With a row of positions for each entry, each topic would cost a page of its own. */
+    assert_true(before < 1 + 4096.0 / MESSAGE_BYTES);
     end(&volume);
 }
 

@@ -136,6 +136,10 @@ static void do_topic_update(struct trial *trial)
         .topic_id = id,
         .options = fixture_topic(topic == NULL || below(trial, 5) == 0 ? "x" : topic->name)};
     update.options.retention_seconds = below(trial, 3);
+    if (trial->naive->has_level_5 && below(trial, 2) == 0) {
+        update.options.max_backlog_bytes = 1 + below(trial, 100000);
+        update.options.when_full = (enum when_full)below(trial, 3);
+    }
     command_topic_update_encode(&trial->entry, trial->now_ms, &update);
     expect(trial, naive_topic_update(trial->naive, &update));
 }
@@ -263,6 +267,12 @@ static void do_expire(struct trial *trial)
         .cutoff_ms = clock - below(trial, 4000)};
     if (expire.cutoff_ms > clock || below(trial, 20) == 0)
         expire.cutoff_ms = clock + 1;
+    if (trial->naive->has_level_5 && below(trial, 2) == 0) {
+        expire.mode = below(trial, 3) == 0 ? EXPIRE_DISCARDED : EXPIRE_EXCESS;
+        expire.room_bytes = below(trial, 30000);
+    }
+    if (below(trial, 8) == 0)
+        expire.from = below(trial, (uint32_t)trial->naive->sequence + 1);
     command_expire_encode(&trial->entry, trial->now_ms, &expire);
     expect(trial, naive_expire(trial->naive, &expire));
 }
@@ -468,6 +478,8 @@ static void do_decision_step(struct trial *trial)
         .rows_max = 1 + below(trial, 6)};
     if (below(trial, 20) == 0)
         step.state = DELIVERY_DELIVERED;
+    if (trial->naive->has_level_5 && below(trial, 2) == 0)
+        step.cutoff_ms = trial->naive->clock_ms - below(trial, (uint32_t)trial->naive->clock_ms);
     command_decision_step_encode(&trial->entry, discard ? COMMAND_DISCARD_STEP : COMMAND_RETRY_STEP,
                                  trial->now_ms, &step);
     expect(trial, naive_decision_step(trial->naive, discard, &step));

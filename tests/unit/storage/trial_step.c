@@ -12,10 +12,12 @@ static void maybe_raise_level(struct trial *trial)
     const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
     const struct naive *naive = trial->naive;
     bool needed =
-        naive->twist == TWIST_KEY_OUTLIVES_TOPIC && naive->topic_count > 0 && !naive->has_level_4;
+        (naive->twist == TWIST_KEY_OUTLIVES_TOPIC || naive->twist >= TWIST_DISCARDED_AWAITS_TURN) &&
+        naive->topic_count > 0 && !naive->has_level_4;
     if (trial_below(trial, 1000) != 0 && !needed)
         return;
     trial->naive->has_level_4 = true;
+    trial->naive->has_level_5 = true;
     command_level_encode(&trial->entry, trial->now_ms, &level);
     trial->any_result[trial->expected_count++] = true;
 }
@@ -53,7 +55,7 @@ static bool results_equal(struct trial *trial, const struct command_result *resu
         if (trial->any_result[i] ||
             (got->code == want->code && got->count == want->count && got->id == want->id &&
              got->position == want->position && got->topic_id == want->topic_id &&
-             got->time_ms == want->time_ms))
+             got->dropped == want->dropped && got->time_ms == want->time_ms))
             continue;
         snprintf(words, words_size,
                  "result %u: store code %d count %u id %llu at %llu, naive "

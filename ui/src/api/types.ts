@@ -879,6 +879,10 @@ export interface components {
              * @example unknown_outcome
              */
             code: string;
+            /** @description With 507: the topic that is full. */
+            topic?: string;
+            /** @description With 507: its max_backlog_bytes. */
+            limit_bytes?: number;
             /** @description Also in the header x-request-id and in the log. */
             request_id: string;
             /** @description The invalid parts of the request. */
@@ -920,8 +924,13 @@ export interface components {
             recovery_enabled?: (boolean | null) | ("true" | "false" | "");
             /** @description How long settled messages are kept. Default: the node's --retention. */
             retention_seconds?: number | null;
-            /** @description Limit above which publishing to this topic gets 507. Counts everything that is kept of it. */
+            /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
             max_backlog_bytes?: number | null;
+            /**
+             * @description What is removed above 90 % of max_backlog_bytes, down to 80 %: the oldest settled messages (the default), the oldest messages even if they are undelivered, or nothing.
+             * @enum {unknown}
+             */
+            when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /** @description JSON pointers into payloads; searches by these fields are fast. */
             indexed_fields?: string[] | null;
         };
@@ -933,8 +942,13 @@ export interface components {
             recovery_enabled?: (boolean | null) | ("true" | "false" | "");
             /** @description How long settled messages are kept. Default: the node's --retention. */
             retention_seconds?: number | null;
-            /** @description Limit above which publishing to this topic gets 507. Counts everything that is kept of it. */
+            /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
             max_backlog_bytes?: number | null;
+            /**
+             * @description What is removed above 90 % of max_backlog_bytes, down to 80 %: the oldest settled messages (the default), the oldest messages even if they are undelivered, or nothing.
+             * @enum {unknown}
+             */
+            when_full?: "forget_settled" | "drop_oldest" | "refuse" | null;
             /** @description JSON pointers into payloads; searches by these fields are fast. */
             indexed_fields?: string[] | null;
         };
@@ -946,6 +960,10 @@ export interface components {
             /** @description null: the node's --retention. */
             retention_seconds: number | null;
             max_backlog_bytes: number | null;
+            /** @enum {unknown} */
+            when_full: "forget_settled" | "drop_oldest" | "refuse";
+            /** @description The node's --topic-max-bytes; absent if it has none. */
+            default_backlog_bytes?: number;
             indexed_fields: string[];
             /** Format: date-time */
             created_at: string;
@@ -1056,6 +1074,8 @@ export interface components {
             description?: string | null;
             /** @description Age at which an undelivered message is dead. Default: none. */
             expire_after_seconds?: number | string | null;
+            /** @description Time after which a dead letter is discarded. Default: none. */
+            dead_letter_seconds?: number | string | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | string | null;
             /**
@@ -1154,6 +1174,8 @@ export interface components {
             description?: string | null;
             /** @description Age at which an undelivered message is dead. Default: none. */
             expire_after_seconds?: number | null;
+            /** @description Time after which a dead letter is discarded. Default: none. */
+            dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | null;
             /**
@@ -1269,6 +1291,7 @@ export interface components {
             guarantee: "at_least_once" | "at_most_once";
             description: string | null;
             expire_after_seconds: number | null;
+            dead_letter_seconds: number | null;
             rate_limit_per_second: number | null;
             /** @enum {unknown} */
             ordering: "none" | "key" | "strict";
@@ -1974,6 +1997,8 @@ export interface components {
         /** @description Not stored: the store or the topic is full. */
         StoreFull: {
             headers: {
+                /** @description Seconds to wait, if it is the topic. */
+                "Retry-After"?: number;
                 [name: string]: unknown;
             };
             content: {

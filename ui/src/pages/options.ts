@@ -84,6 +84,13 @@ export const publisherOptions: Option[] = [
         usual: 'never',
     },
     {
+        name: 'dead_letter_seconds',
+        label: 'Discard dead letters after, seconds',
+        kind: 'number',
+        unit: 'seconds',
+        usual: 'never',
+    },
+    {
         name: 'max_in_flight',
         label: 'Requests at once',
         kind: 'number',
@@ -257,10 +264,20 @@ export const topicOptions: Option[] = [
     {
         name: 'max_backlog_bytes',
         label: 'Size limit of stored messages, bytes',
-        hint: 'Beyond it, new messages of this topic are refused.',
+        hint: 'Messages that do not fit are refused.',
         kind: 'number',
         unit: 'bytes',
-        usual: 'no limit',
+        usual: 'as the node is set, usually none',
+    },
+    {
+        name: 'when_full',
+        label: 'Near that limit',
+        kind: 'choice',
+        choices: [
+            ['forget_settled', 'Remove the oldest settled messages early'],
+            ['drop_oldest', 'Remove the oldest messages, even undelivered'],
+            ['refuse', 'Remove nothing early'],
+        ],
     },
     {
         name: 'indexed_fields',

@@ -103,6 +103,12 @@ function HowItDelivers(props: { publisher: One }) {
             'Gives up',
             `after ${counted(publisher.max_attempts, 'attempt')}${publisher.expire_after_seconds === null ? '' : ` or ${seconds(publisher.expire_after_seconds)}`}`,
         ],
+        [
+            'Keeps dead letters',
+            publisher.dead_letter_seconds === null
+                ? 'until a person decides'
+                : `for ${seconds(publisher.dead_letter_seconds)}`,
+        ],
         ['Order', orders[publisher.ordering]],
         [
             'When ambiguous',

@@ -41,6 +41,31 @@ function Recovery({ of: recovery }: { of: Topic['recovery'] }) {
     )
 }
 
+const nearLimit: Record<Topic['when_full'], string> = {
+    forget_settled: 'removes the oldest settled messages early',
+    drop_oldest: 'removes the oldest messages, even undelivered ones',
+    refuse: 'removes nothing early',
+}
+
+function isNearlyFull({ bytes: size, max_backlog_bytes: limit }: Topic): boolean {
+    return limit !== null && size > 0.9 * limit
+}
+
+/** Says that a topic is near its limit, and what makes room. */
+function Fullness({ of: topic }: { of: Topic }) {
+    if (!isNearlyFull(topic)) return null
+    return (
+        <p class="notice" role="status">
+            {topic.when_full === 'drop_oldest'
+                ? 'This topic is nearly full: its oldest messages are dropped, even undelivered ones.'
+                : 'This topic is nearly full: messages that do not fit are refused. '}
+            {topic.when_full === 'refuse' && 'Raise its limit, or let it remove settled messages early.'}
+            {topic.when_full === 'forget_settled' &&
+                'Raise its limit, or deliver or discard its backlog and dead letters.'}
+        </p>
+    )
+}
+
 export function Topics() {
     const [filter, setFilter] = useState('')
     const [shown, setShown] = useState(step)
@@ -129,7 +154,11 @@ export function Topics() {
                                             {count(topic.messages)}
                                         </td>
                                         <td class="number" data-name="Size">
-                                            {bytes(topic.bytes)}
+                                            <span class={isNearlyFull(topic) ? 'bad' : undefined}>
+                                                {bytes(topic.bytes)}
+                                                {topic.max_backlog_bytes !== null &&
+                                                    ` of ${bytes(topic.max_backlog_bytes)}`}
+                                            </span>
                                         </td>
                                         <td class="number" data-name="Scheduled">
                                             {topic.scheduled === 0 ? null : count(topic.scheduled)}
@@ -239,6 +268,7 @@ export function TopicPage(props: { name: string }) {
                             )}
                         </div>
                     </div>
+                    <Fullness of={one} />
                     <Figures
                         of={[
                             {
@@ -279,6 +309,12 @@ export function TopicPage(props: { name: string }) {
                                     ? 'as the node is set'
                                     : duration(one.retention_seconds * 1000)}
                             </dd>
+                            {one.max_backlog_bytes !== null && (
+                                <>
+                                    <dt>Near its size limit</dt>
+                                    <dd>{nearLimit[one.when_full]}</dd>
+                                </>
+                            )}
                             <dt>Indexed fields</dt>
                             <dd>
                                 {one.indexed_fields.length === 0 ? (

@@ -1,0 +1,10 @@
+/* metrics_topics.h - the series of single topics in /metrics. Thread: the loop. */
+#ifndef POSTOFFICE_HTTP_METRICS_TOPICS_H
+#define POSTOFFICE_HTTP_METRICS_TOPICS_H
+
+#include "base/codec.h"
+#include "http/backend.h"
+
+void metrics_write_topics(struct encoder *out, const struct backend_metrics *metrics);
+
+#endif

@@ -1,0 +1,151 @@
+/* Which topic retention scans when: a real store, and a simulated clock. */
+#include "tests/unit/storage/fixture.h"
+
+#include "src/leader/retention.h"
+#include "storage/model/feature_level.h"
+
+enum { LARGE = 1, SMALL = 2, MANY = 200000, STEP_MS = 20, SWEEP_MS = 5000 };
+
+static struct fixture fixture;
+static struct encoder entry;
+static struct retention retention;
+static uint64_t now_ms;
+
+static void apply(void)
+{
+    uint32_t count;
+    fixture_apply(&fixture, &entry, &count);
+    arena_close(&fixture.arena);
+}
+
+/* Both topics keep messages for a second. The large one has many, and a publisher. */
+static int set_up(void **state)
+{
+    const struct command_level level = {.level = FEATURE_LEVEL_KNOWN, .version = slice_text("0")};
+    const struct command_publisher_create create = {.topic_id = LARGE,
+                                                    .options = fixture_publisher("http://a")};
+    struct topic_options topics[] = {fixture_topic("large"), fixture_topic("small")};
+    (void)state;
+    now_ms = 1000000;
+    retention = (struct retention){.seconds = 1, .sweep_ms = SWEEP_MS};
+    fixture_open(&fixture);
+    command_level_encode(&entry, now_ms, &level);
+    for (int i = 0; i < 2; i++)
+        command_topic_create_encode(&entry, now_ms, &topics[i]);
+    command_publisher_create_encode(&entry, now_ms, &create);
+    encode_messages(&entry, now_ms, LARGE, MANY, "1");
+    apply();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    retention_close(&retention);
+    fixture_close(&fixture);
+    encoder_close(&entry);
+    return 0;
+}
+
+static void make_dead_letters(void)
+{
+    for (uint64_t position = 1; position <= MANY; position++) {
+        encode_grant(&entry, now_ms, 1, position, position, 1, &position, 1);
+        encode_outcome(&entry, now_ms, 1, position, DELIVERY_DEAD, 422, 0);
+        if (position % 1000 == 0)
+            apply();
+    }
+}
+
+/* Does what the leader's job does, for so long. Returns the number of steps. */
+static unsigned run_for(uint64_t ms)
+{
+    unsigned steps = 0;
+    for (uint64_t end_ms = now_ms + ms; now_ms < end_ms; steps++) {
+        struct maintenance_step step = {
+            .now_ms = now_ms, .monotonic_ms = now_ms, .retention = &retention, .commands = entry};
+        struct error error = {0};
+        struct view *view;
+        fixture_commit(&fixture);
+        expect_ok(view_begin(fixture.store, &view, &error), &error);
+        expect_ok(retention_find(&step, view, &fixture.arena, &error), &error);
+        view_end(view);
+        entry = step.commands;
+        now_ms += entry.length > 0 || step.more ? STEP_MS : step.rest_ms;
+        now_ms = now_ms < end_ms ? now_ms : end_ms;
+        apply();
+    }
+    return steps;
+}
+
+static uint64_t kept(uint32_t topic_id)
+{
+    struct error error = {0};
+    struct view *view;
+    struct topic topic;
+    fixture_commit(&fixture);
+    expect_ok(view_begin(fixture.store, &view, &error), &error);
+    expect_ok(query_topic(view, topic_id, &fixture.arena, &topic, &error), &error);
+    view_end(view);
+    return topic.messages - topic.gone;
+}
+
+static void expect_small_topic_on_time(void)
+{
+    for (int i = 0; i < 5; i++) {
+        encode_messages(&entry, now_ms, SMALL, 1, "1");
+        apply();
+        run_for(1000 + SWEEP_MS + 3 * STEP_MS);
+        assert_int_equal(kept(SMALL), 0);
+    }
+    assert_int_equal(kept(LARGE), MANY);
+}
+
+static void test_a_backlog_is_not_scanned(void **state)
+{
+    (void)state;
+    assert_in_range(run_for(60000), 1, 60000 / SWEEP_MS + 1);
+    expect_small_topic_on_time();
+}
+
+static void test_dead_letters_delay_no_other_topic(void **state)
+{
+    (void)state;
+    make_dead_letters();
+    expect_small_topic_on_time();
+}
+
+static void test_dead_letters_are_scanned_seldom(void **state)
+{
+    (void)state;
+    make_dead_letters();
+    assert_in_range(run_for(60000), MANY / EXPIRE_MAX, 6 * MANY / EXPIRE_MAX);
+}
+
+/* They are too young for the pass that the discard begins. */
+static void test_discarded_messages_do_not_wait_for_the_rest_to_end(void **state)
+{
+    const struct command_decision_step step = {
+        .publisher_id = 1, .state = DELIVERY_DEAD, .upto = UINT64_MAX, .rows_max = 1000};
+    (void)state;
+    make_dead_letters();
+    run_for(8000);
+    for (int i = 0; i < MANY / 1000; i++)
+        command_decision_step_encode(&entry, COMMAND_DISCARD_STEP, now_ms, &step);
+    apply();
+    retention_wake(&retention, LARGE);
+    run_for(5000);
+    assert_int_equal(kept(LARGE), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_backlog_is_not_scanned, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_dead_letters_delay_no_other_topic, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_dead_letters_are_scanned_seldom, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_discarded_messages_do_not_wait_for_the_rest_to_end,
+                                        set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

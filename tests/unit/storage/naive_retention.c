@@ -1,0 +1,189 @@
+/* The naive model's retention, and what it does about topics' limits. */
+#include "naive.h"
+
+static bool is_for(const struct naive *naive, uint32_t id, uint64_t position)
+{
+    return naive->publishers[id].exists && naive_wants(naive, id, position);
+}
+
+static bool is_kept(const struct naive *naive, uint32_t topic_id, uint64_t position)
+{
+    const struct naive_message *message = &naive->messages[naive->at[position]];
+    return naive->at[position] != 0 && message->topic_id == topic_id && !message->gone;
+}
+
+static uint32_t publishers_of(const struct naive *naive, uint32_t topic_id)
+{
+    uint32_t count = 0;
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        count += naive->publishers[id].exists && naive->publishers[id].topic_id == topic_id;
+    return count;
+}
+
+static bool is_done(const struct naive *naive, const struct naive_cell *cell, uint64_t cutoff_ms)
+{
+    bool settled = cell->status == NAIVE_DELIVERED || cell->status == NAIVE_DISCARDED ||
+                   (cell->status == NAIVE_DEAD && naive->twist == TWIST_DEAD_EXPIRES);
+    return (settled && cell->since_ms <= cutoff_ms) || cell->status == NAIVE_FILTERED ||
+           (cell->status == NAIVE_PARKED && naive->twist == TWIST_PARKED_EXPIRES);
+}
+
+static bool nobody_needs(const struct naive *naive, uint64_t position, uint64_t cutoff_ms)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        if (is_for(naive, id, position) &&
+            !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms))
+            return false;
+    return true;
+}
+
+static bool somebody_has(const struct naive *naive, uint64_t position, enum naive_status status)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        if (is_for(naive, id, position) && naive->publishers[id].cells[position].status == status)
+            return true;
+    return false;
+}
+
+/* Returns whether a publisher has yet to examine it, and retention cannot do that for it. */
+static bool awaits_turn(const struct naive *naive, uint64_t position, uint64_t cutoff_ms)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        if (is_for(naive, id, position) && position >= naive->publishers[id].next &&
+            (!naive->has_level_5 || naive->twist == TWIST_DISCARDED_AWAITS_TURN ||
+             !is_done(naive, &naive->publishers[id].cells[position], cutoff_ms)))
+            return true;
+    return false;
+}
+
+/* The same for those before it, which retention cannot examine if it does not begin there. */
+static bool is_behind_others(const struct naive *naive, uint32_t topic_id, uint64_t position)
+{
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        for (uint64_t p = naive->publishers[id].next; p < position && p <= naive->sequence; p++)
+            if (is_kept(naive, topic_id, p) && is_for(naive, id, p))
+                return true;
+    return false;
+}
+
+static bool is_old(const struct naive_message *message, uint64_t cutoff_ms)
+{
+    return message->received_ms <= cutoff_ms && message->schedule_ms <= cutoff_ms;
+}
+
+bool naive_has_expired(const struct naive *naive, uint64_t id, uint64_t cutoff_ms)
+{
+    const struct naive_message *message = &naive->messages[id];
+    return message->position != 0 && is_old(message, cutoff_ms) &&
+           nobody_needs(naive, message->position, cutoff_ms) &&
+           !awaits_turn(naive, message->position, cutoff_ms) &&
+           !is_behind_others(naive, message->topic_id, message->position);
+}
+
+/* ---- One step ---- */
+
+struct step {
+    const struct command_expire *command;
+    uint64_t freed_max; /* Both 0: no limit. */
+    uint32_t skipped_max;
+    uint64_t freed;
+    uint32_t skipped;
+    struct command_result result;
+};
+
+static void look_at(struct naive *naive, struct step *step, uint64_t position, uint64_t cutoff_ms)
+{
+    struct naive_message *message = &naive->messages[naive->at[position]];
+    for (uint32_t id = 1; id <= naive->publisher_count; id++)
+        if (is_for(naive, id, position) && position >= naive->publishers[id].next)
+            naive->publishers[id].next = position + 1;
+    if (!nobody_needs(naive, position, cutoff_ms) ||
+        (step->command->mode == EXPIRE_DISCARDED &&
+         !somebody_has(naive, position, NAIVE_DISCARDED))) {
+        step->skipped++;
+        return;
+    }
+    message->gone = true;
+    step->result.count++;
+    step->freed += message->size;
+    if (naive->twist != TWIST_BYTES_STAY)
+        naive->topics[message->topic_id].bytes -= message->size;
+}
+
+static void run(struct naive *naive, struct step *step, uint64_t from)
+{
+    const struct command_expire *expire = step->command;
+    uint64_t cutoff_ms = expire->mode == EXPIRE_OLD ? expire->cutoff_ms : UINT64_MAX;
+    bool drops = expire->mode == EXPIRE_EXCESS &&
+                 naive->topics[expire->topic_id].when_full == WHEN_FULL_DROP_OLDEST;
+    uint32_t each = 1 + publishers_of(naive, expire->topic_id);
+    uint32_t looked = 0;
+    step->result.position = 0;
+    if (is_behind_others(naive, expire->topic_id, from))
+        return;
+    for (uint64_t p = from; p <= naive->sequence && p <= expire->upto; p++) {
+        if (!is_kept(naive, expire->topic_id, p))
+            continue;
+        if ((step->freed_max != 0 && step->freed >= step->freed_max) ||
+            (step->skipped_max != 0 && !drops && step->skipped >= step->skipped_max))
+            return;
+        if (looked == EXPIRE_MAX || looked * each > 10000) {
+            step->result.position = p;
+            return;
+        }
+        looked++;
+        if (drops && naive->twist != TWIST_NOTHING_DROPPED)
+            step->result.dropped += naive_drop(naive, p);
+        if (!is_old(&naive->messages[naive->at[p]], cutoff_ms) || awaits_turn(naive, p, cutoff_ms))
+            return;
+        look_at(naive, step, p, cutoff_ms);
+    }
+}
+
+/* Returns how much the topic may and should remove. */
+static uint64_t excess_of(const struct naive *naive, uint32_t topic_id, uint64_t room_bytes)
+{
+    const struct naive_topic *topic = &naive->topics[topic_id];
+    uint64_t goal = topic->bytes_max - topic->bytes_max / 5;
+    if (topic->bytes_max == 0 || topic->when_full == WHEN_FULL_REFUSE ||
+        (topic->when_full == WHEN_FULL_FORGET_SETTLED && publishers_of(naive, topic_id) == 0))
+        return 0;
+    if (room_bytes <= topic->bytes_max && goal + room_bytes > topic->bytes_max)
+        goal = topic->bytes_max - room_bytes;
+    return topic->bytes > goal ? topic->bytes - goal : 0;
+}
+
+struct command_result naive_expire(struct naive *naive, const struct command_expire *expire)
+{
+    struct naive_topic *topic = naive_topic(naive, expire->topic_id);
+    struct step step = {.command = expire, .result = naive_answer(naive, 0)};
+    if (topic == NULL)
+        return naive_answer(naive, ERR_NOT_FOUND);
+    if (expire->mode == EXPIRE_OLD &&
+        (expire->cutoff_ms > naive->clock_ms ||
+         (naive->clock_ms - expire->cutoff_ms) / 1000 < topic->retention_seconds))
+        return naive_answer(naive, ERR_INVALID);
+    step.result.id = expire->topic_id;
+    step.result.topic_id = expire->topic_id;
+    if (expire->mode == EXPIRE_EXCESS)
+        step.freed_max = excess_of(naive, expire->topic_id, expire->room_bytes);
+    if (expire->mode != EXPIRE_EXCESS || step.freed_max > 0)
+        run(naive, &step, expire->from);
+    return step.result;
+}
+
+uint32_t naive_make_room(struct naive *naive, uint32_t topic_id, uint64_t bytes)
+{
+    const struct naive_topic *topic = &naive->topics[topic_id];
+    const struct command_expire expire = {
+        .topic_id = topic_id, .upto = UINT64_MAX, .mode = EXPIRE_EXCESS};
+    struct step step = {
+        .command = &expire, .freed_max = excess_of(naive, topic_id, bytes), .skipped_max = 64};
+    if (bytes > topic->bytes_max || topic->bytes > topic->bytes_max || step.freed_max == 0 ||
+        naive->twist == TWIST_NO_ROOM_MADE)
+        return 0;
+    do
+        run(naive, &step, step.result.position);
+    while (step.result.position != 0 && topic->bytes + bytes > topic->bytes_max);
+    return step.result.dropped;
+}
