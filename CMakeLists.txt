@@ -75,7 +75,7 @@ target_sources(http PRIVATE ${embedded})
 target_include_directories(http PRIVATE ${CMAKE_BINARY_DIR})
 set_source_files_properties(http/page_resource.c http/openapi_resource.c
     PROPERTIES OBJECT_DEPENDS "${embedded}")
-add_layer(delivery src/delivery storage base)
+add_layer(delivery src/delivery storage base m)
 # Delivery is logic without I/O: all of it links without uv, curl, c-ares and
 # OpenSSL. (The library `base` brings OpenSSL along for its base64.)
 file(CONFIGURE OUTPUT delivery_links.c CONTENT "int main(void) { return 0; }\n")

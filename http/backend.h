@@ -252,7 +252,8 @@ struct publisher_activity {
     double published_per_second;
     double latency_ms; /* This is the mean; negative: there were no requests lately. */
     uint64_t next_attempt_ms;
-    uint64_t limited_until_ms; /* The rate limit holds the publisher until then; 0: it does not. */
+    uint64_t limited_until_ms; /* A rate holds the publisher until then; 0: none does. */
+    double paced_per_second;   /* That rate, if it is the target's; 0: it is the publisher's own. */
     struct backend_outcomes {
         uint64_t by_class[ATTEMPT_EXPIRED + 1]; /* enum attempt_class */
         uint64_t dead;

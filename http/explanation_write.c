@@ -9,6 +9,7 @@ struct explained {
     const struct backend_explanation *explanation;
     const struct explain *facts;
     enum explain_reason reason;
+    double paced_per_second;
     uint64_t next_ms;
 };
 
@@ -24,6 +25,7 @@ static struct explained explained_of(const struct backend_result *result, uint32
     if (explained.reason == REASON_QUEUED && limited_ms > explanation->now_ms) {
         explained.reason = REASON_RATE_LIMITED;
         explained.next_ms = limited_ms;
+        explained.paced_per_second = result->messages.activities[index].paced_per_second;
     }
     return explained;
 }
@@ -142,6 +144,17 @@ static void describe_held(struct encoder *out, const struct explained *explained
     encoder_print(out, ".");
 }
 
+static void describe_limited(struct encoder *out, const struct explained *explained)
+{
+    if (explained->paced_per_second > 0) {
+        encoder_print(out, "The target has asked for fewer requests, so the publisher is ");
+        pace_describe(out, explained->paced_per_second);
+    } else {
+        encoder_print(out, "The publisher sends as fast as its rate_limit_per_second allows");
+    }
+    describe_until(out, explained, "; the next message goes", " at ");
+}
+
 static void describe_reason(struct encoder *out, const struct explained *explained)
 {
     switch (explained->reason) {
@@ -164,10 +177,7 @@ static void describe_reason(struct encoder *out, const struct explained *explain
         describe_behind(out, explained);
         return;
     case REASON_RATE_LIMITED:
-        describe_until(out, explained,
-                       "The publisher sends as fast as its rate_limit_per_second allows; the next "
-                       "message goes",
-                       " at ");
+        describe_limited(out, explained);
         return;
     case REASON_RETRY_AFTER:
         describe_until(out, explained, "The target asked to wait (Retry-After)", " until ");

@@ -9,6 +9,7 @@
 
 /* This says why a publisher is in its state, since when, and when it is tried again. */
 struct state_reason {
+    double per_second; /* What the target is found to take; 0: that is not the reason. */
     struct slice reason;
     uint64_t since_ms;
     uint64_t next_ms;
@@ -26,6 +27,15 @@ static uint64_t active_since(const struct publisher_view *view)
                  view->circuit.since_ms);
 }
 
+void pace_describe(struct encoder *out, double per_second)
+{
+    const char *unit = per_second >= 0.95        ? "a second"
+                       : per_second >= 0.95 / 60 ? "a minute"
+                                                 : "an hour";
+    double count = per_second * (per_second >= 0.95 ? 1 : per_second >= 0.95 / 60 ? 60 : 3600);
+    encoder_print(out, "throttled to about %.0f %s", count < 1 ? 1 : count, unit);
+}
+
 static struct state_reason throttled(const struct publisher_view *view,
                                      const struct publisher_activity *activity, uint64_t now_ms)
 {
@@ -34,6 +44,10 @@ static struct state_reason throttled(const struct publisher_view *view,
                                      .since_ms = view->counts.last_error_ms,
                                      .next_ms = view->throttled_until_ms,
                                      .cause = &view->counts.last_error};
+    if (activity->paced_per_second > 0)
+        return (struct state_reason){.per_second = activity->paced_per_second,
+                                     .since_ms = active_since(view),
+                                     .next_ms = activity->limited_until_ms};
     return (struct state_reason){.reason = slice_text("rate_limit_per_second"),
                                  .since_ms = active_since(view),
                                  .next_ms = activity->limited_until_ms};
@@ -88,6 +102,8 @@ void publisher_write_state(struct json_writer *json, const struct backend_result
     struct state_reason state_reason = state_reason_of(view, activity, now_ms);
     struct encoder reason = {0};
     encoder_bytes(&reason, state_reason.reason);
+    if (state_reason.per_second > 0)
+        pace_describe(&reason, state_reason.per_second);
     if (state_reason.cause != NULL)
         attempt_describe(&reason, state_reason.cause);
     json_member_boolean(json, "active", !view->publisher.paused);

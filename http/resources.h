@@ -103,6 +103,8 @@ void token_write(struct json_writer *json, const struct token *token);
 void token_topics_write(struct json_writer *json, struct slice topics);
 
 /* Writes a member with two decimals (publisher_write.c). */
+/* Appends "throttled to about 10 a second". */
+void pace_describe(struct encoder *out, double per_second);
 void rate_write(struct json_writer *json, const char *name, double rate);
 /* Writes the members of a publisher; with `clear`, also its secret. */
 void publisher_write(struct json_writer *json, const struct backend_result *result, uint32_t index,

@@ -97,6 +97,7 @@ struct pipeline_view {
     uint64_t parked;
     struct circuit circuit;
     uint64_t throttled_until_ms;
+    uint64_t last_delivered_ms;
 };
 /* Returns all publishers, at takeover. Reads one record and the first retry of each, and scans no
  * messages. */
@@ -115,7 +116,9 @@ struct feed_item {
     uint32_t attempts; /* Attempts so far. */
     /* Those before the last manual retry, which do not count against max_attempts. */
     uint32_t budget_from;
-    uint32_t holds;     /* Consecutive Retry-After responses. */
+    uint32_t holds;     /* Refusals in a row while other messages arrived. */
+    uint64_t tried_ms;  /* When its last attempt began; 0: there was none. */
+    bool failed;        /* It has used an attempt, or failed at the target in an outage. */
     uint32_t replay_id; /* 0: none. */
     uint64_t due_ms;    /* When its retry is due. */
     bool doubt;         /* An earlier attempt may have arrived. */

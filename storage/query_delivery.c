@@ -114,15 +114,21 @@ static void item_fill(struct feed_item *item, const struct delivery_row *row)
     item->attempts = row->attempts;
     item->budget_from = row->budget_from;
     item->holds = row->holds;
+    item->tried_ms =
+        row->history.count == 0 ? 0 : row->history.attempts[row->history.count - 1].started_ms;
+    /* What a user sends again says as much about the target as a new message. */
+    bool is_sent_anew = row->replay_id != 0 || row->budget_from > 0;
+    item->failed = budget_used(row->attempts, row->budget_from) > 0 ||
+                   (!is_sent_anew && attempt_history_has_failure(&row->history));
     item->replay_id = row->replay_id;
     item->due_ms = row->due_ms;
     item->doubt = row->doubt || attempt_history_leaves_doubt(&row->history, 0);
-    bool decided = row->budget_from > 0 || row->replay_id != 0;
     item->undecided =
-        decided ? attempt_history_leaves_doubt(
-                      &row->history, row->attempts - budget_used(row->attempts, row->budget_from))
-                : item->doubt;
-    item->decided_ms = decided ? row->since_ms : 0;
+        is_sent_anew
+            ? attempt_history_leaves_doubt(
+                  &row->history, row->attempts - budget_used(row->attempts, row->budget_from))
+            : item->doubt;
+    item->decided_ms = is_sent_anew ? row->since_ms : 0;
     item->ordered = row->ordered;
     if (item->message.lost)
         item->key = row->key;
@@ -428,6 +434,7 @@ static int pipeline_fill(struct view *view, uint32_t id, struct arena *arena,
     ret->parked = progress.parked;
     view_circuit(&progress, arena, &ret->circuit);
     ret->throttled_until_ms = progress.throttled_until_ms;
+    ret->last_delivered_ms = progress.last_delivered_ms;
     ret->open_count = progress.open_count;
     ret->open = arena_take(arena, progress.open_count * sizeof *ret->open);
     if (progress.open_count > 0)

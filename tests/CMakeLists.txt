@@ -124,7 +124,7 @@ endfunction()
 
 sim_test(seeds --seeds 60)
 sim_test(same_again --seeds 10 --twice)
-foreach(script promise old_term old_rejection own_term lost_vote emptied unaware
+foreach(script long_outage promise old_term old_rejection own_term lost_vote emptied unaware
         old_copy stale_verdict absent_visitor stale_read lagging_voter
         short_disk late_change long_log last_unreadable damaged_leader)
     sim_test(script/${script} --script ${script} --seeds 10)
@@ -138,7 +138,7 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         poison-ignored ambiguous-resent rate-ignored retry-after-ignored
         repeat-unmarked doubt-unread half-delivered waiting-unasked
         pause-ignored decision-dropped outage-counted
-        failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
+        gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
         retention-unasked retention-idle purge-leaves counters-drift deferred-lost
         level-unasked)
     sim_mutant(${mutant} 200 --members stay)
@@ -151,6 +151,7 @@ foreach(mutant mistyped exchange two-voters promote-early change-early
     sim_mutant(${mutant} 400 --members change)
 endforeach()
 sim_mutant(same-life 3000 --members change)
+sim_mutant(outage-backs-off 20 --script long_outage)
 sim_mutant(b4 100 --nodes 1)
 sim_mutant(forget-promise 20 --script promise)
 sim_mutant(b1 20 --script old_term)

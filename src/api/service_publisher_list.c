@@ -16,22 +16,20 @@ static int run_list(struct service_read *read, struct view *view, struct error *
     return 0;
 }
 
-/* Lists the publishers that wait for their own rate limit. The store does not know them, and only a
+/* Lists the publishers that wait for a rate, their own or their target's. The store does not know them, and only a
  * query that tells active from throttled has to. */
 static void fill_limited(struct service *service, struct arena *arena,
                          struct publisher_query *query)
 {
     const struct catalog *catalog = service->parts.catalog;
-    const struct catalog_publisher *publisher;
     bool active = (query->conditions & 1u << PUBLISHER_ACTIVE) != 0;
     bool throttled = (query->conditions & 1u << PUBLISHER_THROTTLED) != 0;
     if (active == throttled)
         return;
     uint32_t *ids = arena_take(arena, catalog_publishers(catalog) * sizeof *ids);
-    for (uint32_t id = 0; (publisher = catalog_next_publisher(catalog, &id)) != NULL;) {
+    for (uint32_t id = 0; catalog_next_publisher(catalog, &id) != NULL;) {
         struct pipeline_statistics statistics;
-        if (publisher->publisher.options.rate_limit_per_second != 0 &&
-            leadership_activity(service->parts.leadership, id, query->now_ms, &statistics) &&
+        if (leadership_activity(service->parts.leadership, id, query->now_ms, &statistics) &&
             statistics.limited_until_ms > query->now_ms)
             ids[query->limited_count++] = id;
     }

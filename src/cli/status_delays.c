@@ -10,6 +10,7 @@ enum reason {
     REASON_PAUSED,
     REASON_CIRCUIT_OPEN,
     REASON_RETRY_AFTER,
+    REASON_PACED,
     REASON_RATE_LIMIT,
     REASON_ORDER,
     REASON_SLOW,
@@ -33,6 +34,8 @@ static const struct {
                              "publisher errors", "", "publisher list --state circuit_open"},
     [REASON_RETRY_AFTER] = {"the target has answered with Retry-After", "last_error.text",
                             "publisher errors", "", "publisher list --state throttled"},
+    [REASON_PACED] = {"the target takes no more", "state_reason", "publisher errors", "",
+                      "publisher list --state throttled"},
     [REASON_RATE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
                            " --rate-limit-per-second N", "publisher list --state throttled"},
     [REASON_ORDER] = {"it keeps the order, and an earlier message has failed", "last_error.text",
@@ -98,6 +101,14 @@ static bool has(const json_t *row, const char *member, const char *text)
     return strcmp(json_text_of(row, member), text) == 0;
 }
 
+static enum reason throttled_reason(const char *text)
+{
+    static const char paced[] = "throttled to ";
+    if (strncmp(text, paced, sizeof paced - 1) == 0)
+        return REASON_PACED;
+    return strcmp(text, "rate_limit_per_second") == 0 ? REASON_RATE_LIMIT : REASON_RETRY_AFTER;
+}
+
 /* Returns the reason that must be removed first. */
 static enum reason publisher_reason(const json_t *publisher)
 {
@@ -109,8 +120,7 @@ static enum reason publisher_reason(const json_t *publisher)
     if (has(publisher, "state", "circuit_open"))
         return REASON_CIRCUIT_OPEN;
     if (has(publisher, "state", "throttled"))
-        return has(publisher, "state_reason", "rate_limit_per_second") ? REASON_RATE_LIMIT
-                                                                       : REASON_RETRY_AFTER;
+        return throttled_reason(json_text_of(publisher, "state_reason"));
     if (retrying > 0 && (json_count_of(publisher, "parked") > 0 ||
                          (has(publisher, "ordering", "strict") && backlog > retrying)))
         return REASON_ORDER;

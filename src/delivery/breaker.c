@@ -2,6 +2,7 @@
 
 #include "backoff.h"
 #include "base/memory.h"
+#include "storage/model/attempt.h"
 
 #include <stdlib.h>
 
@@ -30,7 +31,6 @@ void breaker_init(struct breaker *breaker, const struct circuit *circuit)
 {
     *breaker = (struct breaker){.circuit = *circuit, .window = 1};
     copy_error(breaker, &circuit->error);
-    breaker->several = circuit->failures > 0; /* The log does not say. */
 }
 
 void breaker_release(struct breaker *breaker)
@@ -60,12 +60,6 @@ uint64_t breaker_wake_ms(const struct breaker *breaker, uint64_t now_ms)
                : 0;
 }
 
-bool breaker_is_outage(enum attempt_class class)
-{
-    return class == ATTEMPT_CONNECT || class == ATTEMPT_DNS || class == ATTEMPT_TLS ||
-           class == ATTEMPT_TIMEOUT || class == ATTEMPT_POLICY;
-}
-
 void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
                        uint64_t now_ms)
 {
@@ -73,6 +67,7 @@ void breaker_succeeded(struct breaker *breaker, const struct breaker_options *op
     circuit->failures = 0;
     if (circuit->state == CIRCUIT_OPEN) {
         breaker->window = 1;
+        circuit->step = 0;
         circuit->next_probe_ms = 0;
         move(breaker, CIRCUIT_RAMPING, now_ms);
     }
@@ -80,7 +75,6 @@ void breaker_succeeded(struct breaker *breaker, const struct breaker_options *op
         return;
     breaker->window++;
     if (breaker->window >= options->max_in_flight) {
-        circuit->step = 0;
         circuit->error = (struct attempt){0};
         move(breaker, CIRCUIT_CLOSED, now_ms);
     }
@@ -96,37 +90,22 @@ static void plan_probe(struct breaker *breaker, const struct breaker_options *op
     breaker->changed = true;
 }
 
-static void count_failure(struct breaker *breaker, uint64_t position, enum attempt_class class)
-{
-    if (breaker->circuit.failures++ == 0) {
-        breaker->failing = position;
-        breaker->several = false;
-        breaker->answered = false;
-    }
-    breaker->several |= breaker->failing != position;
-    breaker->answered |= !breaker_is_outage(class);
-}
-
-bool breaker_failed(struct breaker *breaker, const struct breaker_options *options,
-                    uint64_t position, const struct attempt *attempt, bool probe, uint64_t random,
-                    uint64_t now_ms)
+void breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+                    const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms)
 {
     struct circuit *circuit = &breaker->circuit;
-    count_failure(breaker, position, attempt->class);
-    if (circuit->state == CIRCUIT_OPEN) {
-        /* Requests that were sent before it opened are no probes. */
-        if (probe) {
-            copy_error(breaker, attempt);
-            plan_probe(breaker, options, random, now_ms);
-        }
-        return false;
-    }
-    if (circuit->failures < BREAKER_FAILURES || (!breaker->several && breaker->answered))
-        return false;
+    bool was_open = breaker_is_open(breaker);
+    circuit->failures++;
+    /* Requests that were sent before it opened are no probes. */
+    if (was_open ? !probe : circuit->failures < BREAKER_FAILURES)
+        return;
+    if (!was_open)
+        move(breaker, CIRCUIT_OPEN, now_ms);
+    if (!was_open ||
+        (attempt_had_no_connection(&circuit->error) && !attempt_had_no_connection(attempt)))
+        circuit->step = 0;
     copy_error(breaker, attempt);
-    move(breaker, CIRCUIT_OPEN, now_ms);
     plan_probe(breaker, options, random, now_ms);
-    return true;
 }
 
 void breaker_held(struct breaker *breaker, uint64_t until_ms)
@@ -137,11 +116,11 @@ void breaker_held(struct breaker *breaker, uint64_t until_ms)
     breaker->changed = true;
 }
 
-void breaker_probe_now(struct breaker *breaker, uint64_t now_ms)
+void breaker_probe_by(struct breaker *breaker, uint64_t at_ms)
 {
-    if (!breaker_is_open(breaker) || breaker->circuit.next_probe_ms <= now_ms)
+    if (!breaker_is_open(breaker) || breaker->circuit.next_probe_ms <= at_ms)
         return;
-    breaker->circuit.next_probe_ms = now_ms;
+    breaker->circuit.next_probe_ms = at_ms;
     /* It takes the place of the planned one: if it fails, the next one waits as long as that would
      * have. */
     if (breaker->circuit.step > 0)

@@ -8,14 +8,12 @@
  *       |                      |  v
  *       +----full window---- RAMPING
  *
- * Failures: five in a row, of at least two messages, or all without an answer from the target
- * (connection, DNS, TLS, timeout or address policy).
+ * Failures: five in a row of those that the controller (controller.h) takes for the target's.
  *
  * OPEN: one message at a time is sent as a probe, with the same backoff as the retries of a
- * message.
+ * message. It begins anew when the target takes connections again.
  * RAMPING: the window of requests in flight begins at one and grows by one with every success, so
- * that it doubles every round trip and a target that comes back is not flooded. A circuit that
- * opens again continues with its last backoff.
+ * that it doubles every round trip and a target that comes back is not flooded.
  *
  * Changes are logged (COMMAND_CIRCUIT), so that the next leader continues from there. A pure state
  * machine; times are wall-clock milliseconds.
@@ -32,11 +30,7 @@ struct breaker {
     struct circuit circuit; /* Its error's response points to `text`. */
     uint8_t *text;          /* Owned; NULL: no error has had one. */
     uint32_t window;        /* In RAMPING. */
-    /* Of the failures in a row: */
-    uint64_t failing; /* Position of the first one. */
-    bool several;     /* They belong to more than one message. */
-    bool answered;    /* The target answered at least one of them. */
-    bool changed;     /* Since breaker_take_change(). */
+    bool changed;           /* Since breaker_take_change(). */
 };
 
 struct breaker_options {
@@ -60,20 +54,15 @@ static inline bool breaker_is_open(const struct breaker *breaker)
     return breaker->circuit.state == CIRCUIT_OPEN;
 }
 
-/* Returns whether an attempt of this class failed without an answer from the target. */
-bool breaker_is_outage(enum attempt_class class);
-
 void breaker_succeeded(struct breaker *breaker, const struct breaker_options *options,
                        uint64_t now_ms);
-/* `probe`: the request was sent while the circuit was open. `random` is for jitter. Returns whether
- * the circuit has just opened. */
-bool breaker_failed(struct breaker *breaker, const struct breaker_options *options,
-                    uint64_t position, const struct attempt *attempt, bool probe, uint64_t random,
-                    uint64_t now_ms);
+/* `probe`: the request was sent while the circuit was open. `random` is for jitter. */
+void breaker_failed(struct breaker *breaker, const struct breaker_options *options,
+                    const struct attempt *attempt, bool probe, uint64_t random, uint64_t now_ms);
 /* Delays the next probe: the target answered with Retry-After. */
 void breaker_held(struct breaker *breaker, uint64_t until_ms);
-/* Allows the next probe now: a user asked for it, or changed the backoff. */
-void breaker_probe_now(struct breaker *breaker, uint64_t now_ms);
+/* Allows the next probe at this time, if it is planned for later. */
+void breaker_probe_by(struct breaker *breaker, uint64_t at_ms);
 /* Closes the circuit: the publisher has a new target. */
 void breaker_close(struct breaker *breaker, uint64_t now_ms);
 

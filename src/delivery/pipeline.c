@@ -7,6 +7,7 @@ static void set_options(struct pipeline *pipeline, const struct publisher_option
     struct arena texts = {0};
     struct filter_error error;
     pipeline->options_version++;
+    pipeline->expiry.sweep_ms = 0;
     pipeline->options = *options;
     publisher_options_copy(&pipeline->options, &texts);
     arena_close(&pipeline->texts);
@@ -41,10 +42,16 @@ static void set_counts(struct pipeline *pipeline, const struct pipeline_view *vi
     pending_invalidate(&pipeline->reload.keys);
 }
 
-struct slot *pipeline_take_slot(struct pipeline *pipeline, enum slot_state state, uint64_t position)
+struct delivery_metrics *pipeline_metrics(struct pipeline *pipeline)
 {
     if (pipeline->metrics == NULL)
         pipeline->metrics = memory_new_zeroed(1, sizeof *pipeline->metrics);
+    return pipeline->metrics;
+}
+
+struct slot *pipeline_take_slot(struct pipeline *pipeline, enum slot_state state, uint64_t position)
+{
+    (void)pipeline_metrics(pipeline);
     return slots_take(&pipeline->slots, state, position);
 }
 
@@ -108,7 +115,7 @@ struct pipeline *pipeline_new(const struct pipeline_view *view, uint64_t seed)
     pipeline->retries.first_due_ms = view->first_due_ms;
     pipeline->throttle.until_ms = view->throttled_until_ms;
     pipeline->random = (seed ^ view->publisher.id * 0x9E3779B97F4A7C15u) | 1u;
-    breaker_init(&pipeline->breaker, &view->circuit);
+    controller_init(&pipeline->controller, &view->circuit, view->last_delivered_ms);
     limit_rate(pipeline, 0);
     set_counts(pipeline, view);
     for (uint32_t i = 0; i < view->open_count; i++)
@@ -127,12 +134,13 @@ void pipeline_free(struct pipeline *pipeline)
     unpark_close(pipeline);
     filter_unref(pipeline->filter);
     arena_close(&pipeline->texts);
-    breaker_release(&pipeline->breaker);
+    controller_release(&pipeline->controller);
     free(pipeline->metrics);
     free(pipeline->memory.outcomes);
     free(pipeline->memory.positions);
     free(pipeline->memory.parked);
     free(pipeline->memory.discarded);
+    free(pipeline->memory.expired);
     free(pipeline);
 }
 
@@ -189,6 +197,8 @@ void pipeline_due_at(struct pipeline *pipeline, uint64_t due_ms)
     struct retries *retries = &pipeline->retries;
     if (retries->first_due_ms == 0 || due_ms < retries->first_due_ms)
         retries->first_due_ms = due_ms;
+    if (due_ms < pipeline->expiry.sweep_ms)
+        pipeline->expiry.sweep_ms = due_ms;
 }
 
 void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms)
@@ -224,20 +234,20 @@ void pipeline_grant_early(struct pipeline *pipeline, const struct prefetched *me
     feed->early = true;
 }
 
-/* Tries waiting messages now, once, and then plans them under the new options. */
-static void replan(struct pipeline *pipeline, uint64_t now_ms)
+void pipeline_replan(struct pipeline *pipeline, uint64_t now_ms)
 {
-    breaker_probe_now(&pipeline->breaker, now_ms);
+    breaker_probe_by(&pipeline->controller.breaker, now_ms);
     pipeline->retries.replan.since_ms = 0;
     pipeline->retries.replan.from_ms = now_ms;
 }
 
-void pipeline_clock_went_back(struct pipeline *pipeline, uint64_t now_ms)
+void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms)
 {
     pipeline->backoff_until_ms = 0;
     pipeline->throttle.changed |= pipeline->throttle.until_ms > now_ms;
     pipeline->throttle.until_ms = 0;
-    replan(pipeline, now_ms);
+    pace_skip_wait(&pipeline->controller.pace);
+    pipeline_replan(pipeline, now_ms);
 }
 
 /* Returns whether the new options may already have ended waiting messages. */
@@ -256,7 +266,7 @@ static void set_target(struct pipeline *pipeline, uint64_t now_ms)
     uint32_t at = 0;
     /* Applying the update has closed the circuit in the log, but a command about the old target may
      * have followed it. */
-    breaker_close(&pipeline->breaker, now_ms);
+    controller_reset(&pipeline->controller, now_ms);
     pipeline->throttle.until_ms = 0;
     pipeline->throttle.changed = true;
     while ((slot = slots_next(&pipeline->slots, SLOT_SENDING, &at)) != NULL)
@@ -280,7 +290,7 @@ void pipeline_update(struct pipeline *pipeline, const struct publisher_options *
     if (new_target)
         set_target(pipeline, now_ms);
     if (new_plans)
-        replan(pipeline, now_ms);
+        pipeline_replan(pipeline, now_ms);
     if (new_ordering || options->ordering != ORDERING_NONE)
         pipeline_recount(pipeline);
 }
@@ -306,12 +316,6 @@ void pipeline_pause(struct pipeline *pipeline, bool paused)
     pipeline->run = paused ? PIPELINE_PAUSED : PIPELINE_RUNNING;
     if (!paused)
         pipeline->backoff_until_ms = 0;
-}
-
-void pipeline_probe(struct pipeline *pipeline, uint64_t now_ms)
-{
-    if (breaker_is_open(&pipeline->breaker))
-        replan(pipeline, now_ms); /* Otherwise no message may be due. */
 }
 
 void pipeline_restrict(struct pipeline *pipeline, const struct restrictions *restrictions)
@@ -342,7 +346,7 @@ static bool is_held(const struct pipeline *pipeline, uint64_t now_ms)
 
 bool pipeline_has_ready(const struct pipeline *pipeline)
 {
-    return pipeline->slots.by_state[SLOT_READY] > 0;
+    return pipeline->slots.by_state[SLOT_READY] > 0 || pipeline->outage.check == CHECK_DUE;
 }
 
 bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
@@ -350,7 +354,12 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delive
     struct slots *slots = &pipeline->slots;
     if (is_held(pipeline, now_ms) || !pipeline_has_ready(pipeline))
         return false;
+    if (pipeline->outage.check == CHECK_DUE) {
+        outage_send_check(pipeline, ret_send);
+        return true;
+    }
     if (pipeline_window_now(pipeline, now_ms) <= slots->by_state[SLOT_SENDING] ||
+        pace_next_ms(&pipeline->controller.pace, now_ms) > now_ms ||
         !bucket_take(&pipeline->bucket, now_ms))
         return false;
     uint32_t at = 0;
@@ -358,7 +367,8 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delive
     if (slot->shared->message.lost)
         return false; /* The next step settles it. */
     slots_move(slots, slot, SLOT_SENDING);
-    slot->probe = breaker_is_open(&pipeline->breaker);
+    slot->probe = pipeline_in_outage(pipeline);
+    slot->round = pace_sent(&pipeline->controller.pace, now_ms);
     slot->old_target = false;
     slot->options_version = pipeline->options_version;
     slot->dispatched_ms = now_ms;
@@ -377,6 +387,8 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delive
 bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 {
     const struct slot *slot = slots_of_token(&pipeline->slots, token);
+    if (token == PIPELINE_CHECK_TOKEN)
+        pipeline->outage.check = CHECK_CONNECTED;
     if (slot == NULL || slot->state != SLOT_SENDING ||
         slot->options_version != pipeline->options_version || is_held(pipeline, now_ms) ||
         pipeline_has_expired(pipeline, slot, now_ms))
@@ -398,7 +410,7 @@ bool pipeline_is_drained(const struct pipeline *pipeline)
 
 bool pipeline_in_outage(const struct pipeline *pipeline)
 {
-    return breaker_is_open(&pipeline->breaker);
+    return breaker_is_open(&pipeline->controller.breaker);
 }
 
 bool pipeline_waits_for_messages(const struct pipeline *pipeline)
@@ -411,7 +423,32 @@ uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline, uint64_t now
 {
     struct bucket bucket = pipeline->bucket;
     uint64_t token_ms = bucket_next_ms(&bucket, now_ms);
-    return token_ms > now_ms ? token_ms : 0;
+    uint64_t paced_ms = pace_next_ms(&pipeline->controller.pace, now_ms);
+    uint64_t next_ms = token_ms > paced_ms ? token_ms : paced_ms;
+    return next_ms > now_ms ? next_ms : 0;
+}
+
+static bool has_waiting(const struct pipeline *pipeline, uint64_t now_ms)
+{
+    const struct retries *retries = &pipeline->retries;
+    return pipeline->slots.by_state[SLOT_READY] > 0 || retries->due.count > 0 ||
+           (retries->first_due_ms != 0 && retries->first_due_ms <= now_ms) ||
+           pipeline->feed.next <= pipeline->feed.last_position;
+}
+
+static void add_limits(const struct pipeline *pipeline, uint64_t now_ms,
+                       struct pipeline_statistics *statistics)
+{
+    const struct pace *pace = &pipeline->controller.pace;
+    statistics->limited_until_ms = pipeline_limited_until_ms(pipeline, now_ms);
+    if (pace_is_free(pace))
+        return;
+    /* A wait after a refusal is brief, and says little about the rate. */
+    statistics->paced_per_second = pace->rate != 0 ? pace->rate : pace_rate(pace);
+    if (statistics->paced_per_second == 0)
+        statistics->paced_per_second = statistics->rate_per_second;
+    if (statistics->limited_until_ms == 0 && statistics->paced_per_second > 0)
+        statistics->limited_until_ms = now_ms + 1;
 }
 
 struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, uint64_t now_ms)
@@ -422,12 +459,12 @@ struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, 
         .slots = pipeline->slots.used,
         .next_attempt_ms = pipeline->retries.first_due_ms,
         .rate_per_second = delivery_rate_per_second(&pipeline->rate, now_ms),
-        .circuit = pipeline->breaker.circuit,
+        .circuit = pipeline->controller.breaker.circuit,
         .metrics = pipeline->metrics != NULL ? pipeline->metrics : &none,
     };
     if (pipeline->throttle.until_ms > now_ms)
         statistics.throttled_until_ms = pipeline->throttle.until_ms;
-    if (pipeline->slots.by_state[SLOT_READY] > 0)
-        statistics.limited_until_ms = pipeline_limited_until_ms(pipeline, now_ms);
+    if (has_waiting(pipeline, now_ms))
+        add_limits(pipeline, now_ms, &statistics);
     return statistics;
 }

@@ -16,9 +16,9 @@
  * before any grant that takes its place, so that never more than max_in_flight messages are open in
  * the log.
  *
- * Messages are held back by small modules of their own: an outage (breaker.h), the rate limit
- * (bucket.h), the order (order.h), and by Retry-After, which holds the whole publisher. A publisher
- * that is held back has no messages in memory and none open.
+ * Messages are held back by small modules of their own: a target that is gone or wants fewer
+ * (controller.h), the rate limit (bucket.h), the order (order.h), and by Retry-After, which holds the
+ * whole publisher. A publisher that is held back has no messages in memory and none open.
  *
  * Use: report events, then call pipeline_step() and carry out the effects in their order.
  * pipeline_internal.h describes the state.
@@ -71,6 +71,10 @@ struct pipeline_effects {
     struct command_unpark *unparks;
     uint32_t *unpark_batches;
     uint32_t unpark_count;
+    /* The messages that such a command opens have expired. Their outcomes must follow it in the same
+     * entry of the log: pipeline_expired_attempt(). */
+    bool grant_expires;
+    bool *unpark_expires;
     /* These two are not answered. */
     const struct command_circuit *circuit; /* NULL: no change. */
     const char *pause_reason;              /* NULL: no pause. */
@@ -144,15 +148,12 @@ void pipeline_update(struct pipeline *pipeline, const struct publisher_options *
 /* Pauses or resumes the publisher. While it is paused nothing is granted, and messages that were
  * not sent are taken back; requests in flight may end. */
 void pipeline_pause(struct pipeline *pipeline, bool paused);
-/* Sends the next probe of an outage now, for a user who wants to know whether the target is back.
- * If it is, all waiting messages are tried. */
-void pipeline_probe(struct pipeline *pipeline, uint64_t now_ms);
+/* Ends all waits, because a user knows better or the clock was set far back: the next probe of an
+ * outage, retries and the end of Retry-After are due now. */
+void pipeline_try_now(struct pipeline *pipeline, uint64_t now_ms);
 /* A user retried, discarded or replayed messages of this publisher. Their state in memory may be
  * wrong. */
 void pipeline_decided(struct pipeline *pipeline, uint64_t now_ms);
-/* The clock was set back by so much that waiting for a planned time would take too long: retries,
- * probes and the end of Retry-After are due now. */
-void pipeline_clock_went_back(struct pipeline *pipeline, uint64_t now_ms);
 
 /* A proposed command was applied, or refused (code != 0). `count` is the number of messages that it
  * changed. */
@@ -178,6 +179,10 @@ void pipeline_take_parked(struct pipeline *pipeline, int code, uint64_t asked, u
 
 void pipeline_step(struct pipeline *pipeline, uint64_t now_ms,
                    struct pipeline_effects *ret_effects);
+enum { EXPIRED_WORDS_SIZE = 96 };
+/* Returns the attempt of a message that has expired before its first one. Its text is in `words`. */
+struct attempt pipeline_expired_attempt(const struct pipeline *pipeline,
+                                        char words[EXPIRED_WORDS_SIZE], uint64_t now_ms);
 /* Returns whether a message may be sent, as soon as nothing holds it back. */
 bool pipeline_has_ready(const struct pipeline *pipeline);
 /* Fills in the next message to send, save for the epoch and the topic's name; the caller must send
@@ -202,7 +207,7 @@ bool pipeline_in_outage(const struct pipeline *pipeline);
 /* Returns whether it has read all published messages. */
 bool pipeline_waits_for_messages(const struct pipeline *pipeline);
 
-/* Returns when the rate limit allows the next request; 0: now. */
+/* Returns when the rate limit and the pace allow the next request; 0: now. */
 uint64_t pipeline_limited_until_ms(const struct pipeline *pipeline, uint64_t now_ms);
 
 struct pipeline_statistics {
@@ -212,7 +217,8 @@ struct pipeline_statistics {
     double rate_per_second;      /* Delivered, over the last seconds. */
     struct circuit circuit;      /* Borrowed, like metrics, until the next call. */
     uint64_t throttled_until_ms; /* By Retry-After; 0: not. */
-    uint64_t limited_until_ms;   /* By the rate limit; 0: not. */
+    uint64_t limited_until_ms;   /* By the rate limit or the pace; 0: not. */
+    double paced_per_second; /* What the target is found to take, if that holds messages back. */
     const struct delivery_metrics *metrics;
 };
 struct pipeline_statistics pipeline_statistics(const struct pipeline *pipeline, uint64_t now_ms);

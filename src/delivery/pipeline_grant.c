@@ -1,6 +1,6 @@
 /* Grants of new messages. In the order of their positions, messages are opened, parked if their key
  * is held, or only counted if the filter excludes them. The first one that must wait ends the
- * grant. */
+ * grant. One that begins with expired messages opens no others (pipeline_expiry.c). */
 #include "pipeline_internal.h"
 
 enum {
@@ -30,9 +30,10 @@ struct draft {
     uint64_t *open_keys;
     uint64_t *parked;
     uint64_t *parked_keys;
+    bool expires;
 };
 
-enum verdict {
+enum turn {
     OPEN,
     PARK,
     COUNT,
@@ -40,8 +41,8 @@ enum verdict {
     WAIT_FOR_KEY, /* Or park, if that lets other messages go. */
 };
 
-static enum verdict judge_by_key(const struct pipeline *pipeline, const struct prefetched *message,
-                                 uint64_t now_ms)
+static enum turn judge_by_key(const struct pipeline *pipeline, const struct prefetched *message,
+                              uint64_t now_ms)
 {
     const struct order_key *entry = order_find(&pipeline->order, message->key);
     if (entry != NULL && order_key_is_held(&pipeline->order, message->key))
@@ -51,8 +52,8 @@ static enum verdict judge_by_key(const struct pipeline *pipeline, const struct p
     return entry->opened_ms + KEY_WAIT_MS <= now_ms ? PARK : WAIT_FOR_KEY;
 }
 
-static enum verdict judge(const struct pipeline *pipeline, const struct prefetched *message,
-                          uint64_t now_ms)
+static enum turn judge(const struct pipeline *pipeline, const struct prefetched *message,
+                       uint64_t now_ms)
 {
     enum ordering ordering = pipeline->options.ordering;
     if (message->shared == NULL)
@@ -88,7 +89,19 @@ static void open_message(struct pipeline *pipeline, struct draft *draft, struct 
     struct command_grant *grant = draft->grant;
     draft->open[grant->open_count] = message->position;
     draft->open_keys[grant->open_count++] = message->key;
-    pipeline_open(pipeline, message, batch, now_ms);
+    if (draft->expires)
+        shared_message_unref(message->shared);
+    else
+        pipeline_open(pipeline, message, batch, now_ms);
+}
+
+static void begin_expired(struct pipeline *pipeline, struct draft *draft)
+{
+    if (pipeline->memory.expired == NULL)
+        pipeline->memory.expired = memory_new(sizeof(uint64_t) * 2 * EXPIRED_MAX);
+    draft->expires = true;
+    draft->open = pipeline->memory.expired;
+    draft->open_keys = pipeline->memory.expired + EXPIRED_MAX;
 }
 
 static void park_message(struct pipeline *pipeline, struct draft *draft,
@@ -110,26 +123,31 @@ static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most, 
     uint64_t found_at = 0;
     while (ahead->count > 0 && grant->examined < EXAMINED_MAX) {
         const struct prefetched *next = prefetch_queue_at(ahead, 0);
-        enum verdict verdict = judge(pipeline, next, now_ms);
-        if (verdict == WAIT_FOR_KEY && grant->open_count < most &&
-            others_may_go(pipeline, &found_at))
-            verdict = PARK;
-        if (verdict == WAIT_FOR_KEY)
+        enum turn turn = judge(pipeline, next, now_ms);
+        bool expired = expiry_is_over(pipeline, next, now_ms);
+        if (turn == OPEN && expired && grant->open_count == 0) {
+            begin_expired(pipeline, draft);
+            most = expiry_room(pipeline, EXPIRED_MAX);
+        }
+        if (turn != COUNT && !expired && (draft->expires || pipeline->expiry.sweeps))
+            return;
+        if (turn == WAIT_FOR_KEY && grant->open_count < most && others_may_go(pipeline, &found_at))
+            turn = PARK;
+        if (turn == WAIT_FOR_KEY)
             pipeline->key_wait_until_ms =
                 order_find(&pipeline->order, next->key)->opened_ms + KEY_WAIT_MS;
-        if (verdict == WAIT || verdict == WAIT_FOR_KEY ||
-            (verdict == OPEN && grant->open_count == most))
+        if (turn == WAIT || turn == WAIT_FOR_KEY || (turn == OPEN && grant->open_count == most))
             return;
         struct prefetched message = prefetch_queue_pop(ahead);
         grant->examined += message.examined;
         grant->upto = message.position;
         if (message.discarded)
             pipeline->memory.discarded[grant->discarded_count++] = message.position;
-        if (verdict == OPEN) {
+        if (turn == OPEN) {
             open_message(pipeline, draft, &message, batch, now_ms);
             continue;
         }
-        if (verdict == PARK)
+        if (turn == PARK)
             park_message(pipeline, draft, &message);
         shared_message_unref(message.shared);
     }
@@ -152,12 +170,16 @@ void pipeline_grant(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                           .parked_keys = parked + pipeline->memory.parked_capacity};
     *grant = (struct command_grant){.publisher_id = pipeline->id,
                                     .from = feed->grants > 0 ? feed->grant_upto + 1 : feed->next,
-                                    .open = draft.open,
-                                    .open_keys = keys ? draft.open_keys : NULL,
                                     .parked = draft.parked,
                                     .parked_keys = draft.parked_keys,
                                     .discarded = pipeline->memory.discarded};
     fill(pipeline, &draft, most, effects->grant_batch, now_ms);
+    grant->open = draft.open;
+    grant->open_keys = keys ? draft.open_keys : NULL;
+    effects->grant_expires = draft.expires && grant->open_count > 0;
+    pipeline->expiry.more = effects->grant_expires;
+    if (effects->grant_expires)
+        expiry_count(pipeline, grant->open_count);
     if (grant->examined == 0)
         return;
     feed->grant_upto = grant->upto;

@@ -7,6 +7,8 @@
  *   pipeline_unpark.c   parked messages whose key is free again
  *   pipeline_applied.c  results of proposed commands
  *   pipeline_result.c   results of requests
+ *   pipeline_expiry.c   messages that are too old to be sent
+ *   pipeline_outage.c   probes and connection checks while the circuit is open
  *
  * A message is in one of these places. Everything in memory but the slots can be dropped at any
  * time and read again:
@@ -24,14 +26,15 @@
  *   order     keys that are not free       with each change of a slot
  *   reload    state to read from the       set by changes and refused commands,
  *             store before anything else   cleared by _read.c
- *   breaker, bucket, throttle, probes      _result.c; they hold messages back
+ *   controller, bucket, throttle           _result.c; they hold messages back
+ *   outage                                 _outage.c
  *   run, options                           the user, through pipeline.c */
 #ifndef POSTOFFICE_DELIVERY_PIPELINE_INTERNAL_H
 #define POSTOFFICE_DELIVERY_PIPELINE_INTERNAL_H
 
 #include "base/memory.h"
-#include "breaker.h"
 #include "bucket.h"
+#include "controller.h"
 #include "order.h"
 #include "parked_cache.h"
 #include "pending.h"
@@ -43,6 +46,7 @@ enum {
     GRANTS_MAX = 2,          /* In flight at once. */
     PARKED_KEYS = 16,        /* Keys that are unparked at once. */
     PARKED_READ = 32,        /* Parked messages read at once. */
+    EXPIRED_MAX = 256,       /* In one grant. */
     ERROR_BACKOFF_MS = 1000, /* After a failed read or a refused command. */
 };
 
@@ -106,6 +110,7 @@ struct unparking {
     struct parked_key *keys[PARKED_KEYS]; /* Allocated when first used. */
     struct command_unpark unparks[PARKED_KEYS];
     uint32_t unpark_batches[PARKED_KEYS];
+    bool unpark_expires[PARKED_KEYS];
     struct parked_read parked_reads[PARKED_KEYS];
 };
 
@@ -144,7 +149,7 @@ struct pipeline {
         uint64_t keys_after; /* Last key that was read. */
     } reload;
 
-    struct breaker breaker;
+    struct controller controller;
     /* The rate limit, when requests are dispatched and when they go out. Those that wait in between
      * may become ready all at once. */
     struct bucket bucket;
@@ -154,9 +159,17 @@ struct pipeline {
         bool changed;      /* Must be logged. */
     } throttle;
     struct {
-        bool new_next;      /* The next probe is a message never tried. */
-        uint32_t new_count; /* Such probes in this outage. */
-    } probes;
+        uint64_t probed_ms;    /* When the last probe failed; 0: not known. */
+        uint32_t early_probes; /* Those that did not wait for the backoff. */
+        uint64_t check_ms;     /* Of the next connection check; 0: none is planned. */
+        enum { CHECK_NONE, CHECK_DUE, CHECK_SENT, CHECK_CONNECTED } check;
+    } outage;
+    struct {
+        uint64_t sweep_ms; /* While the publisher is held, nothing expires before. */
+        bool sweeps;       /* In this step only expired messages move. */
+        bool more;         /* The last grant had such, so many are read at once. */
+    } expiry;
+    bool new_first;             /* New messages go before messages that have failed, this time. */
     uint64_t key_wait_until_ms; /* A new message waits for its key; 0: none. */
 
     struct delivery_metrics *metrics; /* Allocated with the first slot. */
@@ -173,6 +186,7 @@ struct pipeline {
         uint32_t positions_capacity;
         uint64_t *parked; /* Positions, then keys, of a grant. */
         uint64_t *discarded;
+        uint64_t *expired; /* Positions, then keys, of a grant; allocated when first used. */
         uint32_t parked_capacity;
     } memory;
 };
@@ -189,26 +203,14 @@ static inline uint32_t pipeline_batch(struct pipeline *pipeline)
  * may be under way. */
 static inline uint32_t pipeline_window(const struct pipeline *pipeline)
 {
-    const struct publisher_options *options = &pipeline->options;
-    uint64_t messages = options->max_in_flight;
-    if (options->type == PUBLISHER_PUBSUB)
-        messages *= options->chunk_size;
-    return messages < BOUND_OPEN_POSITIONS ? (uint32_t)messages : BOUND_OPEN_POSITIONS;
+    return controller_window_max(&pipeline->options);
 }
 
-static inline struct breaker_options pipeline_breaker_options(const struct pipeline *pipeline)
-{
-    return (struct breaker_options){.retry_seconds = pipeline->options.retry_seconds,
-                                    .retry_seconds_max = pipeline->options.retry_seconds_max,
-                                    .max_in_flight = pipeline_window(pipeline)};
-}
-
-/* Returns how many messages may be in flight now: what the circuit and pipeline_limit() allow of
+/* Returns how many messages may be in flight now: what the controller and pipeline_limit() allow of
  * the window. */
 static inline uint32_t pipeline_window_now(const struct pipeline *pipeline, uint64_t now_ms)
 {
-    struct breaker_options options = pipeline_breaker_options(pipeline);
-    uint32_t window = breaker_window(&pipeline->breaker, &options, now_ms);
+    uint32_t window = controller_window(&pipeline->controller, &pipeline->options, now_ms);
     uint64_t limit = pipeline->requests_max;
     if (pipeline->options.type == PUBLISHER_PUBSUB)
         limit *= pipeline->options.chunk_size;
@@ -230,6 +232,8 @@ static inline void pipeline_back_off(struct pipeline *pipeline, uint64_t now_ms)
 
 /* ---- pipeline.c ---- */
 
+/* Allocates them when they are first needed. */
+struct delivery_metrics *pipeline_metrics(struct pipeline *pipeline);
 /* As slots_take(). */
 struct slot *pipeline_take_slot(struct pipeline *pipeline, enum slot_state state,
                                 uint64_t position);
@@ -242,6 +246,8 @@ void pipeline_recount(struct pipeline *pipeline);
 void pipeline_distrust_memory(struct pipeline *pipeline);
 /* A message waits for a retry at this time. */
 void pipeline_due_at(struct pipeline *pipeline, uint64_t due_ms);
+/* Tries waiting messages now, once, and then plans them anew. */
+void pipeline_replan(struct pipeline *pipeline, uint64_t now_ms);
 /* Drops the retries in memory; they are read again. */
 void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms);
 
@@ -251,6 +257,9 @@ void pipeline_drop_due(struct pipeline *pipeline, uint64_t now_ms);
  * counts in the order. */
 void pipeline_open(struct pipeline *pipeline, struct prefetched *message, uint32_t batch,
                    uint64_t now_ms);
+/* Proposes at most `most` due retries. Returns how many. */
+uint32_t pipeline_propose_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                              struct pipeline_effects *effects);
 /* Returns the memory for positions of one kind. */
 enum positions {
     POSITIONS_WITHDRAW,
@@ -272,6 +281,37 @@ void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms);
 /* Gives an outcome to messages that were to be sent again at once, because the publisher is held
  * back: they are due when it is not. */
 void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms);
+
+/* ---- pipeline_expiry.c ---- */
+
+/* Returns when a message expires, or UINT64_MAX. Those that a user has retried or replayed do not,
+ * and with a wrong clock none does. */
+uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
+                   uint32_t replay_id, uint32_t budget_from);
+bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
+                    uint64_t now_ms);
+/* Returns how many expired messages one command may open, up to `most`. */
+uint32_t expiry_room(const struct pipeline *pipeline, uint32_t most);
+void expiry_count(struct pipeline *pipeline, uint32_t count);
+/* Settles the expired messages of a publisher that is held. Returns when to go on: UINT64_MAX for
+ * never, and 0 for its next event, until which its messages must stay in memory. */
+uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
+
+/* ---- pipeline_outage.c ---- */
+
+#define PIPELINE_CHECK_TOKEN UINT64_MAX
+
+/* Brings the next probe forward if a new message waits, and plans connection checks. Returns when to
+ * step for the next check; 0: never. */
+uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms);
+/* Opens the message that is the probe. */
+void outage_probe(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects);
+/* Notes a result, which may have opened or closed the circuit. */
+void outage_note(struct pipeline *pipeline, bool was_open, uint64_t now_ms);
+/* Fills in the connection check that is due. */
+void outage_send_check(struct pipeline *pipeline, struct delivery_send *ret_send);
+void outage_check_ended(struct pipeline *pipeline, const struct target_result *result,
+                        uint64_t now_ms);
 
 /* ---- pipeline_grant.c ---- */
 
@@ -295,6 +335,8 @@ bool unpark_comes_first(const struct pipeline *pipeline);
 void unpark_step(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                  struct pipeline_effects *effects);
 void unpark_applied(struct pipeline *pipeline, uint32_t batch, int code, uint64_t now_ms);
+/* Returns whether a read or command is in flight. */
+bool unpark_is_busy(const struct pipeline *pipeline);
 /* Drops parked messages in memory, except keys with a command in flight. */
 void unpark_stop(struct pipeline *pipeline);
 void unpark_close(struct pipeline *pipeline);

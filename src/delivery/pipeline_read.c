@@ -79,6 +79,8 @@ void pipeline_take_open(struct pipeline *pipeline, int code, const struct prefet
         slot->shared = shared_message_ref(messages[i].shared);
         slot->budget_from = messages[i].budget_from;
         slot->holds = messages[i].holds;
+        slot->tried_ms = messages[i].tried_ms;
+        slot->failed = messages[i].failed;
         slot->replay_id = messages[i].replay_id;
         slot->doubt |= messages[i].doubt;
         slot->undecided = messages[i].undecided;
@@ -203,8 +205,10 @@ void pipeline_read(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     uint32_t want = pipeline_window(pipeline) * 2;
     want = want < AHEAD_MIN ? AHEAD_MIN : want;
     want = want > BOUND_FEED_MESSAGES ? BOUND_FEED_MESSAGES : want;
-    if (breaker_is_open(&pipeline->breaker))
+    if (pipeline_in_outage(pipeline))
         want = 1; /* For a probe. */
+    if (pipeline->expiry.more)
+        want = 2 * EXPIRED_MAX;
     read_feed(pipeline, want, effects);
     read_due(pipeline, most, now_ms, effects);
 }

@@ -1,51 +1,41 @@
-/* Results of requests: what is logged about the message, and what they say about the target.
+/* Results of requests: what is logged about the message. The controller says who is to blame.
  *
  *   2xx                             delivered
- *   429 or 503 with Retry-After     held; uses no attempt, ten times in a row
- *   410                             failed, and the publisher is paused
  *   the message may have arrived,
  *   AT_MOST_ONCE                    ambiguous
- *   no status while the circuit is
- *   open                            retried; uses no attempt
+ *   the target is gone, or says
+ *   "slower"                        retried; uses no attempt
+ *   the message is to blame         retried after a backoff; dead when all attempts are used, or at
+ *                                   once for FAULT_OF_MESSAGE, unless it blocks an order
  *   a kept connection breaks before
  *   any response, AT_LEAST_ONCE;
  *   or 408 on a kept connection     sent again at once over a new connection,
  *                                   marked if in doubt; once a grant. If the publisher is
  *                                   held back: retried later; uses no attempt
- *   the message can never be
- *   delivered (FAULT_OF_MESSAGE)    dead, unless it blocks an order
- *   the target must be repaired
- *   (FAULT_OF_TARGET)               retried; uses no attempt
- *   anything else                   retried after a backoff; dead when all
- *                                   attempts are used, unless the message
- *                                   blocks an order
  *
- * The result of a request to a replaced target counts only for the message, which is then retried
- * at once. A kept connection that breaks is no failure of the target either. */
+ * Retry-After also holds the whole publisher, and 410 pauses it. The result of a request to a
+ * replaced target counts only for the message, which is then retried at once. */
 #include "pipeline_internal.h"
 
 #include "backoff.h"
 #include "storage/model/attempt.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-enum { HOLDS_MAX = 10 }; /* Retry-After answers in a row without an attempt. */
+enum {
+    /* An attempt that got no connection costs the target nothing. */
+    RECONNECT_SECONDS_MAX = 15,
+    REFUSED_AGAIN_MS = 250, /* Doubled each time that the message is a suspect. */
+};
 
-/* Returns the time at which the message expires, or UINT64_MAX. Messages that a user has retried or
- * replayed do not expire. */
 static uint64_t expires_ms(const struct pipeline *pipeline, const struct slot *slot)
 {
-    uint32_t seconds = pipeline->options.expire_after_seconds;
-    if (seconds == 0 || slot->replay_id != 0 || slot->budget_from > 0)
-        return UINT64_MAX;
-    return message_since_ms(&slot->shared->message) + (uint64_t)seconds * 1000u;
+    return expiry_of(pipeline, slot->shared, slot->replay_id, slot->budget_from);
 }
 
-/* With a wrong clock nothing expires. */
 bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
-    return !pipeline->restrictions->clock_wrong && expires_ms(pipeline, slot) <= now_ms;
+    return expires_ms(pipeline, slot) <= now_ms;
 }
 
 /* ---- The outcome of an attempt ---- */
@@ -53,11 +43,8 @@ bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *sl
 static void delivered(struct pipeline *pipeline, const struct slot *slot, struct outcome *outcome,
                       uint64_t now_ms)
 {
-    struct breaker_options options = pipeline_breaker_options(pipeline);
     uint64_t since_ms = message_since_ms(&slot->shared->message);
     outcome->state = DELIVERY_DELIVERED;
-    if (!slot->old_target)
-        breaker_succeeded(&pipeline->breaker, &options, now_ms);
     if (slot->replay_id == 0)
         histogram_add(&pipeline->metrics->end_to_end, now_ms > since_ms ? now_ms - since_ms : 0);
     delivery_rate_add(&pipeline->rate, now_ms);
@@ -69,81 +56,101 @@ static void hold_publisher(struct pipeline *pipeline, uint64_t until_ms)
         pipeline->throttle.until_ms = until_ms;
         pipeline->throttle.changed = true;
     }
-    breaker_held(&pipeline->breaker, until_ms);
+    breaker_held(&pipeline->controller.breaker, until_ms);
 }
 
-static void blame_target(struct pipeline *pipeline, const struct slot *slot,
-                         const struct attempt *attempt, uint64_t now_ms)
+static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
+                          const struct target_result *result, uint64_t now_ms)
 {
-    struct breaker_options options = pipeline_breaker_options(pipeline);
-    if (breaker_failed(&pipeline->breaker, &options, slot->position, attempt, slot->probe,
-                       random_next(&pipeline->random), now_ms)) {
-        pipeline->metrics->circuits++;
-        pipeline->probes.new_count = 0;
-        pipeline->probes.new_next = false;
-    }
-    if (attempt->status == 410 && pipeline->run == PIPELINE_RUNNING)
+    const struct controller_message message = {.sent_ms = slot->dispatched_ms,
+                                               .round = slot->round,
+                                               .others = pipeline->slots.by_state[SLOT_SENDING] -
+                                                         1 - result->rest,
+                                               .probe = slot->probe,
+                                               .ordered = slot->ordered,
+                                               .failed_before = slot->failed,
+                                               .holds = slot->holds,
+                                               .tried_ms = slot->tried_ms};
+    bool was_open = pipeline_in_outage(pipeline);
+    enum verdict verdict = controller_judge(&pipeline->controller, &pipeline->options, &message,
+                                            result, random_next(&pipeline->random), now_ms);
+    outage_note(pipeline, was_open, now_ms);
+    if (result->hold_until_ms > now_ms)
+        hold_publisher(pipeline, result->hold_until_ms);
+    if (verdict != VERDICT_DELIVERED && result->attempt->status == 410 &&
+        pipeline->run == PIPELINE_RUNNING)
         pipeline->run = PIPELINE_GONE;
+    return verdict;
 }
 
-/* Returns when to retry: after the backoff, or when the message expires. With a wrong clock nothing
- * expires, and the message would be retried over and over. */
-static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, uint32_t attempts,
+/* Returns how long a message waits for its next attempt. */
+static uint64_t delay_ms(struct pipeline *pipeline, const struct slot *slot, enum verdict verdict,
                          uint64_t now_ms)
 {
-    uint64_t next_ms =
-        now_ms + backoff_ms(pipeline->options.retry_seconds, pipeline->options.retry_seconds_max,
-                            attempts, random_next(&pipeline->random));
-    uint64_t latest_ms =
-        pipeline->restrictions->clock_wrong ? UINT64_MAX : expires_ms(pipeline, slot);
+    const struct controller *controller = &pipeline->controller;
+    const struct attempt *attempt = &slot->outcome.attempt;
+    uint32_t seconds_max = pipeline->options.retry_seconds_max;
+    uint64_t held_ms = breaker_wake_ms(&controller->breaker, now_ms);
+    if (held_ms < pipeline->throttle.until_ms && controller_is_refusal(attempt))
+        held_ms = pipeline->throttle.until_ms;
+    if (verdict != VERDICT_MESSAGE && held_ms > now_ms)
+        return held_ms - now_ms;
+    if (verdict == VERDICT_SLOWER && controller_is_refusal(attempt)) {
+        if (!controller->suspects && (slot->tried_ms == 0 || !pace_is_free(&controller->pace)))
+            return 0; /* The pace decides. */
+        uint64_t doubled_ms = (uint64_t)REFUSED_AGAIN_MS << (slot->holds < 20 ? slot->holds : 20);
+        uint64_t most_ms = (uint64_t)pipeline->options.retry_seconds * 1000u;
+        return doubled_ms < most_ms ? doubled_ms : most_ms;
+    }
+    if (attempt_had_no_connection(attempt) && seconds_max > RECONNECT_SECONDS_MAX)
+        seconds_max = RECONNECT_SECONDS_MAX;
+    return backoff_ms(pipeline->options.retry_seconds, seconds_max,
+                      budget_used(attempt->number, slot->budget_from),
+                      random_next(&pipeline->random));
+}
+
+/* Returns when to retry: after the delay, or when the message expires. */
+static uint64_t retry_ms(struct pipeline *pipeline, const struct slot *slot, enum verdict verdict,
+                         uint64_t now_ms)
+{
+    uint64_t next_ms = now_ms + delay_ms(pipeline, slot, verdict, now_ms);
+    uint64_t latest_ms = expires_ms(pipeline, slot);
     return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
-static void failed(struct pipeline *pipeline, const struct slot *slot, struct outcome *outcome,
-                   bool stale_connection, enum target_fault fault, uint64_t now_ms)
+/* `at_once`: the failure says nothing about the target that the message goes to next. */
+static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict verdict,
+                   enum target_fault fault, bool at_once, uint64_t now_ms)
 {
+    struct outcome *outcome = &slot->outcome;
     const struct attempt *attempt = &outcome->attempt;
-    uint32_t attempts = budget_used(attempt->number, slot->budget_from);
-    bool was_open = breaker_is_open(&pipeline->breaker);
-    if (!slot->old_target && !stale_connection && fault != FAULT_OF_MESSAGE)
-        blame_target(pipeline, slot, attempt, now_ms);
     if (pipeline->options.guarantee == AT_MOST_ONCE && attempt_may_have_arrived(attempt)) {
         outcome->state = DELIVERY_AMBIGUOUS;
         return;
     }
     outcome->state = DELIVERY_RETRYING;
-    outcome->next_attempt_ms = retry_ms(pipeline, slot, attempts, now_ms);
-    outcome->uncounted = (attempt->status == 0 && (was_open || slot->old_target)) ||
-                         stale_connection || fault == FAULT_OF_TARGET;
-    if (slot->old_target || stale_connection)
-        outcome->next_attempt_ms = now_ms;
-    else if (outcome->uncounted && breaker_is_open(&pipeline->breaker))
-        outcome->next_attempt_ms = pipeline->breaker.circuit.next_probe_ms;
-    bool last = attempts >= pipeline->options.max_attempts || fault == FAULT_OF_MESSAGE;
+    outcome->next_attempt_ms = at_once ? now_ms : retry_ms(pipeline, slot, verdict, now_ms);
+    outcome->uncounted = verdict != VERDICT_MESSAGE;
+    outcome->held = !at_once && pipeline->controller.suspects;
+    bool last = budget_used(attempt->number, slot->budget_from) >= pipeline->options.max_attempts ||
+                fault == FAULT_OF_MESSAGE;
     if (!outcome->uncounted && last && !(slot->ordered && pipeline->order.stuck_blocks))
         outcome->state = DELIVERY_DEAD;
 }
 
-/* Decides the outcome of the slot's attempt. */
-static void decide(struct pipeline *pipeline, struct slot *slot, uint64_t hold_until_ms,
-                   bool stale_connection, enum target_fault fault, uint64_t now_ms)
+/* Decides the outcome of the slot's attempt. Without a result, its connection was stale. */
+static void decide(struct pipeline *pipeline, struct slot *slot, const struct target_result *result,
+                   uint64_t now_ms)
 {
     struct outcome *outcome = &slot->outcome;
-    bool held = hold_until_ms > now_ms;
+    bool is_judged = result != NULL && !slot->old_target;
     *outcome = (struct outcome){.position = slot->position, .attempt = outcome->attempt};
-    if (held && !slot->old_target)
-        hold_publisher(pipeline, hold_until_ms);
-    if (outcome->attempt.class == ATTEMPT_OK) {
+    enum verdict verdict = is_judged ? judge(pipeline, slot, result, now_ms) : VERDICT_GONE;
+    if (outcome->attempt.class == ATTEMPT_OK)
         delivered(pipeline, slot, outcome, now_ms);
-    } else if (held && slot->holds < HOLDS_MAX) {
-        outcome->state = DELIVERY_RETRYING;
-        outcome->uncounted = true;
-        outcome->held = true;
-        outcome->next_attempt_ms = slot->old_target ? now_ms : hold_until_ms;
-    } else {
-        failed(pipeline, slot, outcome, stale_connection, fault, now_ms);
-        outcome->held = held; /* The next ones in the row use attempts, too. */
-    }
+    else
+        failed(pipeline, slot, verdict, is_judged ? result->fault : FAULT_UNKNOWN, !is_judged,
+               now_ms);
     pipeline->metrics->dead += outcome->state == DELIVERY_DEAD;
     pipeline->metrics->ambiguous += outcome->state == DELIVERY_AMBIGUOUS;
     slots_move(&pipeline->slots, slot, SLOT_ANSWERED);
@@ -175,6 +182,10 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
 {
     const struct attempt *attempt = result->attempt;
     struct slot *slot = slots_of_token(&pipeline->slots, result->token);
+    if (result->token == PIPELINE_CHECK_TOKEN) {
+        outage_check_ended(pipeline, result, now_ms);
+        return false;
+    }
     if (slot == NULL || slot->state != SLOT_SENDING)
         return result->end != TARGET_NOT_SENT;
     if (result->end == TARGET_NOT_SENT) {
@@ -198,9 +209,10 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
     if ((int)attempt->class < (int)METRICS_CLASSES)
         pipeline->metrics->outcomes[attempt->class]++;
     histogram_add(&pipeline->metrics->delivery, attempt->duration_ms);
-    uint64_t latest_ms = now_ms + THROTTLE_MS_MAX;
-    decide(pipeline, slot, result->hold_until_ms < latest_ms ? result->hold_until_ms : latest_ms,
-           stale, result->fault, now_ms);
+    struct target_result bounded = *result;
+    if (bounded.hold_until_ms > now_ms + THROTTLE_MS_MAX)
+        bounded.hold_until_ms = now_ms + THROTTLE_MS_MAX;
+    decide(pipeline, slot, stale ? NULL : &bounded, now_ms);
     return true;
 }
 
@@ -215,7 +227,7 @@ void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms)
         if (!slot->repeated)
             continue;
         pipeline->metrics->outcomes[slot->outcome.attempt.class]++;
-        decide(pipeline, slot, 0, true, FAULT_UNKNOWN, now_ms);
+        decide(pipeline, slot, NULL, now_ms);
     }
 }
 
@@ -237,9 +249,8 @@ static void settle(struct pipeline *pipeline, struct slot *slot, enum delivery_s
 
 static void expire(struct pipeline *pipeline, struct slot *slot, uint64_t now_ms)
 {
-    char words[96];
-    snprintf(words, sizeof words, "not delivered within %u seconds: expire_after_seconds",
-             pipeline->options.expire_after_seconds);
+    char words[EXPIRED_WORDS_SIZE];
+    (void)pipeline_expired_attempt(pipeline, words, now_ms);
     settle(pipeline, slot, DELIVERY_DEAD, ATTEMPT_EXPIRED, words, now_ms);
     pipeline->metrics->outcomes[ATTEMPT_EXPIRED]++;
 }
@@ -255,8 +266,8 @@ void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms)
         /* It may have arrived before AT_MOST_ONCE was set. */
         else if (pipeline->options.guarantee == AT_MOST_ONCE && slot->undecided)
             settle(pipeline, slot, DELIVERY_AMBIGUOUS, ATTEMPT_PROTOCOL,
-                   "not sent: it may have arrived before a recover or restore, or before "
-                   "at_most_once was set",
+                   "not sent under at_most_once: it may have arrived in an earlier attempt, or "
+                   "before a recover or restore",
                    now_ms);
         else if (pipeline_has_expired(pipeline, slot, now_ms))
             expire(pipeline, slot, now_ms);

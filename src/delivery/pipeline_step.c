@@ -10,26 +10,37 @@ enum {
     /* Under a rate limit, a tenth of a second's messages are granted ahead: messages that are
      * granted but not sent would be in doubt after a crash. */
     RATE_AHEAD = 10,
-    /* Messages never tried that are used as probes in one outage, unless there are no others: each
-     * leaves a record in the store. */
-    NEW_PROBES_MAX = 64,
 };
 
 /* ---- Limits ---- */
 
+/* Returns how many messages may wait for a rate: those that may go now, and those of the next
+ * moment. Below one a second, none is granted before its time. */
+static uint32_t rate_room(double rate, uint32_t may_go)
+{
+    return may_go + (rate < 1 ? 0 : (uint32_t)(rate / RATE_AHEAD) + 1);
+}
+
 /* Returns how many more messages may be opened. */
 static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
 {
+    const struct pace *pace = &pipeline->controller.pace;
+    const uint32_t *by_state = pipeline->slots.by_state;
     uint32_t most = pipeline_window_now(pipeline, now_ms);
+    /* One more stands ready, so that no worker of the target waits for a commit. */
+    if (pace->window != 0 && most == pace->window && most < pipeline_window(pipeline))
+        most++;
     uint32_t used = pipeline->slots.window;
     uint32_t left = used < most ? most - used : 0;
-    uint32_t rate = pipeline->options.rate_limit_per_second;
-    if (rate == 0)
-        return left;
-    const uint32_t *by_state = pipeline->slots.by_state;
+    uint32_t limit = UINT32_MAX;
+    if (pipeline->options.rate_limit_per_second != 0)
+        limit = rate_room(pipeline->options.rate_limit_per_second,
+                          bucket_level(&pipeline->bucket, now_ms));
+    if (pace_rate(pace) != 0) {
+        uint32_t paced = rate_room(pace_rate(pace), pace_next_ms(pace, now_ms) <= now_ms);
+        limit = paced < limit ? paced : limit;
+    }
     uint32_t waiting = by_state[SLOT_PROPOSED] + by_state[SLOT_READY];
-    uint32_t level = bucket_level(&pipeline->bucket, now_ms);
-    uint32_t limit = level + rate / RATE_AHEAD + 1;
     limit = waiting < limit ? limit - waiting : 0;
     return left < limit ? left : limit;
 }
@@ -38,7 +49,7 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
  * may. */
 static uint64_t held_until_ms(struct pipeline *pipeline, uint64_t now_ms)
 {
-    uint64_t probe_ms = breaker_wake_ms(&pipeline->breaker, now_ms);
+    uint64_t probe_ms = breaker_wake_ms(&pipeline->controller.breaker, now_ms);
     uint64_t throttled_ms = pipeline->throttle.until_ms;
     if (throttled_ms <= now_ms)
         throttled_ms = 0;
@@ -152,11 +163,11 @@ static void withdraw_unsent(struct pipeline *pipeline, struct pipeline_effects *
 /* Logs what the next leader must know about the target. */
 static void log_target(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
-    if (breaker_take_change(&pipeline->breaker) || pipeline->throttle.changed) {
+    if (breaker_take_change(&pipeline->controller.breaker) || pipeline->throttle.changed) {
         pipeline->throttle.changed = false;
         pipeline->memory.circuit =
             (struct command_circuit){.publisher_id = pipeline->id,
-                                     .circuit = pipeline->breaker.circuit,
+                                     .circuit = pipeline->controller.breaker.circuit,
                                      .throttled_until_ms = pipeline->throttle.until_ms};
         effects->circuit = &pipeline->memory.circuit;
     }
@@ -174,6 +185,8 @@ static struct slot *take_slot(struct pipeline *pipeline, const struct prefetched
     slot->attempt = message->attempts + 1;
     slot->budget_from = message->budget_from;
     slot->holds = message->holds;
+    slot->tried_ms = message->tried_ms;
+    slot->failed = message->failed;
     slot->replay_id = message->replay_id;
     slot->doubt = message->doubt;
     slot->undecided = message->undecided;
@@ -193,9 +206,8 @@ void pipeline_open(struct pipeline *pipeline, struct prefetched *message, uint32
         order_opened(&pipeline->order, slot->key, now_ms);
 }
 
-/* Proposes at most `most` due retries. Returns how many. */
-static uint32_t propose_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
-                            struct pipeline_effects *effects)
+uint32_t pipeline_propose_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                              struct pipeline_effects *effects)
 {
     struct retries *retries = &pipeline->retries;
     uint32_t count = retries->due.count < most ? retries->due.count : most;
@@ -217,50 +229,32 @@ static uint32_t propose_due(struct pipeline *pipeline, uint32_t most, uint64_t n
     return count;
 }
 
-/* ---- Probes ---- */
-
-/* Returns whether a retry can be a probe, now or after a read. */
-static bool due_may_come(const struct pipeline *pipeline, uint64_t now_ms)
+/* Returns how many messages were opened. */
+static uint32_t propose_new(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                            struct pipeline_effects *effects)
 {
-    const struct retries *retries = &pipeline->retries;
-    return retries->due.count > 0 || pending_in_flight(&retries->read) ||
-           retries->replan.from_ms != 0 ||
-           (retries->first_due_ms != 0 && retries->first_due_ms <= now_ms);
+    uint32_t before = pipeline->slots.window;
+    unpark_step(pipeline, most, now_ms, effects);
+    pipeline_grant(pipeline, most - (pipeline->slots.window - before), now_ms, effects);
+    return pipeline->slots.window - before;
 }
 
-/* Returns whether a message that was never tried can be a probe. */
-static bool new_may_come(const struct pipeline *pipeline)
+/* Retries go first. But while the target refuses, and for messages that have failed, they take
+ * turns with new ones, so that they hold no good one back. */
+static void propose_in_turn(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
+                            struct pipeline_effects *effects)
 {
-    const struct feed *feed = &pipeline->feed;
-    const struct retries *retries = &pipeline->retries;
-    bool no_retries =
-        retries->due.count == 0 && !pending_in_flight(&retries->read) && retries->first_due_ms == 0;
-    return (feed->ahead.count > 0 || pending_in_flight(&feed->read) ||
-            feed->from <= feed->last_position) &&
-           (pipeline->probes.new_count < NEW_PROBES_MAX || no_retries) &&
-           !unpark_comes_first(pipeline);
-}
-
-/* Opens one message during an outage: alternately a retry and a message that was never tried, so
- * that a message that cannot be delivered does not prolong the outage. If there is neither, a
- * parked message is the probe: those in front of it may have been settled without being sent. */
-static void probe(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
-                  struct pipeline_effects *effects)
-{
-    bool due = due_may_come(pipeline, now_ms);
-    if (new_may_come(pipeline) && (pipeline->probes.new_next || !due)) {
-        pipeline_grant(pipeline, most, now_ms, effects);
-        if (effects->grant.open_count > 0) {
-            pipeline->probes.new_count++;
-            pipeline->probes.new_next = false;
-        }
-        if (effects->grant.examined > 0 || pipeline->feed.ahead.count == 0)
-            return; /* Otherwise the order needs a retry first. */
-    }
-    if (propose_due(pipeline, most, now_ms, effects) > 0)
-        pipeline->probes.new_next = true;
-    else if (!due)
-        unpark_step(pipeline, most, now_ms, effects);
+    const struct prefetch_queue *due = &pipeline->retries.due;
+    bool takes_turns = due->count > 0 && (prefetch_queue_at(due, 0)->failed ||
+                                          pipeline->controller.pace.wait_ms != 0);
+    bool new_first = takes_turns && pipeline->new_first;
+    if (most > 0 && !pipeline->feed.grant_waits)
+        pipeline->new_first = takes_turns && !new_first;
+    if (new_first)
+        most -= propose_new(pipeline, most, now_ms, effects);
+    most -= pipeline_propose_due(pipeline, most, now_ms, effects);
+    if (!new_first)
+        propose_new(pipeline, most, now_ms, effects);
 }
 
 /* ---- The step ---- */
@@ -280,21 +274,29 @@ static void wake_at(struct pipeline_effects *effects, uint64_t at_ms, uint64_t n
         effects->wake_ms = at_ms;
 }
 
+/* `until_ms`: 0 if it is paused or drains. */
+static void hold(struct pipeline *pipeline, uint64_t until_ms, uint64_t now_ms,
+                 struct pipeline_effects *effects)
+{
+    withdraw_unsent(pipeline, effects);
+    uint64_t sweep_ms = until_ms == 0 ? UINT64_MAX : expiry_sweep(pipeline, now_ms, effects);
+    if (sweep_ms != 0)
+        drop_messages(pipeline, now_ms);
+    pipeline->expiry.sweep_ms = sweep_ms == UINT64_MAX ? 0 : sweep_ms;
+    effects->wake_ms = until_ms;
+    wake_at(effects, pipeline->expiry.sweep_ms, now_ms);
+}
+
 static void open_messages(struct pipeline *pipeline, uint64_t now_ms,
                           struct pipeline_effects *effects)
 {
     uint32_t most = room(pipeline, now_ms);
     pipeline->key_wait_until_ms = 0;
-    if (breaker_is_open(&pipeline->breaker)) {
-        if (most > 0)
-            probe(pipeline, most, now_ms, effects);
-    } else {
-        most -= propose_due(pipeline, most, now_ms, effects);
-        uint32_t before = pipeline->slots.window;
-        unpark_step(pipeline, most, now_ms, effects);
-        most -= pipeline->slots.window - before;
-        pipeline_grant(pipeline, most, now_ms, effects);
-    }
+    pipeline->expiry.sweep_ms = 0;
+    if (!pipeline_in_outage(pipeline))
+        propose_in_turn(pipeline, most, now_ms, effects);
+    else if (most > 0)
+        outage_probe(pipeline, now_ms, effects);
     pipeline_read(pipeline, room(pipeline, now_ms), now_ms, effects);
     wake_at(effects, pipeline->retries.first_due_ms, now_ms);
     wake_at(effects, pipeline->key_wait_until_ms, now_ms);
@@ -315,8 +317,8 @@ static void drop_far_plans(struct pipeline *pipeline, uint64_t now_ms)
         pipeline->throttle.until_ms = 0;
         pipeline->throttle.changed = true;
     }
-    if (pipeline->breaker.circuit.next_probe_ms > retry_ms)
-        breaker_probe_now(&pipeline->breaker, now_ms);
+    if (pipeline->controller.breaker.circuit.next_probe_ms > retry_ms)
+        breaker_probe_by(&pipeline->controller.breaker, now_ms);
     if (retries->first_due_ms > retry_ms && retries->replan.from_ms == 0) {
         retries->replan.since_ms = 0;
         retries->replan.from_ms = retries->first_due_ms;
@@ -331,17 +333,17 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
     drop_far_plans(pipeline, now_ms);
     pipeline_settle_unsent(pipeline, now_ms);
     pipeline->feed.grant_waits = grant_waits(pipeline);
-    uint64_t until_ms = held_until_ms(pipeline, now_ms);
     bool stopped = pipeline->run == PIPELINE_PAUSED || pipeline->restrictions->draining;
+    uint64_t check_ms = outage_plan(pipeline, stopped, now_ms);
+    uint64_t until_ms = held_until_ms(pipeline, now_ms);
     bool held = stopped || until_ms > 0;
     if (held)
         pipeline_settle_repeats(pipeline, now_ms);
     propose_outcomes(pipeline, effects);
     log_target(pipeline, effects);
     if (held) {
-        drop_messages(pipeline, now_ms);
-        withdraw_unsent(pipeline, effects);
-        effects->wake_ms = stopped ? 0 : until_ms;
+        hold(pipeline, stopped ? 0 : until_ms, now_ms, effects);
+        wake_at(effects, check_ms, now_ms);
     } else if (now_ms < pipeline->backoff_until_ms) {
         effects->wake_ms = pipeline->backoff_until_ms;
     } else if (!pipeline_reload(pipeline, effects)) {

@@ -118,7 +118,10 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
                     uint64_t now_ms, struct pipeline_effects *effects)
 {
     struct prefetch_queue *messages = &key->messages;
-    uint32_t most = pipeline->options.ordering == ORDERING_NONE ? room : 1;
+    bool expires = expiry_is_over(pipeline, prefetch_queue_at(messages, 0), now_ms);
+    uint32_t most = expires ? expiry_room(pipeline, PARKED_READ)
+                    : pipeline->options.ordering == ORDERING_NONE ? room
+                                                                  : 1;
     uint32_t batch = pipeline_batch(pipeline);
     uint32_t i = effects->unpark_count++;
     struct command_unpark *unpark = &pipeline->parked.work->unparks[i];
@@ -127,7 +130,8 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
                                       .from = prefetch_queue_at(messages, 0)->position,
                                       .open = key->open};
     while (messages->count > 0 && unpark->open_count < most &&
-           !(strictly(pipeline) && unpark->examined > 0)) {
+           !(strictly(pipeline) && unpark->examined > 0) &&
+           (!expires || expiry_is_over(pipeline, prefetch_queue_at(messages, 0), now_ms))) {
         struct prefetched message = prefetch_queue_pop(messages);
         unpark->upto = message.position;
         unpark->examined++;
@@ -136,8 +140,15 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
             continue;
         }
         key->open[unpark->open_count++] = message.position;
-        pipeline_open(pipeline, &message, batch, now_ms);
+        if (expires)
+            shared_message_unref(message.shared);
+        else
+            pipeline_open(pipeline, &message, batch, now_ms);
     }
+    if (expires)
+        expiry_count(pipeline, unpark->open_count);
+    pipeline->parked.work->unpark_expires[i] = expires && unpark->open_count > 0;
+    effects->unpark_expires = pipeline->parked.work->unpark_expires;
     key->state = PARKED_KEY_PROPOSED;
     key->batch = batch;
     key->examined = unpark->examined;
@@ -159,7 +170,8 @@ static bool take_cached(struct pipeline *pipeline, struct parked_key *key)
 static uint32_t step_key(struct pipeline *pipeline, struct parked_key *key, uint32_t room,
                          uint64_t now_ms, struct pipeline_effects *effects)
 {
-    if (key->state != PARKED_KEY_READY || room == 0 || !may_open(pipeline, key))
+    if (key->state != PARKED_KEY_READY || (room == 0 && !pipeline->expiry.sweeps) ||
+        expiry_room(pipeline, 1) == 0 || !may_open(pipeline, key))
         return room;
     if (key->messages.count == 0 && !take_cached(pipeline, key)) {
         /* The store lacks what a grant in flight parks. */
@@ -167,6 +179,8 @@ static uint32_t step_key(struct pipeline *pipeline, struct parked_key *key, uint
             read_messages(pipeline, key, effects);
         return room;
     }
+    if (room == 0 && !expiry_is_over(pipeline, prefetch_queue_at(&key->messages, 0), now_ms))
+        return 0;
     uint32_t before = pipeline->slots.window;
     propose(pipeline, key, room, now_ms, effects);
     uint32_t opened = pipeline->slots.window - before;
@@ -184,6 +198,15 @@ void unpark_step(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     begin_all(pipeline);
     for (uint32_t at = 0; (key = next_key(pipeline, &at)) != NULL;)
         most = step_key(pipeline, key, most, now_ms, effects);
+}
+
+bool unpark_is_busy(const struct pipeline *pipeline)
+{
+    const struct parked_key *key;
+    for (uint32_t at = 0; (key = next_key(pipeline, &at)) != NULL;)
+        if (key->state != PARKED_KEY_READY)
+            return true;
+    return false;
 }
 
 /* ---- Results ---- */

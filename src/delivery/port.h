@@ -18,6 +18,8 @@ struct delivery_port {
     bool (*holds_lease)(void *context);
     /* Reported with the token, unless this node is deposed first. */
     void (*propose)(void *context, struct slice command, uint64_t token);
+    /* Adds a command to the log entry of the one that was just proposed. It is not reported. */
+    void (*propose_joined)(void *context, struct slice command);
     /* Must see everything applied so far, unless the read is `committed`. */
     void (*read)(void *context, const struct delivery_read *read);
     void (*send)(void *context, const struct delivery_send *send);

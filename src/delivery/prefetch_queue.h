@@ -14,7 +14,9 @@ struct prefetched {
     uint32_t examined;    /* Number of positions that it stands for. */
     uint32_t attempts;    /* Made so far. */
     uint32_t budget_from; /* Attempts before the last manual retry. */
-    uint32_t holds;       /* Retry-After answers in a row. */
+    uint32_t holds;       /* Refusals in a row while other messages arrived. */
+    uint64_t tried_ms;    /* As in struct feed_item, ... */
+    bool failed;          /* ... and so is this. */
     uint32_t replay_id;   /* 0: none. */
     uint64_t key;         /* key_hash(); 0: none. */
     bool doubt;           /* An earlier attempt may have arrived unseen. */

@@ -2,7 +2,7 @@
 
 #include "base/bounds.h"
 #include "base/memory.h"
-#include "breaker.h"
+#include "storage/model/attempt.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -140,10 +140,11 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
     bool final = sent;
     if (publisher != NULL) {
         assert(publisher->sends > 0);
-        if (sent)
-            scheduler_note_result(scheduler, publisher, !breaker_is_outage(attempt->class), now_ms);
+        bool answered = attempt->class != ATTEMPT_TIMEOUT && !attempt_had_no_connection(attempt);
+        if (sent && !result->follows)
+            scheduler_note_result(scheduler, publisher, answered, now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - 1,
-                                 sent ? !breaker_is_outage(attempt->class) : publisher->responsive);
+                                 sent ? answered : publisher->responsive);
         final = pipeline_report(publisher->pipeline, result, now_ms);
         scheduler_wake_senders(scheduler);
         scheduler_queue_step(scheduler, publisher);
@@ -176,6 +177,26 @@ static void propose_positions(struct scheduler *scheduler, struct delivery_publi
         .publisher_id = pipeline_id(publisher->pipeline), .count = count, .positions = positions};
     command_positions_encode(&scheduler->command, type, now_ms, &body);
     propose(scheduler, publisher, command, batch);
+}
+
+/* Settles the messages that the last command opens. If that is refused, this changes nothing. */
+static void propose_expired(struct scheduler *scheduler, const struct delivery_publisher *publisher,
+                            const uint64_t *positions, uint32_t count, uint64_t now_ms)
+{
+    char words[EXPIRED_WORDS_SIZE];
+    struct attempt attempt = pipeline_expired_attempt(publisher->pipeline, words, now_ms);
+    struct outcome *outcomes = memory_new(count * sizeof *outcomes);
+    const struct command_outcomes body = {
+        .publisher_id = pipeline_id(publisher->pipeline), .count = count, .outcomes = outcomes};
+    for (uint32_t i = 0; i < count; i++)
+        outcomes[i] =
+            (struct outcome){.position = positions[i], .state = DELIVERY_DEAD, .attempt = attempt};
+    command_outcomes_encode(&scheduler->command, now_ms, &body);
+    scheduler->port.propose_joined(scheduler->port.context, encoder_slice(&scheduler->command));
+    scheduler->turn_bytes += scheduler->command.length;
+    scheduler->command.length = 0;
+    scheduler->statistics.dead += count;
+    free(outcomes);
 }
 
 static void propose_unanswered(struct scheduler *scheduler, struct delivery_publisher *publisher,
@@ -213,10 +234,16 @@ static void propose_all(struct scheduler *scheduler, struct delivery_publisher *
     for (uint32_t i = 0; i < effects->unpark_count; i++) {
         command_unpark_encode(&scheduler->command, now_ms, &effects->unparks[i]);
         propose(scheduler, publisher, PIPELINE_UNPARK, effects->unpark_batches[i]);
+        if (effects->unpark_expires[i])
+            propose_expired(scheduler, publisher, effects->unparks[i].open,
+                            effects->unparks[i].open_count, now_ms);
     }
     if (effects->grant.examined > 0) {
         command_grant_encode(&scheduler->command, now_ms, &effects->grant);
         propose(scheduler, publisher, PIPELINE_GRANT, effects->grant_batch);
+        if (effects->grant_expires)
+            propose_expired(scheduler, publisher, effects->grant.open, effects->grant.open_count,
+                            now_ms);
     }
     propose_unanswered(scheduler, publisher, effects, now_ms);
 }
@@ -335,7 +362,7 @@ static void check_clock(struct scheduler *scheduler, uint64_t now_ms)
     for (uint32_t id = 0; (publisher = table_next(&scheduler->publishers, &id)) != NULL;) {
         publisher->turn_ms = publisher->asked_ms = 0;
         if (now_ms + CLOCK_FAR_BACK_MS < last_ms)
-            pipeline_clock_went_back(publisher->pipeline, now_ms);
+            pipeline_try_now(publisher->pipeline, now_ms);
         scheduler_queue_step(scheduler, publisher);
     }
 }

@@ -34,7 +34,7 @@ void scheduler_add_topic(struct scheduler *scheduler, uint32_t id, struct slice 
 void scheduler_remove_topic(struct scheduler *scheduler, uint32_t topic_id);
 void scheduler_add_publisher(struct scheduler *scheduler, const struct pipeline_view *view);
 void scheduler_remove_publisher(struct scheduler *scheduler, uint32_t publisher_id);
-/* Pauses or resumes a publisher. Resuming also ends the wait for the next probe of an outage. */
+/* Pauses or resumes a publisher. Resuming also ends all its waits. */
 void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id, bool paused,
                      uint64_t now_ms);
 /* Sets new options, which are copied. */

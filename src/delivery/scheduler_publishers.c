@@ -117,7 +117,7 @@ void scheduler_pause(struct scheduler *scheduler, uint32_t publisher_id, bool pa
         return;
     if (!paused) {
         publisher->turn_ms = 0;
-        pipeline_probe(publisher->pipeline, now_ms);
+        pipeline_try_now(publisher->pipeline, now_ms);
         scheduler_queue_step(scheduler, publisher);
     }
     if (publisher->paused == paused)

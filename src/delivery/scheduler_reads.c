@@ -151,6 +151,8 @@ static bool prefetch(const struct delivery_topic *topic, const struct feed_item 
                                .attempts = item->attempts,
                                .budget_from = item->budget_from,
                                .holds = item->holds,
+                               .tried_ms = item->tried_ms,
+                               .failed = item->failed,
                                .replay_id = item->replay_id,
                                .key = item->key,
                                .doubt = item->doubt,

@@ -29,7 +29,9 @@ struct slot {
     struct shared_message *shared; /* NULL until it was read (SLOT_LOADING). */
     uint32_t attempt;              /* Number of the open attempt. */
     uint32_t budget_from;          /* Attempts before it do not count. */
-    uint32_t holds;                /* Retry-After answers in a row. */
+    uint32_t holds;                /* Refusals in a row while other messages arrived. */
+    uint64_t tried_ms;             /* As in struct feed_item, ... */
+    bool failed;                   /* ... and so is this. */
     uint32_t replay_id;            /* 0: none. */
     uint64_t key;                  /* Of an ordered message; 0: none. */
     bool doubt;                    /* An earlier attempt may have arrived. */
@@ -40,7 +42,8 @@ struct slot {
     bool repeated;  /* Sent again under the same grant, because the first connection was stale. */
     bool withdrawn; /* SETTLING without an outcome. */
     uint32_t options_version; /* Of the options that it is sent with, ... */
-    uint64_t dispatched_ms;   /* ... at this time. */
+    uint64_t dispatched_ms;   /* ... at this time, ... */
+    uint32_t round;           /* ... in this round of the pace. */
     uint32_t batch;           /* Of the command in flight. */
     struct outcome outcome;
     char *texts; /* Owned: the response and headers of outcome.attempt. */

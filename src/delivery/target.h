@@ -19,7 +19,18 @@ struct delivery_send {
     bool doubt;         /* The target may have got the message before. */
     bool fresh;         /* Use a new connection. */
     bool test;          /* Not a message: a user tries the target. Epoch 0. */
+    /* Not a message: it finds out whether a connection can be made, and allows() then refuses it. */
+    bool check;
 };
+
+/* Returns the time-out of its request. A check is brief, since thousands may wait for silent
+ * addresses. */
+static inline uint32_t delivery_timeout_ms(const struct delivery_send *send)
+{
+    enum { CHECK_SECONDS = 5 };
+    uint32_t seconds = send->options->timeout_seconds;
+    return (send->check && seconds > CHECK_SECONDS ? CHECK_SECONDS : seconds) * 1000u;
+}
 
 enum target_end {
     TARGET_ATTEMPTED, /* The attempt says how it went. */
@@ -47,6 +58,10 @@ struct target_result {
      * it did not say. */
     uint64_t hold_until_ms;
     enum target_fault fault; /* Of a failed attempt. */
+    uint32_t sending_ms;     /* How long the upload took; 0: less than a moment. */
+    /* One request may carry many messages, whose results come one after the other. */
+    bool follows;  /* This is not its first one. */
+    uint32_t rest; /* So many come after this one. */
 };
 
 /* Functions of the target's user. */

@@ -216,13 +216,16 @@ static void report_circuit(struct notices *notices, const struct applied *applie
     if (applied->result->count == 0)
         return;
     bool opened = circuit->state == CIRCUIT_OPEN;
-    report(notices, &(struct event){.type = opened ? "circuit.opened" : "circuit.closed",
-                                    .text = opened ? "holds its messages: its target is down"
-                                                   : "delivers again",
-                                    .at_ms = applied->time_ms,
-                                    .occurrence = applied->time_ms,
-                                    .publisher_id = publisher_id,
-                                    .attempt = opened ? &circuit->error : NULL});
+    const char *closed = applied->type == COMMAND_CIRCUIT
+                             ? "delivers again"
+                             : "has a new target, so its circuit is closed";
+    report(notices,
+           &(struct event){.type = opened ? "circuit.opened" : "circuit.closed",
+                           .text = opened ? "holds its messages: its target is down" : closed,
+                           .at_ms = applied->time_ms,
+                           .occurrence = applied->time_ms,
+                           .publisher_id = publisher_id,
+                           .attempt = opened ? &circuit->error : NULL});
 }
 
 static void report_pause(struct notices *notices, const struct applied *applied)

@@ -164,6 +164,7 @@ static void report(struct http_call *call)
                                   : TARGET_ATTEMPTED,
         .attempt = &exchange->attempt,
         .hold_until_ms = exchange->hold_until_ms,
+        .sending_ms = progress_moving_ms(&exchange->progress),
     };
     end(request, &result);
 }
@@ -281,7 +282,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->keeps_headers = send->attempt > 1 || send->test;
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();
-    request->call.exchange.timeout_ms = send->options->timeout_seconds * 1000u;
+    request->call.exchange.timeout_ms = delivery_timeout_ms(send);
     request->call.exchange.fresh = send->fresh;
     const struct outgoing_context context = {
         .public_id = public_id, .now_ms = request->started_ms, .signer = http->signer};

@@ -16,7 +16,6 @@ enum {
     SPARE_BATCHES = 64,
     SPARE_BODY_BYTES = 1024 * 1024, /* Larger buffers are freed after use. */
     ANSWER_BYTES_MAX = 256 * 1024,
-    QUOTA_HOLD_MS = 5000, /* Google says nothing about how long to wait. */
     HEADER_LINES = 4,
 };
 
@@ -197,6 +196,8 @@ static void report_all(struct batch *batch, struct target_result *result)
     result->publisher_id = batch->lane->publisher_id;
     for (uint32_t i = 0; i < batch->count; i++) {
         result->token = batch->entries[i].token;
+        result->follows = i > 0;
+        result->rest = batch->count - 1 - i;
         port->report(port->context, result);
     }
     batch_release(batch);
@@ -357,8 +358,6 @@ static void judge(struct batch *batch, struct target_result *result, struct atte
     enum pubsub_fault fault =
         pubsub_answer_read(attempt->status, encoder_slice(&batch->answer), words);
     attempt->response = encoder_slice(words);
-    if (fault == PUBSUB_SLOW_DOWN && result->hold_until_ms == 0)
-        result->hold_until_ms = clock_wall_ms() + QUOTA_HOLD_MS;
     if (fault == PUBSUB_CREDENTIALS || fault == PUBSUB_SETUP)
         result->fault = FAULT_OF_TARGET;
     if (fault != PUBSUB_INVALID)
@@ -368,6 +367,7 @@ static void judge(struct batch *batch, struct target_result *result, struct atte
         result->fault = FAULT_OF_MESSAGE;
         return;
     }
+    result->fault = FAULT_OF_TARGET;
     encoder_bytes(words, slice_text(" (so is each one: does the topic's schema fit?)"));
     attempt->response = encoder_slice(words);
 }
@@ -381,7 +381,8 @@ static void end(struct batch *batch)
                                           : exchange->stale  ? TARGET_STALE
                                                              : TARGET_ATTEMPTED,
                                    .attempt = &attempt,
-                                   .hold_until_ms = exchange->hold_until_ms};
+                                   .hold_until_ms = exchange->hold_until_ms,
+                                   .sending_ms = progress_moving_ms(&exchange->progress)};
     attempt.started_ms = batch->started_ms;
     if (attempt.class == ATTEMPT_OK && !has_all_ids(batch)) {
         attempt.class = ATTEMPT_PROTOCOL;
@@ -432,14 +433,14 @@ static struct batch *find_batch(struct pubsub_target *target, const struct deliv
                                 size_t length)
 {
     struct lane *lane = lane_take(target, send);
-    bool keyed = pubsub_ordering_key(send).length > 0;
+    bool keyed = send->check || pubsub_ordering_key(send).length > 0;
     if (lane->filling != NULL && !keyed && fits(lane->filling, send, length))
         return lane->filling;
     lane_close_batch(lane);
     struct batch *batch = batch_take(target, lane);
     batch->epoch = send->epoch;
     batch->keyed = keyed;
-    batch->timeout_ms = send->options->timeout_seconds * 1000u;
+    batch->timeout_ms = delivery_timeout_ms(send);
     batch->name.length = 0;
     encoder_bytes(&batch->name, send->options->target);
     batch->url.length = 0;

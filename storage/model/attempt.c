@@ -39,7 +39,16 @@ void attempt_copy_texts(struct attempt *attempt, struct arena *arena)
 
 bool attempt_may_have_arrived(const struct attempt *attempt)
 {
-    return attempt->class == ATTEMPT_TIMEOUT || attempt->class == ATTEMPT_PROTOCOL;
+    uint16_t status = attempt->class == ATTEMPT_OK ? 0 : attempt->status;
+    /* 499 is CANCELLED of Google's APIs; 520 and 524 are Cloudflare's. */
+    return attempt->class == ATTEMPT_TIMEOUT || attempt->class == ATTEMPT_PROTOCOL ||
+           status == 499 || status == 502 || status == 504 || status == 520 || status == 524;
+}
+
+bool attempt_had_no_connection(const struct attempt *attempt)
+{
+    return attempt->class == ATTEMPT_CONNECT || attempt->class == ATTEMPT_DNS ||
+           attempt->class == ATTEMPT_TLS || attempt->class == ATTEMPT_POLICY;
 }
 
 static void cut(struct slice *bytes, size_t length)
@@ -72,6 +81,17 @@ bool attempt_history_leaves_doubt(const struct attempt_history *history, uint32_
         const struct attempt *attempt = &history->attempts[i];
         if ((after == 0 && attempt->maybe_duplicate) ||
             (attempt->number > after && attempt_may_have_arrived(attempt)))
+            return true;
+    }
+    return false;
+}
+
+bool attempt_history_has_failure(const struct attempt_history *history)
+{
+    for (uint32_t i = 0; i < history->count; i++) {
+        const struct attempt *attempt = &history->attempts[i];
+        if (attempt->class != ATTEMPT_OK && attempt->class != ATTEMPT_EXPIRED &&
+            !attempt_had_no_connection(attempt) && attempt->status != 429 && attempt->status != 503)
             return true;
     }
     return false;

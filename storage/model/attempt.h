@@ -16,8 +16,11 @@ void circuit_serialize(struct serializer *s, struct circuit *circuit);
 /* Replaces the attempt's texts by copies in the arena. */
 void attempt_copy_texts(struct attempt *attempt, struct arena *arena);
 
-/* Returns whether the target may have got the message although it has not said so. */
+/* Returns whether the target may have got the message although it has not said so: no answer came,
+ * or one of a gateway that has stopped waiting for it. */
 bool attempt_may_have_arrived(const struct attempt *attempt);
+/* Returns whether it failed before the first byte of the request. */
+bool attempt_had_no_connection(const struct attempt *attempt);
 
 struct attempt_history {
     struct attempt attempts[ATTEMPTS_KEPT]; /* Oldest first. */
@@ -30,6 +33,8 @@ void attempt_history_add(struct attempt_history *history, const struct attempt *
 /* Returns whether an attempt after the one with this number may have arrived. 0 stands for all
  * attempts, including those that are no longer kept: later ones are marked. */
 bool attempt_history_leaves_doubt(const struct attempt_history *history, uint32_t after);
+/* Returns whether an attempt has failed at the target, other than by "not now" (429, 503). */
+bool attempt_history_has_failure(const struct attempt_history *history);
 void attempt_history_serialize(struct serializer *s, struct attempt_history *history);
 
 #endif

@@ -43,7 +43,7 @@ def test_one_publisher(node, receiver):
     publisher = node.publisher(receiver.url, max_attempts=1)["id"]
     node.publish_many(range(5))
     node.wait_backlog(publisher)
-    receiver.behaviour = fail(503)
+    receiver.behaviour = fail(500)
     node.publish(1)
     node.wait_backlog(publisher)
     node.post(f"/api/publishers/{publisher}/pause")

@@ -16,7 +16,7 @@ def answer(request):
     """By the last digit of the payload."""
     return {
         b"1": Reply(422, body=b"no such customer"),
-        b"2": Reply(503, body=b"later"),
+        b"2": Reply(500, body=b"later"),
     }.get(request.body.strip()[-1:], Reply(204))
 
 
@@ -36,7 +36,7 @@ def test_errors_by_class_and_status(cluster, new_receiver, name):
     assert first["attempts"] == first["dead"] == 2
     assert first["text"] == "no such customer"
     assert told["since"] < first["first_at"] <= first["last_at"]
-    assert second["status"] == 503 and second["attempts"] == 1
+    assert second["status"] == 500 and second["attempts"] == 1
     same_everywhere(cluster, path, lambda answer: answer == told)
 
     leader.kill()

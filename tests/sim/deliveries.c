@@ -18,6 +18,8 @@ enum { WRONG_MS = 5000, OUTCOMES_AT_ONCE = 512 };
 
 /* ---- Options ---- */
 
+bool long_backoffs;
+
 /* Returns the options as the leader sees them when their rule is off. */
 static struct publisher_options mistake(const struct publisher_options *options)
 {
@@ -29,6 +31,8 @@ static struct publisher_options mistake(const struct publisher_options *options)
         mistaken.guarantee = AT_LEAST_ONCE;
     if (mutant_now == MUTANT_POISON_IGNORED)
         mistaken.on_poison = POISON_DEAD_LETTER;
+    if (long_backoffs)
+        mistaken.retry_seconds_max = 3600;
     return mistaken;
 }
 
@@ -104,6 +108,9 @@ bool __real_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t n
 bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
 bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 {
+    if (token == UINT64_MAX) /* A connection check. */
+        return mutant_now != MUTANT_OUTAGE_BACKS_OFF &&
+               __real_pipeline_admit(pipeline, token, now_ms);
     return mutant_now == MUTANT_WAITING_UNASKED || __real_pipeline_admit(pipeline, token, now_ms);
 }
 
@@ -138,7 +145,9 @@ void __wrap_command_outcomes_encode(struct encoder *out, uint64_t time_ms,
     wrong.outcomes = list;
     for (uint32_t i = 0; i < outcomes->count; i++) {
         list[i] = outcomes->outcomes[i];
-        if (mutant_now == MUTANT_OUTAGE_COUNTED && !list[i].held)
+        if (mutant_now == MUTANT_OUTAGE_COUNTED && list[i].attempt.status == 0)
+            list[i].uncounted = false;
+        if (mutant_now == MUTANT_THROTTLING_COUNTED && list[i].attempt.status == 429)
             list[i].uncounted = false;
         if (mutant_now == MUTANT_FAILURE_UNCOUNTED)
             list[i].uncounted |= list[i].state == DELIVERY_RETRYING;

@@ -125,8 +125,6 @@ static void record_takeover(struct world *world, uint64_t term, uint64_t index)
     uint64_t fresh = 0;
     for (uint32_t id = 1; id <= ledger->publisher_count; id++) {
         struct ledger_publisher *publisher = &ledger->publishers[id];
-        publisher->unanswered = 0;
-        publisher->answered = false;
         for (uint64_t p = 1; publisher->exists && p <= ledger->position; p++) {
             struct track *track = &ledger->tracks[id][p];
             track->doubtful |= track->undecided;

@@ -71,10 +71,6 @@ struct ledger_publisher {
     uint32_t open;
     struct options_version versions[VERSIONS_MAX]; /* Oldest first. */
     uint32_t version_count;
-    /* Consecutive counted attempts without an answer. Below 0: that many may still come from the
-     * previous target. */
-    int32_t unanswered;
-    bool answered;          /* One of the consecutive failures had an answer. */
     uint64_t held_until_ms; /* From Retry-After, as the log has it. */
     uint64_t held_term;     /* The term of the leader that reported it. */
 };

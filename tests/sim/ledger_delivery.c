@@ -1,9 +1,9 @@
 /* Checks outcomes, and an operator's changes to deliveries and publishers: attempt limits, and what
  * an outage may cost. */
 #include "ledger_internal.h"
-#include "src/delivery/breaker.h"
+#include "storage/model/attempt.h"
 
-enum { HOLDS_IN_A_ROW = 10 };
+enum { HOLDS_IN_A_ROW = 8 };
 
 /* ---- Outcomes ---- */
 
@@ -57,27 +57,22 @@ static void check_dead(struct world *world, uint32_t id, const struct outcome *o
                        (unsigned long)position);
 }
 
-/* An outage must not use up the backlog's attempts: at most five consecutive failures without an
- * answer count. An ambiguous delivery is not retried. */
-static void check_count(struct world *world, uint32_t id, const struct outcome *outcome)
+/* No attempt is used without a connection, nor by a target that says "slower". A rejection uses
+ * one, unless it came from a target that was replaced. An ambiguous delivery is not retried. */
+static void check_count(struct world *world, uint32_t id, const struct outcome *outcome,
+                        uint32_t holds)
 {
-    struct ledger_publisher *publisher = &world->ledger->publishers[id];
-    bool answered = outcome->attempt.status != 0;
-    if (outcome->uncounted && answered && !outcome->held)
-        oracle_violate(world,
-                       "publisher %u: position %lu got an answer, and its "
-                       "attempt does not count",
+    const struct ledger_publisher *publisher = &world->ledger->publishers[id];
+    const struct attempt *attempt = &outcome->attempt;
+    bool is_free =
+        attempt_had_no_connection(attempt) || (attempt->status == 429 && holds <= HOLDS_IN_A_ROW);
+    bool has_moved = publisher->versions[0].target != ledger_options(publisher, UINT64_MAX)->target;
+    if (is_free && !outcome->uncounted)
+        oracle_violate(world, "publisher %u: position %lu uses an attempt for its target's fault",
                        id, (unsigned long)outcome->position);
-    if (outcome->state == DELIVERY_DELIVERED) {
-        publisher->unanswered = 0;
-        publisher->answered = false;
-    } else if (answered || !breaker_is_outage(outcome->attempt.class)) {
-        publisher->answered |= outcome->attempt.class != ATTEMPT_EXPIRED;
-    } else if (!outcome->uncounted && outcome->state != DELIVERY_AMBIGUOUS &&
-               ++publisher->unanswered > BREAKER_FAILURES && !publisher->answered) {
-        oracle_violate(world, "publisher %u: %d attempts of an outage count", id,
-                       publisher->unanswered);
-    }
+    if (attempt->status == 422 && outcome->uncounted && !has_moved)
+        oracle_violate(world, "publisher %u: position %lu is rejected, and uses no attempt", id,
+                       (unsigned long)outcome->position);
 }
 
 static void record_outcome(struct world *world, uint32_t id, const struct outcome *outcome)
@@ -98,12 +93,9 @@ static void record_outcome(struct world *world, uint32_t id, const struct outcom
                        "is in state %d",
                        id, (unsigned long)outcome->position, outcome->attempt.class,
                        outcome->state);
-    if (outcome->uncounted && told.holds > HOLDS_IN_A_ROW)
-        oracle_violate(world, "publisher %u: position %lu is held %u times for free", id,
-                       (unsigned long)outcome->position, told.holds);
     if (outcome->state == DELIVERY_DEAD)
         check_dead(world, id, outcome);
-    check_count(world, id, outcome);
+    check_count(world, id, outcome, told.holds);
     ledger_close_track(world, id, outcome->position);
     track->undecided = false;
     world->result->totals.deliveries += outcome->state == DELIVERY_DELIVERED;
@@ -116,19 +108,8 @@ static void record_outcomes(struct world *world, const struct command *command, 
     struct command_outcomes outcomes;
     if (command_outcomes_decode(command->body, arena, &outcomes) != 0)
         return;
-    /* A command does not keep the order of its results, so a success anywhere in it ends the series
-     * of failures. */
-    bool succeeded = false;
     for (uint32_t i = 0; i < outcomes.count; i++)
-        succeeded |= outcomes.outcomes[i].state == DELIVERY_DELIVERED;
-    for (uint32_t i = 0; i < outcomes.count; i++) {
-        uint32_t id = outcomes.publisher_id;
-        if (succeeded)
-            world->ledger->publishers[id].unanswered = 0;
-        record_outcome(world, id, &outcomes.outcomes[i]);
-        if (succeeded)
-            world->ledger->publishers[id].unanswered = 0;
-    }
+        record_outcome(world, outcomes.publisher_id, &outcomes.outcomes[i]);
 }
 
 /* ---- Publishers ---- */
@@ -172,7 +153,6 @@ static void record_create(struct world *world, const struct command *command,
     add_version(world, publisher, index, &create.options);
 }
 
-/* A new target starts without failures. */
 static void record_update(struct world *world, const struct command *command, uint64_t index)
 {
     struct command_publisher_update update;
@@ -180,8 +160,6 @@ static void record_update(struct world *world, const struct command *command, ui
         return;
     struct ledger_publisher *publisher = &world->ledger->publishers[update.publisher_id];
     add_version(world, publisher, index, &update.options);
-    publisher->unanswered = -(int32_t)publisher->open;
-    publisher->answered = false;
     publisher->held_until_ms = 0;
     world->result->totals.updates++;
 }
@@ -194,6 +172,8 @@ static void record_pause(struct world *world, const struct command *command, uin
     struct ledger_publisher *publisher = &world->ledger->publishers[pause.publisher_id];
     publisher->paused = pause.paused;
     publisher->stopped_index = index;
+    if (!pause.paused)
+        publisher->held_until_ms = 0;
 }
 
 static void record_delete(struct world *world, const struct command *command, uint64_t index)

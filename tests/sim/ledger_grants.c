@@ -85,8 +85,9 @@ static void check_order(struct world *world, uint32_t id, uint64_t position,
 
 /* ---- Opening ---- */
 
+/* `expired`: its outcome follows in the same entry, so it takes no place in the window. */
 static void open_track(struct world *world, uint32_t publisher_id, uint64_t position,
-                       uint64_t index)
+                       uint64_t index, bool expired)
 {
     struct ledger_publisher *publisher = &world->ledger->publishers[publisher_id];
     struct track *track = track_of(world, publisher_id, position);
@@ -105,7 +106,7 @@ static void open_track(struct world *world, uint32_t publisher_id, uint64_t posi
     track->parked = false;
     track->opened_index = index;
     trace(world, TRACE_GRANT, publisher_id, position, index, 0);
-    if (++publisher->open > newest(publisher)->max_in_flight)
+    if (++publisher->open > newest(publisher)->max_in_flight && !expired)
         oracle_violate(world, "publisher %u: %u positions are open", publisher_id, publisher->open);
 }
 
@@ -144,7 +145,8 @@ void ledger_proposed(struct ledger *ledger, const struct node *node, const struc
 
 /* Checks a position that a grant has passed: whether the filter wants it, and what became of it. */
 static void check_walked(struct world *world, uint32_t id, uint64_t position,
-                         const struct options_version *then, uint64_t index)
+                         const struct options_version *then, const struct entry *entry,
+                         uint64_t time_ms)
 {
     const struct ledger *ledger = world->ledger;
     const struct options_version *now = newest(&ledger->publishers[id]);
@@ -161,8 +163,11 @@ static void check_walked(struct world *world, uint32_t id, uint64_t position,
     world->result->totals.filtered += state == MODEL_FILTERED;
     if (state != MODEL_OPEN)
         return;
-    open_track(world, id, position, index);
-    check_order(world, id, position, then, now);
+    bool expired =
+        then->expire_ms != 0 && model_due_ms(ledger->model, position) + then->expire_ms <= time_ms;
+    open_track(world, id, position, entry->index, expired);
+    if (!expired)
+        check_order(world, id, position, then, now);
 }
 
 static const struct options_version *options_of_draft(struct world *world, uint32_t id,
@@ -185,7 +190,7 @@ void ledger_record_grant(struct world *world, const struct command *command,
     const struct options_version *then = options_of_draft(world, id, grant.from, entry);
     for (uint64_t p = grant.from; p <= grant.upto; p++)
         if (ledger_has(world->ledger, id, p))
-            check_walked(world, id, p, then, entry->index);
+            check_walked(world, id, p, then, entry, command->time_ms);
     for (uint32_t i = 0; i < grant.parked_count; i++)
         track_of(world, id, grant.parked[i])->parked = true;
     world->result->totals.parked += grant.parked_count;
@@ -204,7 +209,7 @@ void ledger_record_unpark(struct world *world, const struct command *command,
         if (!track_of(world, id, p)->parked || key_at(world, p) != key)
             continue;
         track_of(world, id, p)->parked = false;
-        check_walked(world, id, p, then, entry->index);
+        check_walked(world, id, p, then, entry, command->time_ms);
     }
 }
 
@@ -220,6 +225,6 @@ void ledger_record_positions(struct world *world, const struct command *command,
         if (command->type == COMMAND_WITHDRAW)
             ledger_close_track(world, list.publisher_id, list.positions[i]);
         else if (told.state == MODEL_OPEN)
-            open_track(world, list.publisher_id, list.positions[i], index);
+            open_track(world, list.publisher_id, list.positions[i], index, false);
     }
 }

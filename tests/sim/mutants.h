@@ -9,6 +9,8 @@
 #ifndef POSTOFFICE_TESTS_SIM_MUTANTS_H
 #define POSTOFFICE_TESTS_SIM_MUTANTS_H
 
+#include <stdbool.h>
+
 #define MUTANTS(X)                                                                                 \
     X(NONE, "none", "all rules hold")                                                              \
     X(ACKNOWLEDGE_EARLY, "acknowledge-early", "entries are reported durable too early")            \
@@ -41,6 +43,9 @@
     X(PAUSE_IGNORED, "pause-ignored", "granted messages are sent during a pause")                  \
     X(DECISION_DROPPED, "decision-dropped", "a leader ignores an operator's retry or discard")     \
     X(OUTAGE_COUNTED, "outage-counted", "an outage uses up attempts")                              \
+    X(OUTAGE_BACKS_OFF, "outage-backs-off", "a line that returns waits for the next probe")        \
+    X(THROTTLING_COUNTED, "throttling-counted", "429 uses up attempts")                            \
+    X(GATEWAY_CERTAIN, "gateway-certain", "a gateway's 504 means that nothing has arrived")        \
     X(FAILURE_UNCOUNTED, "failure-uncounted", "no failure uses up an attempt")                     \
     X(RELEASE_EARLY, "release-early", "scheduled messages come early")                             \
     X(RELEASE_LATE, "release-late", "scheduled messages come late")                                \
@@ -104,5 +109,7 @@ const char *mutant_description(enum mutant mutant);
 
 /* The process's mutant, for the rules that the linker replaces. */
 extern enum mutant mutant_now;
+/* Whether leaders that begin from now on back off for up to an hour, as by default. */
+extern bool long_backoffs;
 
 #endif

@@ -35,7 +35,8 @@ enum { TERMS_MAX = 4096, SIM_NODES = 6, SIM_PUBLISHERS = 8, WIRE_KEPT = 64 };
 
 /* The requests to one publisher in one epoch, by the node's own clock. */
 struct requests {
-    uint64_t process; /* The node's process. */
+    uint64_t stopped_index; /* The last pause or resumption, which ends a Retry-After. */
+    uint64_t process;       /* The node's process. */
     uint32_t epoch;
     const struct options_version *options_version;
     uint64_t held_until_ms;

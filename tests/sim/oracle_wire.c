@@ -41,6 +41,12 @@ static struct requests *wire_of(struct node *node, const struct delivery_send *s
         wire->options_version != options_version)
         *wire = (struct requests){
             .process = process, .epoch = send->epoch, .options_version = options_version};
+    uint64_t stopped_index = world->ledger->publishers[send->publisher_id].stopped_index;
+    if (wire->stopped_index != stopped_index &&
+        stopped_index <= catalog_applied_index(node->catalog)) {
+        wire->stopped_index = stopped_index;
+        wire->held_until_ms = 0;
+    }
     return wire;
 }
 

@@ -10,7 +10,12 @@ enum {
     TIMEOUT_MS = 1000,
     STATUS_OK = 200,
     STATUS_GONE = 410,
+    STATUS_REJECTED = 422,
+    STATUS_SLOWER = 429,
+    STATUS_BROKEN = 500,
     STATUS_AWAY = 503,
+    STATUS_GATEWAY = 504,
+    LIMITED_MS = 50, /* Between two requests. */
     PATIENCE_MS_MOST = 1500,
     POISON = 17, /* One message in this many. */
 };
@@ -124,6 +129,12 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
         answer(request, ATTEMPT_HTTP_5XX, STATUS_AWAY, work_ms + 1);
         return true;
     }
+    uint64_t *free_ms = &world->receivers.free_ms[request->send.publisher_id];
+    if (mode == RECEIVER_LIMITED && world->timeline.now_ms < *free_ms) {
+        answer(request, ATTEMPT_HTTP_4XX, STATUS_SLOWER, 1);
+        return true;
+    }
+    *free_ms = world->timeline.now_ms + LIMITED_MS;
     bool failing = mode == RECEIVER_FAILING;
     if (failing && dice_chance(dice, 15)) {
         answer(request, ATTEMPT_HTTP_4XX, STATUS_GONE, work_ms + 1);
@@ -131,7 +142,9 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
     }
     if (!is_poison(world, request) && !(failing && dice_chance(dice, 500)))
         return false;
-    answer(request, ATTEMPT_HTTP_5XX, STATUS_AWAY, work_ms + 1);
+    static const uint16_t statuses[] = {STATUS_REJECTED, STATUS_BROKEN, STATUS_AWAY};
+    uint16_t status = statuses[request->position % 3];
+    answer(request, status < 500 ? ATTEMPT_HTTP_4XX : ATTEMPT_HTTP_5XX, status, work_ms + 1);
     return true;
 }
 
@@ -202,6 +215,10 @@ static void on_sending(struct event *event)
         answer(request, ATTEMPT_TIMEOUT, 0, TIMEOUT_MS);
     else if (!world->quiet && dice_chance(dice, 15))
         answer(request, ATTEMPT_PROTOCOL, 0, work + 2); /* The answer is lost. */
+    else if (!world->quiet && dice_chance(dice, mode == RECEIVER_FAILING ? 300 : 10))
+        answer(request, ATTEMPT_HTTP_5XX,
+               world->options.mutant == MUTANT_GATEWAY_CERTAIN ? STATUS_BROKEN : STATUS_GATEWAY,
+               work + 2);
     else
         answer(request, ATTEMPT_OK, STATUS_OK, work + 2);
 }

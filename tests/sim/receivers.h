@@ -1,4 +1,4 @@
-/* receivers.h - the publishers' targets. They are quick, slow, failing, away or busy, and each
+/* receivers.h - the publishers' targets. They are quick, slow, failing, away, busy or limited, and each
  * refuses some messages in any mode. A request goes out a moment after it was dispatched, if the
  * leader may still send. A receiver may accept a message without its sender ever learning of it. */
 #ifndef POSTOFFICE_TESTS_SIM_RECEIVERS_H
@@ -12,12 +12,14 @@ enum receiver_mode {
     RECEIVER_SLOW,
     RECEIVER_FAILING,
     RECEIVER_AWAY,
-    RECEIVER_BUSY, /* Answers 503 with Retry-After, mostly. */
+    RECEIVER_BUSY,    /* Answers 503 with Retry-After, mostly. */
+    RECEIVER_LIMITED, /* Answers a bare 429 beyond its rate. */
     RECEIVER_MODES
 };
 
 struct receivers {
     enum receiver_mode modes[PUBLISHERS_MAX + 1];
+    uint64_t free_ms[PUBLISHERS_MAX + 1]; /* When a limited one takes the next request. */
 };
 
 /* Takes a request from the node's leadership. */

@@ -571,8 +571,64 @@ static void act_old_copy(struct world *world)
     }
 }
 
+/* ---- Receivers ---- */
+
+static void restart_all(struct world *world)
+{
+    for (unsigned i = 0; i < world->count; i++) {
+        node_crash(&world->nodes[i]);
+        node_boot(&world->nodes[i]);
+    }
+}
+
+static void set_receivers(struct world *world, enum receiver_mode mode)
+{
+    for (unsigned id = 1; id <= PUBLISHERS_MAX; id++)
+        world->receivers.modes[id] = mode;
+}
+
+/* Returns the publisher's requests so far, or UINT64_MAX if it is paused or no retry waits. */
+static uint64_t requests_of_waiting(const struct world *world, uint32_t id)
+{
+    const struct ledger *ledger = world->ledger;
+    uint64_t sent = 0;
+    bool waits = false;
+    for (uint64_t p = 1; p <= ledger->position; p++) {
+        sent += ledger->tracks[id][p].sent;
+        waits |= ledger_has(ledger, id, p) && ledger_delivery(ledger, id, p).state == MODEL_WAITING;
+    }
+    return waits && !ledger->publishers[id].paused ? sent : UINT64_MAX;
+}
+
+/* The lines return when the next probes are minutes away. */
+static void act_long_outage(struct world *world)
+{
+    uint64_t before[PUBLISHERS_MAX + 1];
+    uint64_t stopped[PUBLISHERS_MAX + 1];
+    long_backoffs = true;
+    set_receivers(world, RECEIVER_AWAY);
+    restart_all(world);
+    run_for(world, 5000);
+    world->quiet = true; /* Clients stop. */
+    run_for(world, 140 * 1000);
+    uint32_t count = world->ledger->publisher_count;
+    for (uint32_t id = 1; id <= count; id++) {
+        before[id] = requests_of_waiting(world, id);
+        stopped[id] = world->ledger->publishers[id].stopped_index;
+    }
+    set_receivers(world, RECEIVER_QUICK);
+    run_for(world, 30 * 1000);
+    for (uint32_t id = 1; id <= count; id++)
+        if (before[id] != UINT64_MAX && requests_of_waiting(world, id) == before[id] &&
+            stopped[id] == world->ledger->publishers[id].stopped_index)
+            oracle_violate(world, "publisher %u sends nothing 30 s after its line is back", id);
+    long_backoffs = false;
+    restart_all(world);
+}
+
 /* Each with its number of nodes, and whether members change. */
 #define SCRIPTS(X)                                                                                 \
+    X(long_outage, 3, false)                                                                       \
     X(promise, 3, false)                                                                           \
     X(old_term, 3, false)                                                                          \
     X(old_rejection, 3, false)                                                                     \

@@ -19,58 +19,32 @@ static struct breaker closed(void)
     return breaker;
 }
 
-static bool fail_with(struct breaker *breaker, uint64_t position, enum attempt_class class,
-                      bool probe, uint64_t now_ms)
+/* Returns whether the circuit has just opened. */
+static bool fail_with(struct breaker *breaker, enum attempt_class class, bool probe,
+                      uint64_t now_ms)
 {
     struct attempt attempt = {.number = 1,
                               .class = class,
                               .status = class == ATTEMPT_HTTP_5XX ? 500 : 0,
                               .response = slice_text("words")};
-    return breaker_failed(breaker, &options, position, &attempt, probe, 500, now_ms);
+    bool was_open = breaker_is_open(breaker);
+    breaker_failed(breaker, &options, &attempt, probe, 500, now_ms);
+    return !was_open && breaker_is_open(breaker);
 }
 
-static void test_five_failures_of_two_messages_open_the_circuit(void **state)
+static void test_five_failures_open_the_circuit(void **state)
 {
     (void)state;
     struct breaker breaker = closed();
     for (uint64_t i = 0; i < 4; i++)
-        assert_false(fail_with(&breaker, 1 + i % 2, ATTEMPT_HTTP_5XX, false, 1));
+        assert_false(fail_with(&breaker, ATTEMPT_HTTP_5XX, false, 1));
     assert_int_equal(breaker_window(&breaker, &options, 1), 8);
-    assert_true(fail_with(&breaker, 1, ATTEMPT_HTTP_5XX, false, 1));
-    assert_true(breaker_is_open(&breaker));
+    assert_true(fail_with(&breaker, ATTEMPT_HTTP_5XX, false, 1));
     assert_int_equal(breaker_window(&breaker, &options, 1), 0);
     assert_true(breaker_take_change(&breaker));
     assert_false(breaker_take_change(&breaker));
     assert_int_equal(breaker.circuit.error.status, 500);
     assert_true(slice_is(breaker.circuit.error.response, "words"));
-    breaker_release(&breaker);
-}
-
-/* A message that the target always refuses is no failure of the target. */
-static void test_one_refused_message_does_not_open_the_circuit(void **state)
-{
-    (void)state;
-    struct breaker breaker = closed();
-    for (int i = 0; i < 50; i++)
-        assert_false(fail_with(&breaker, 7, ATTEMPT_HTTP_4XX, false, 1));
-    assert_true(fail_with(&breaker, 8, ATTEMPT_HTTP_4XX, false, 1));
-    breaker_release(&breaker);
-}
-
-static void test_one_message_without_an_answer_opens_the_circuit(void **state)
-{
-    static const enum attempt_class outages[] = {ATTEMPT_CONNECT, ATTEMPT_DNS, ATTEMPT_TLS,
-                                                 ATTEMPT_TIMEOUT, ATTEMPT_POLICY};
-    (void)state;
-    struct breaker breaker = closed();
-    for (int i = 0; i < 5; i++)
-        assert_int_equal(fail_with(&breaker, 7, outages[i], false, 1), i == 4);
-    breaker_release(&breaker);
-    breaker = closed();
-    for (int i = 0; i < 4; i++)
-        assert_false(fail_with(&breaker, 7, ATTEMPT_TIMEOUT, false, 1));
-    assert_false(fail_with(&breaker, 7, ATTEMPT_PROTOCOL, false, 1));
-    assert_false(fail_with(&breaker, 7, ATTEMPT_TIMEOUT, false, 1));
     breaker_release(&breaker);
 }
 
@@ -80,7 +54,7 @@ static void test_a_success_ends_the_row_of_failures(void **state)
     struct breaker breaker = closed();
     for (int i = 0; i < 20; i++) {
         for (uint64_t k = 0; k < 4; k++)
-            assert_false(fail_with(&breaker, k, ATTEMPT_CONNECT, false, 1));
+            assert_false(fail_with(&breaker, ATTEMPT_CONNECT, false, 1));
         breaker_succeeded(&breaker, &options, 1);
     }
     assert_false(breaker_take_change(&breaker));
@@ -91,7 +65,7 @@ static struct breaker opened(uint64_t now_ms)
 {
     struct breaker breaker = closed();
     for (int i = 0; i < 5; i++)
-        fail_with(&breaker, 7, ATTEMPT_CONNECT, false, now_ms);
+        fail_with(&breaker, ATTEMPT_CONNECT, false, now_ms);
     assert_true(breaker_is_open(&breaker));
     breaker_take_change(&breaker);
     return breaker;
@@ -111,10 +85,10 @@ static void test_probes_are_spaced(void **state)
         now_ms = next;
         assert_int_equal(breaker_wake_ms(&breaker, now_ms), 0);
         /* A request that was sent before it opened changes nothing. */
-        fail_with(&breaker, 3, ATTEMPT_HTTP_5XX, false, now_ms);
+        fail_with(&breaker, ATTEMPT_HTTP_5XX, false, now_ms);
         assert_int_equal(breaker_window(&breaker, &options, now_ms), 1);
         assert_false(breaker_take_change(&breaker));
-        assert_false(fail_with(&breaker, 7, ATTEMPT_DNS, true, now_ms));
+        assert_false(fail_with(&breaker, ATTEMPT_DNS, true, now_ms));
         assert_true(breaker_take_change(&breaker));
         assert_int_equal(breaker.circuit.error.class, ATTEMPT_DNS);
     }
@@ -127,10 +101,10 @@ static void test_a_probe_that_a_user_asks_for_does_not_count(void **state)
     struct breaker breaker = opened(1000);
     (void)state;
     for (uint64_t now_ms = 2000; now_ms < 9000; now_ms += 1000) {
-        breaker_probe_now(&breaker, now_ms);
-        breaker_probe_now(&breaker, now_ms);
+        breaker_probe_by(&breaker, now_ms);
+        breaker_probe_by(&breaker, now_ms);
         assert_int_equal(breaker_window(&breaker, &options, now_ms), 1);
-        fail_with(&breaker, 7, ATTEMPT_CONNECT, true, now_ms);
+        fail_with(&breaker, ATTEMPT_CONNECT, true, now_ms);
         assert_in_range(breaker_wake_ms(&breaker, now_ms) - now_ms, 9000, 11000);
     }
     breaker_release(&breaker);
@@ -156,17 +130,28 @@ static void test_the_window_grows_after_an_outage(void **state)
     breaker_release(&breaker);
 }
 
-/* The backoff of the probes continues if the target fails again at once. */
-static void test_another_outage_continues_the_backoff(void **state)
+static void test_a_success_resets_the_backoff(void **state)
 {
     (void)state;
     struct breaker breaker = opened(1000);
-    fail_with(&breaker, 7, ATTEMPT_CONNECT, true, 20000);
+    fail_with(&breaker, ATTEMPT_CONNECT, true, 20000);
     breaker_succeeded(&breaker, &options, 60000);
     for (int i = 0; i < 5; i++)
-        fail_with(&breaker, 7, ATTEMPT_CONNECT, false, 60000);
+        fail_with(&breaker, ATTEMPT_CONNECT, false, 60000);
     assert_true(breaker_is_open(&breaker));
-    assert_in_range(breaker.circuit.next_probe_ms, 60000 + 36000, 60000 + 44000);
+    assert_in_range(breaker.circuit.next_probe_ms, 60000 + 9000, 60000 + 11000);
+    breaker_release(&breaker);
+}
+
+/* The line is back, and the application behind the gateway is still starting. */
+static void test_the_first_connection_resets_the_backoff(void **state)
+{
+    (void)state;
+    struct breaker breaker = opened(1000);
+    for (int i = 0; i < 5; i++)
+        fail_with(&breaker, ATTEMPT_CONNECT, true, 20000);
+    fail_with(&breaker, ATTEMPT_HTTP_5XX, true, 100000);
+    assert_in_range(breaker.circuit.next_probe_ms, 100000 + 9000, 100000 + 11000);
     breaker_release(&breaker);
 }
 
@@ -174,7 +159,7 @@ static void test_another_leader_continues_the_backoff(void **state)
 {
     (void)state;
     struct breaker old = opened(1000);
-    fail_with(&old, 7, ATTEMPT_CONNECT, true, 20000);
+    fail_with(&old, ATTEMPT_CONNECT, true, 20000);
     struct breaker breaker;
     breaker_init(&breaker, &old.circuit);
     assert_int_equal(breaker.circuit.next_probe_ms, old.circuit.next_probe_ms);
@@ -260,14 +245,13 @@ static void test_a_clock_that_was_set_back_adds_no_tokens(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_five_failures_of_two_messages_open_the_circuit),
-        cmocka_unit_test(test_one_refused_message_does_not_open_the_circuit),
-        cmocka_unit_test(test_one_message_without_an_answer_opens_the_circuit),
+        cmocka_unit_test(test_five_failures_open_the_circuit),
         cmocka_unit_test(test_a_success_ends_the_row_of_failures),
         cmocka_unit_test(test_probes_are_spaced),
         cmocka_unit_test(test_a_probe_that_a_user_asks_for_does_not_count),
         cmocka_unit_test(test_the_window_grows_after_an_outage),
-        cmocka_unit_test(test_another_outage_continues_the_backoff),
+        cmocka_unit_test(test_a_success_resets_the_backoff),
+        cmocka_unit_test(test_the_first_connection_resets_the_backoff),
         cmocka_unit_test(test_another_leader_continues_the_backoff),
         cmocka_unit_test(test_retry_after_delays_the_probe),
         cmocka_unit_test(test_the_rate_is_kept),

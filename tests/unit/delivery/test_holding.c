@@ -116,24 +116,33 @@ static void test_retry_after_holds_the_publisher(void **state)
     assert_int_equal(world_counts(world, publisher).dead, 0);
     assert_in_range(world_sends(world, publisher), 4, 5);
     assert_true(world_statistics(world, publisher).throttled_until_ms > world->now_ms);
-    /* Ten times in a row use no attempt; the next time uses the only one. */
-    world_run_for(world, 90000);
-    assert_true(world_counts(world, publisher).dead >= 1);
+    world_run_for(world, 1000 * 1000);
+    assert_int_equal(world_counts(world, publisher).dead, 0);
+    assert_int_equal(world_statistics(world, publisher).circuit.state, CIRCUIT_CLOSED);
     world->receivers[publisher] = RECEIVER_GOOD;
     world_settle(world);
     assert_int_equal(world_counts(world, publisher).backlog, 0);
 }
 
-/* After ten Retry-After answers in a row, each further one uses an attempt. */
-static void test_retry_after_uses_attempts_in_the_end(void **state)
+static void test_resuming_ends_retry_after_and_backoffs(void **state)
 {
     struct world *world = *state;
-    uint32_t publisher = world_publisher(world, TOPIC, 1, 3);
-    world->receivers[publisher] = RECEIVER_BUSY;
-    world_publish(world, TOPIC, 1);
-    world_run_for(world, 1000 * 1000);
-    assert_int_equal(world_counts(world, publisher).dead, 1);
-    assert_int_equal(world_sends(world, publisher), 10 + 3);
+    struct publisher_options options = {.retry_seconds = 600, .retry_seconds_max = 600};
+    uint32_t held = world_publisher_with(world, TOPIC, &options);
+    uint32_t backs_off = world_publisher_with(world, TOPIC, &options);
+    world->receivers[held] = RECEIVER_BUSY;
+    world->receivers[backs_off] = RECEIVER_PICKY;
+    world_publish(world, TOPIC, 28);
+    world_run_for(world, 100);
+    assert_int_equal(world_counts(world, held).backlog, 28);
+    assert_int_equal(world_counts(world, backs_off).backlog, 4);
+    for (uint32_t id = held; id <= backs_off; id++) {
+        world->receivers[id] = RECEIVER_GOOD;
+        world_pause(world, id, false);
+    }
+    world_run_for(world, 1000);
+    assert_int_equal(world_counts(world, held).backlog, 0);
+    assert_int_equal(world_counts(world, backs_off).backlog, 0);
 }
 
 static void test_status_410_pauses_the_publisher(void **state)
@@ -216,7 +225,7 @@ static void test_a_discarded_probe_can_be_retried(void **state)
     uint64_t last = 100; /* A probe: it used no attempt. */
     while (world->seen[publisher][last].sends == 0)
         last--;
-    assert_in_range(last, 6, 99);
+    assert_in_range(last, 2, 99);
     uint32_t sends = world->seen[publisher][last].sends;
     world_decide(world, COMMAND_DISCARD, publisher, last);
     world_run_for(world, 60000);
@@ -470,7 +479,7 @@ int main(void)
         WORLD_TEST(test_a_refused_message_does_not_block_others, 3),
         WORLD_TEST(test_timeouts_are_an_outage, 4),
         WORLD_TEST(test_retry_after_holds_the_publisher, 5),
-        WORLD_TEST(test_retry_after_uses_attempts_in_the_end, 30),
+        WORLD_TEST(test_resuming_ends_retry_after_and_backoffs, 30),
         WORLD_TEST(test_status_410_pauses_the_publisher, 6),
         WORLD_TEST(test_the_rate_is_kept, 7),
         WORLD_TEST(test_old_messages_expire, 8),

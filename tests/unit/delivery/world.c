@@ -27,6 +27,8 @@ struct call {
     uint32_t publisher_id;
     uint64_t token;
     uint64_t position;
+    bool is_check;
+    struct timed_answer timed; /* Of a timed receiver. */
 };
 
 uint64_t world_random(struct world *world, uint64_t below)
@@ -72,6 +74,11 @@ static void append(struct world *world, struct slice command, uint64_t token)
 static void port_propose(void *context, struct slice command, uint64_t token)
 {
     append(context, command, token);
+}
+
+static void port_propose_joined(void *context, struct slice command)
+{
+    append(context, command, 0);
 }
 
 static struct call *add_call(struct world *world)
@@ -208,6 +215,14 @@ static void port_send(void *context, const struct delivery_send *send)
     uint32_t id = send->publisher_id;
     uint64_t position = send->shared->position;
     struct seen *seen = &world->seen[id][position];
+    if (send->check) {
+        struct call *check = add_call(world);
+        check->publisher_id = id;
+        check->token = send->token;
+        check->is_check = true;
+        world->checks++;
+        return;
+    }
     /* Not always, because each look at the log costs a commit. */
     if (world_random(world, 8) == 0)
         assert_true(world->gone[id] || is_open(world, id, position));
@@ -227,6 +242,8 @@ static void port_send(void *context, const struct delivery_send *send)
     call->publisher_id = id;
     call->token = send->token;
     call->position = position;
+    if (world->timed[id] != NULL)
+        call->timed = timed_receiver_take(world->timed[id], position, world->now_ms);
 }
 
 static void new_scheduler(struct world *world)
@@ -236,6 +253,7 @@ static void new_scheduler(struct world *world)
                                        .accepts = port_accepts,
                                        .holds_lease = port_holds_lease,
                                        .propose = port_propose,
+                                       .propose_joined = port_propose_joined,
                                        .read = port_read,
                                        .send = port_send,
                                        .recall = port_recall,
@@ -324,6 +342,8 @@ static void tell_scheduler(struct world *world, const struct command *command,
     } else if (command->type == COMMAND_PUBLISHER_PAUSE) {
         assert_int_equal(command_pause_decode(command->body, &pause), 0);
         scheduler_pause(world->scheduler, pause.publisher_id, pause.paused, world->now_ms);
+        if (!pause.paused)
+            world->held_until_ms[pause.publisher_id] = 0;
     } else if (command->type == COMMAND_PUBLISHER_UPDATE) {
         struct command_publisher_update update;
         assert_int_equal(command_publisher_update_decode(command->body, &update), 0);
@@ -439,18 +459,33 @@ static struct attempt answer(struct world *world, const struct call *call)
     return (struct attempt){.class = ATTEMPT_TIMEOUT};
 }
 
+static void finish_check(struct world *world, const struct call *call)
+{
+    const struct attempt refused = {.class = ATTEMPT_CONNECT};
+    struct target_result result = {
+        .publisher_id = call->publisher_id, .token = call->token, .attempt = &refused};
+    if (world->receivers[call->publisher_id] != RECEIVER_DOWN) {
+        assert_false(
+            scheduler_admit(world->scheduler, call->publisher_id, call->token, world->now_ms));
+        result.end = TARGET_NOT_SENT;
+    }
+    scheduler_report(world->scheduler, &result, world->now_ms);
+}
+
 static void finish_send(struct world *world, struct call *call)
 {
     uint32_t id = call->publisher_id;
-    struct attempt attempt = answer(world, call);
-    attempt.started_ms = world->now_ms;
+    bool is_timed = call->timed.at_ms != 0;
+    struct attempt attempt = is_timed ? call->timed.attempt : answer(world, call);
+    attempt.started_ms = world->now_ms - attempt.duration_ms;
     struct seen *seen = &world->seen[id][call->position];
     seen->delivered += attempt.class == ATTEMPT_OK;
     if (world->open[id] > 0)
         world->open[id]--;
     struct target_result result = {.publisher_id = id, .token = call->token, .attempt = &attempt};
-    if (attempt.status == 429) {
-        result.hold_until_ms = world->now_ms + 2000;
+    uint64_t hold_ms = is_timed ? call->timed.retry_after_ms : attempt.status == 429 ? 2000 : 0;
+    if (hold_ms != 0) {
+        result.hold_until_ms = world->now_ms + hold_ms;
         world->held_until_ms[id] = result.hold_until_ms;
     }
     scheduler_report(world->scheduler, &result, world->now_ms);
@@ -458,8 +493,9 @@ static void finish_send(struct world *world, struct call *call)
 
 static bool hangs(const struct world *world, const struct call *call)
 {
-    return !call->is_read && (world->receivers[call->publisher_id] == RECEIVER_HANGS ||
-                              call->position == world->stuck);
+    return !call->is_read && !call->is_check &&
+           (world->receivers[call->publisher_id] == RECEIVER_HANGS ||
+            call->position == world->stuck || call->timed.at_ms > world->now_ms);
 }
 
 bool world_finish_one(struct world *world)
@@ -477,6 +513,8 @@ bool world_finish_one(struct world *world)
     LIST_REMOVE(call, link);
     if (call->is_read)
         finish_read(world, call);
+    else if (call->is_check)
+        finish_check(world, call);
     else
         finish_send(world, call);
     free(call);
@@ -571,8 +609,14 @@ void world_run_for(struct world *world, uint64_t ms)
                 busy = true;
         }
         uint64_t next_ms = world->wake_ms;
+        if (next_ms == 0 && world->steady)
+            next_ms = until_ms;
         if (next_ms <= world->now_ms)
             next_ms = world->now_ms + 20; /* The port was not ready. */
+        const struct call *call;
+        LIST_FOREACH(call, &world->calls, link)
+        if (call->timed.at_ms > world->now_ms && call->timed.at_ms < next_ms)
+            next_ms = call->timed.at_ms;
         world->now_ms = next_ms < until_ms ? next_ms : until_ms;
     }
 }
@@ -611,7 +655,7 @@ static struct publisher_options options_of(struct world *world,
     if (options.target.length == 0)
         options.target = arena_copy(&world->texts, slice_text(target));
     options.type = PUBLISHER_HTTP;
-    options.timeout_seconds = 1;
+    options.timeout_seconds = options.timeout_seconds == 0 ? 1 : options.timeout_seconds;
     options.retry_seconds = options.retry_seconds == 0 ? 1 : options.retry_seconds;
     options.retry_seconds_max = options.retry_seconds_max == 0 ? 4 : options.retry_seconds_max;
     options.chunk_size = 100;

@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "src/delivery/scheduler.h"
+#include "timed_receiver.h"
 
 enum { WORLD_PUBLISHERS = 64, WORLD_MESSAGES = 8192, WORLD_SENT = 64, WORLD_SCHEDULED = 512 };
 
@@ -54,6 +55,8 @@ struct world {
     bool steady;       /* The port is always ready, and no read fails: nothing wakes the
                      * scheduler but what it waits for. */
     enum receiver receivers[WORLD_PUBLISHERS];
+    struct timed_receiver *timed[WORLD_PUBLISHERS]; /* Instead of that, if it is set. */
+    uint32_t checks;                                /* Connection checks so far. */
     uint64_t stuck; /* Position for which no receiver answers; 0: none. */
     struct arena texts;
     uint64_t start[WORLD_PUBLISHERS];               /* Their first positions. */

@@ -285,7 +285,8 @@ bool naive_doubt(const struct naive_cell *cell)
         const struct naive_try *try = &cell->tries[i];
         if (i == 0 || i + 9 >= cell->try_count)
             doubt |= try->maybe_duplicate || try->class == ATTEMPT_TIMEOUT ||
-                     try->class == ATTEMPT_PROTOCOL;
+                     try->class == ATTEMPT_PROTOCOL || try->status == 499 || try->status == 502 ||
+                     try->status == 504 || try->status == 520 || try->status == 524;
     }
     return doubt;
 }

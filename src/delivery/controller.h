@@ -1,0 +1,75 @@
+/* controller.h - decides what the result of a request says, and how much the target gets next;
+ * without I/O.
+ *
+ *   "I am gone"      no connection; five failures of messages that had not failed before, with no
+ *                    success between them; 502 to 504 for a message that others wait behind.
+ *                    The circuit opens (breaker.h).
+ *   "slower"         429; 503 and time-outs between successes. The pace is searched (pace.h).
+ *   "not this one"   400, 413, 422; any other failure while the circuit stays closed. Only this
+ *                    uses up attempts, and it holds no other message back.
+ *
+ * Some targets refuse a part of all requests however few they get, as when one of their machines is
+ * down. So refusals slow nothing down while the successes between them outweigh them.
+ *
+ * Times are wall-clock milliseconds. Thread: the loop. */
+#ifndef POSTOFFICE_DELIVERY_CONTROLLER_H
+#define POSTOFFICE_DELIVERY_CONTROLLER_H
+
+#include "breaker.h"
+#include "pace.h"
+#include "target.h"
+
+enum verdict {
+    VERDICT_DELIVERED,
+    VERDICT_GONE,
+    VERDICT_SLOWER,
+    VERDICT_MESSAGE,
+};
+
+struct controller {
+    struct breaker breaker;
+    struct pace pace;
+    uint64_t success_ms;  /* Of the last one; 0: none. */
+    bool last_succeeded;  /* The last result. */
+    uint32_t credit;      /* Successes that refusals have not used up. */
+    enum verdict verdict; /* Of the last request, ... */
+    /* ... and whether it was refused again although the target has taken others since. */
+    bool suspects;
+};
+
+/* A message whose request has ended. */
+struct controller_message {
+    uint64_t sent_ms;
+    uint32_t round;     /* What pace_sent() returned. */
+    uint32_t others;    /* Messages of other requests in flight. */
+    bool probe;         /* It was sent while the circuit was open. */
+    bool ordered;       /* Others wait behind it. */
+    bool failed_before; /* At the target, other than by a refusal. */
+    uint32_t holds;     /* How often in a row it was a suspect. */
+    uint64_t tried_ms;  /* Its previous attempt; 0: none. */
+};
+
+/* Continues with the circuit from the log, which is copied. */
+void controller_init(struct controller *controller, const struct circuit *circuit,
+                     uint64_t success_ms);
+void controller_release(struct controller *controller);
+/* Forgets everything: the publisher has a new target. */
+void controller_reset(struct controller *controller, uint64_t now_ms);
+
+/* Returns how many messages may be open at once, whatever the circuit's state. */
+uint32_t controller_window_max(const struct publisher_options *options);
+/* Returns how many may be in flight now. */
+uint32_t controller_window(const struct controller *controller,
+                           const struct publisher_options *options, uint64_t now_ms);
+
+/* Takes the result for one message. Those that follow in the same request get the first one's
+ * verdict. `random` is for jitter. */
+enum verdict controller_judge(struct controller *controller,
+                              const struct publisher_options *options,
+                              const struct controller_message *message,
+                              const struct target_result *result, uint64_t random, uint64_t now_ms);
+
+/* Returns whether this is 429 or 503. */
+bool controller_is_refusal(const struct attempt *attempt);
+
+#endif

@@ -1,0 +1,113 @@
+/* Messages that are past expire_after_seconds become dead letters, whatever holds their publisher.
+ *
+ * Those that were never tried take no slot: a grant or an unparking opens many at once, and their
+ * outcomes follow in the same entry of the log, so that no leader ever finds them open. Retries go
+ * the usual way, and are settled instead of being sent. */
+#include "pipeline_internal.h"
+
+#include <stdio.h>
+
+enum { SWEEP_MS_MIN = 1000 }; /* Between two looks of a publisher that is held. */
+
+uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message *shared,
+                   uint32_t replay_id, uint32_t budget_from)
+{
+    uint32_t seconds = pipeline->options.expire_after_seconds;
+    if (seconds == 0 || replay_id != 0 || budget_from > 0 || pipeline->restrictions->clock_wrong)
+        return UINT64_MAX;
+    return message_since_ms(&shared->message) + (uint64_t)seconds * 1000u;
+}
+
+static uint64_t expiry_of_prefetched(const struct pipeline *pipeline,
+                                     const struct prefetched *message)
+{
+    return message->shared == NULL
+               ? UINT64_MAX
+               : expiry_of(pipeline, message->shared, message->replay_id, message->budget_from);
+}
+
+bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
+                    uint64_t now_ms)
+{
+    return expiry_of_prefetched(pipeline, message) <= now_ms;
+}
+
+struct attempt pipeline_expired_attempt(const struct pipeline *pipeline,
+                                        char words[EXPIRED_WORDS_SIZE], uint64_t now_ms)
+{
+    snprintf(words, EXPIRED_WORDS_SIZE, "not delivered within %u seconds: expire_after_seconds",
+             pipeline->options.expire_after_seconds);
+    return (struct attempt){
+        .number = 1, .class = ATTEMPT_EXPIRED, .started_ms = now_ms, .response = slice_text(words)};
+}
+
+uint32_t expiry_room(const struct pipeline *pipeline, uint32_t most)
+{
+    uint32_t used = pipeline->slots.window;
+    uint32_t left = used < BOUND_OPEN_POSITIONS ? BOUND_OPEN_POSITIONS - used : 0;
+    return left < most ? left : most;
+}
+
+void expiry_count(struct pipeline *pipeline, uint32_t count)
+{
+    pipeline_metrics(pipeline)->dead += count;
+    pipeline_metrics(pipeline)->outcomes[ATTEMPT_EXPIRED] += count;
+}
+
+/* ---- While the publisher is held ---- */
+
+static uint32_t count_expired_retries(const struct pipeline *pipeline, uint32_t most,
+                                      uint64_t now_ms)
+{
+    const struct prefetch_queue *due = &pipeline->retries.due;
+    uint32_t count = 0;
+    while (count < due->count && count < most &&
+           expiry_is_over(pipeline, prefetch_queue_at(due, count), now_ms))
+        count++;
+    return count;
+}
+
+static bool is_busy(const struct pipeline *pipeline)
+{
+    const uint32_t *by_state = pipeline->slots.by_state;
+    return pending_in_flight(&pipeline->feed.read) || pending_in_flight(&pipeline->feed.grant) ||
+           pending_in_flight(&pipeline->retries.read) || unpark_is_busy(pipeline) ||
+           by_state[SLOT_PROPOSED] + by_state[SLOT_ANSWERED] + by_state[SLOT_SETTLING] > 0;
+}
+
+/* Returns when the next message expires, as far as those in memory tell. */
+static uint64_t next_expiry_ms(const struct pipeline *pipeline, uint64_t now_ms)
+{
+    const struct prefetch_queue *ahead = &pipeline->feed.ahead;
+    const struct prefetch_queue *due = &pipeline->retries.due;
+    const uint64_t times_ms[] = {
+        ahead->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(ahead, 0)) : 0,
+        due->count > 0 ? expiry_of_prefetched(pipeline, prefetch_queue_at(due, 0)) : 0,
+        pipeline->retries.first_due_ms};
+    uint64_t next_ms = now_ms + (uint64_t)pipeline->options.expire_after_seconds * 1000u;
+    for (size_t i = 0; i < sizeof times_ms / sizeof *times_ms; i++)
+        if (times_ms[i] > now_ms && times_ms[i] < next_ms)
+            next_ms = times_ms[i];
+    return next_ms > now_ms + SWEEP_MS_MIN ? next_ms : now_ms + SWEEP_MS_MIN;
+}
+
+uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_effects *effects)
+{
+    uint32_t window = pipeline_window(pipeline);
+    uint32_t room = pipeline->slots.window < window ? window - pipeline->slots.window : 0;
+    if (pipeline->options.expire_after_seconds == 0 || pipeline->restrictions->clock_wrong)
+        return UINT64_MAX;
+    if (now_ms < pipeline->expiry.sweep_ms)
+        return pipeline->expiry.sweep_ms;
+    if (now_ms < pipeline->backoff_until_ms)
+        return pipeline->backoff_until_ms;
+    if (pipeline_reload(pipeline, effects))
+        return 0;
+    pipeline->expiry.sweeps = true;
+    pipeline_propose_due(pipeline, count_expired_retries(pipeline, room, now_ms), now_ms, effects);
+    unpark_step(pipeline, 0, now_ms, effects);
+    pipeline_grant(pipeline, 0, now_ms, effects);
+    pipeline_read(pipeline, room, now_ms, effects);
+    pipeline->expiry.sweeps = false;
+    return is_busy(pipeline) ? 0 : next_expiry_ms(pipeline, now_ms);
+}

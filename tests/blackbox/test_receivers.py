@@ -1,0 +1,152 @@
+"""Receivers that are up and say "slower" or "not this one", with the default options."""
+
+import json
+import shutil
+import subprocess
+
+import pytest
+
+from google import PubSub, error
+from node import free_port, run_program, wait_until
+from receiver import Reply, fail, ok
+
+DEFAULTS = {"seconds_retry": 30, "retry_max_seconds": 3600}
+NGINX = """
+daemon off; master_process off; pid pid; error_log error.log crit;
+events {{}}
+http {{
+    access_log off;
+    client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi;
+    uwsgi_temp_path uwsgi; scgi_temp_path scgi;
+    limit_req_zone $server_port zone=all:1m rate=50r/s;
+    server {{ listen 127.0.0.1:{port}; location / {{ {rules} proxy_pass {target}; }} }}
+}}
+"""
+
+
+@pytest.fixture
+def nginx(tmp_path):
+    """Starts a real nginx in front of a receiver, and returns its URL."""
+    started = []
+
+    def start(receiver, rules):
+        port = free_port()
+        target = f"http://127.0.0.1:{receiver.port}"
+        (tmp_path / "nginx.conf").write_text(NGINX.format(port=port, rules=rules, target=target))
+        program = shutil.which("nginx") or "/usr/sbin/nginx"
+        started.append(subprocess.Popen([program, "-p", tmp_path, "-c", "nginx.conf", "-e", "log"]))
+        wait_until((tmp_path / "pid").exists, "nginx listens")
+        return f"http://127.0.0.1:{port}/"
+
+    yield start
+    for process in started:
+        process.terminate()
+        process.wait()
+
+
+def circuits(node):
+    return [row for row in node.get("/api/history").json()["data"] if "circuit" in json.dumps(row)]
+
+
+@pytest.mark.parametrize("status", [429, 503])
+def test_a_rate_limit_of_nginx_is_found(node, nginx, receiver, status):
+    url = nginx(receiver, f"limit_req zone=all burst=10 nodelay; limit_req_status {status};")
+    node.topic()
+    publisher = node.publisher(url, max_attempts=1, **DEFAULTS)["id"]
+    node.publish_many(range(300))
+
+    def reason():
+        return node.publisher_state(publisher)["state_reason"] or ""
+
+    wait_until(lambda: reason().startswith("throttled to about"), "it is throttled")
+    assert [row["id"] for row in node.get("/api/publishers?state=throttled").json()["data"]] == [1]
+    assert "the target takes no more" in run_program("status", "--url", node.url).stdout
+    node.wait_backlog(publisher)
+    state = node.publisher_state(publisher)
+    assert (state["delivered"], state["dead"], state["state"]) == (300, 0, "active")
+    assert set(receiver.counts().values()) == {1} and not circuits(node)
+
+
+@pytest.mark.parametrize("guarantee", ["at_most_once", "at_least_once"])
+def test_a_gateway_that_stops_waiting_leaves_doubt(node, nginx, new_receiver, guarantee):
+    receiver = new_receiver(lambda request: Reply(after_seconds=0 if request.marked else 5))
+    node.topic()
+    node.publisher(nginx(receiver, "proxy_read_timeout 200ms;"), guarantee=guarantee)
+    careful = guarantee == "at_most_once"
+    node.wait_state(node.publish(1)["id"], "ambiguous" if careful else "delivered")
+    assert [each.marked for each in receiver.arrived()] == ([False] if careful else [False, True])
+
+
+def test_rejected_messages_hold_no_good_one_back(node, new_receiver):
+    receiver = new_receiver(lambda request: Reply(422 if request.body == b'"bad"' else 200))
+    node.topic()
+    node.publisher(receiver.url, seconds_retry=3600, retry_max_seconds=3600)
+    node.publish_many(["bad"] * 100)
+    node.wait_state(node.publish("good")["id"], "delivered")
+    assert not circuits(node)
+
+
+def test_a_message_that_always_times_out_becomes_a_dead_letter(node, new_receiver):
+    receiver = new_receiver(lambda _request: Reply(hang=True))
+    node.topic()
+    node.publisher(receiver.url, seconds_timeout=1, max_attempts=6)
+    node.wait_state(node.publish(1)["id"], "dead")
+    assert len(receiver.arrived()) == 6 and not circuits(node)
+
+
+def test_a_gateway_error_under_an_order_opens_the_circuit(node, new_receiver):
+    node.topic()
+    publisher = node.publisher(new_receiver(fail(502)).url, ordering="strict", max_attempts=2)["id"]
+    node.publish_many(range(3))
+    wait_until(lambda: circuits(node), "the circuit opens")
+    assert node.publisher_state(publisher)["dead"] == 0
+
+
+def test_one_failed_request_to_pubsub_opens_no_circuit(new_node, request):
+    google = PubSub().up()
+    request.addfinalizer(google.down)
+    google.refusal = lambda _: error(503, "UNAVAILABLE", "") if len(google.requests) == 1 else None
+    node = new_node(f"--pubsub-endpoint={google.endpoint}", "--pubsub-project=shop")
+    node.topic()
+    node.publish_many(range(20))
+    publisher = node.publisher("orders", type="pubsub", **DEFAULTS)["id"]
+    wait_until(lambda: node.publisher_state(publisher)["retrying"] == 20, "the request has failed")
+    node.wait_state(node.publish("new")["id"], "delivered")
+    assert not circuits(node)
+
+
+@pytest.mark.parametrize("refusal", [fail(500), fail(429, headers={"retry-after": "3600"})])
+def test_resume_ends_every_wait(node, new_receiver, refusal):
+    receiver = new_receiver(refusal)
+    node.topic()
+    publisher = node.publisher(receiver.url, seconds_retry=3600, retry_max_seconds=3600)["id"]
+    node.publish_many(range(2))
+    wait_until(lambda: node.publisher_state(publisher)["retrying"] == 2, "both wait")
+    receiver.behaviour = ok
+    assert node.post(f"/api/publishers/{publisher}/resume").status == 200
+    node.wait_backlog(publisher)
+
+
+def test_expired_messages_die_while_the_circuit_is_open(node):
+    node.topic()
+    publisher = node.publisher(
+        f"http://127.0.0.1:{free_port()}/",
+        seconds_retry=3600,
+        retry_max_seconds=3600,
+        expire_after_seconds=2,
+    )["id"]
+    for _ in range(10):
+        node.publish_many(range(1000))
+    wait_until(lambda: node.publisher_state(publisher)["dead"] == 10_000, "all have expired")
+    assert node.publisher_state(publisher)["state"] == "circuit_open"
+
+
+def test_a_target_that_returns_is_found_before_the_next_probe(node, receiver):
+    receiver.down()
+    node.topic()
+    publisher = node.publisher(receiver.url, seconds_retry=3600, retry_max_seconds=3600)["id"]
+    node.publish_many(range(20))
+    wait_until(lambda: circuits(node), "the circuit opens")
+    receiver.up()
+    node.wait_backlog(publisher)
+    assert sorted(receiver.counts()) == list(range(1, 21))

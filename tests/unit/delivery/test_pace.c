@@ -1,0 +1,242 @@
+/* The controller alone, before receivers with limits and an endless backlog: how much of what they
+ * allow it uses, and how many requests they refuse. All options are the defaults. */
+#include "timed_receiver.h"
+
+#include "src/delivery/controller.h"
+#include "storage/model/options.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum { WINDOW = 16, SECOND_MS = 1000 };
+
+struct request {
+    struct timed_answer answer; /* at_ms 0: free. */
+    struct controller_message message;
+};
+
+struct trial {
+    struct timed_receiver receiver;
+    struct publisher_options options;
+    struct controller controller;
+    struct request requests[WINDOW];
+    uint32_t in_flight;
+    uint64_t now_ms;
+    uint64_t held_until_ms;
+    uint32_t blamed; /* Verdicts other than "delivered" and "slower". */
+};
+
+static void begin(struct trial *trial, struct timed_receiver receiver)
+{
+    const struct circuit closed = {.state = CIRCUIT_CLOSED};
+    *trial = (struct trial){.receiver = receiver, .now_ms = 1000123};
+    trial->receiver.timeout_ms = 30 * SECOND_MS;
+    publisher_options_init(&trial->options);
+    controller_init(&trial->controller, &closed, 0);
+}
+
+static void end_request(struct trial *trial, struct request *request)
+{
+    struct target_result result = {.attempt = &request->answer.attempt};
+    if (request->answer.retry_after_ms != 0)
+        trial->held_until_ms = result.hold_until_ms =
+            trial->now_ms + request->answer.retry_after_ms;
+    request->message.others = --trial->in_flight;
+    enum verdict verdict = controller_judge(&trial->controller, &trial->options, &request->message,
+                                            &result, 1, trial->now_ms);
+    trial->blamed += verdict == VERDICT_GONE || verdict == VERDICT_MESSAGE;
+    request->answer.at_ms = 0;
+}
+
+static void send_requests(struct trial *trial)
+{
+    struct controller *controller = &trial->controller;
+    uint64_t now_ms = trial->now_ms;
+    for (struct request *request = trial->requests; request < trial->requests + WINDOW; request++) {
+        if (now_ms < trial->held_until_ms || pace_next_ms(&controller->pace, now_ms) > now_ms ||
+            trial->in_flight >= controller_window(controller, &trial->options, now_ms))
+            return;
+        if (request->answer.at_ms != 0)
+            continue;
+        request->message = (struct controller_message){
+            .sent_ms = now_ms, .round = pace_sent(&controller->pace, now_ms)};
+        request->answer = timed_receiver_take(&trial->receiver, UINT64_MAX, now_ms);
+        trial->in_flight++;
+    }
+}
+
+static void run_for(struct trial *trial, uint32_t seconds)
+{
+    trial->receiver.taken = trial->receiver.refused = trial->receiver.timed_out = 0;
+    for (uint64_t until_ms = trial->now_ms + (uint64_t)seconds * SECOND_MS;
+         trial->now_ms < until_ms; trial->now_ms++) {
+        for (uint32_t i = 0; i < WINDOW; i++)
+            if (trial->requests[i].answer.at_ms == trial->now_ms)
+                end_request(trial, &trial->requests[i]);
+        send_requests(trial);
+    }
+}
+
+/* Returns whether it takes this share of `allowed` a second, and refuses at most a tenth. */
+static bool holds(struct trial *trial, uint32_t seconds, double allowed, double least)
+{
+    const struct timed_receiver *receiver = &trial->receiver;
+    run_for(trial, seconds);
+    double share = receiver->taken / (allowed * seconds);
+    double refused = (double)(receiver->refused + receiver->timed_out) / (receiver->taken + 1);
+    bool good =
+        share >= least && (refused <= 0.1 || receiver->flaky_percent > 0) && trial->blamed == 0;
+    if (!good || getenv("POSTOFFICE_VERBOSE") != NULL)
+        printf("%s %g a second, burst %u, window %u ms, %u workers, line %u ms, work %u ms, %u%s: "
+               "share %.2f, "
+               "refused %.2f, blamed %u\n",
+               good ? "good" : "BAD ", allowed, receiver->burst, receiver->window_ms,
+               receiver->workers, receiver->line_ms, receiver->work_ms, receiver->refusal,
+               receiver->says_retry_after ? " with Retry-After" : "", share, refused,
+               trial->blamed);
+    return good;
+}
+
+/* Tries both statuses, with and without Retry-After. Returns how many fall short. */
+static int fall_short(struct timed_receiver receiver, double allowed, uint32_t settle_seconds,
+                      uint32_t seconds, double least)
+{
+    int count = 0;
+    for (int variant = 0; variant < 4; variant++) {
+        struct trial trial;
+        receiver.refusal = variant % 2 == 0 ? 429 : 503;
+        receiver.says_retry_after = variant >= 2;
+        begin(&trial, receiver);
+        run_for(&trial, settle_seconds);
+        count += !holds(&trial, seconds, allowed, least);
+        controller_release(&trial.controller);
+    }
+    return count;
+}
+
+static void test_a_token_bucket_is_used_up(void **state)
+{
+    static const uint32_t rates[] = {1, 10, 100, 1000};
+    int count = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
+        const uint32_t bursts[] = {rates[i] < 1000 ? 0 : 5, 10, rates[i] * 5};
+        for (size_t k = 0; k < sizeof bursts / sizeof *bursts; k++)
+            count += fall_short(
+                (struct timed_receiver){.line_ms = 1, .rate = rates[i], .burst = bursts[k]},
+                rates[i], 60, 180, 0.9);
+    }
+    assert_int_equal(count, 0);
+}
+
+static void test_a_token_bucket_far_away_is_used_up(void **state)
+{
+    static const uint32_t rates[] = {1, 5, 15, 60};
+    int count = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof rates / sizeof *rates; i++)
+        count += fall_short(
+            (struct timed_receiver){.line_ms = 40, .work_ms = 60, .rate = rates[i], .burst = 10},
+            rates[i], 60, 180, 0.9);
+    assert_int_equal(count, 0);
+}
+
+static void test_a_fixed_window_is_used_up(void **state)
+{
+    const struct timed_receiver second = {.line_ms = 5, .window_ms = 1000, .window_requests = 20};
+    const struct timed_receiver minute = {.line_ms = 5, .window_ms = 60000, .window_requests = 300};
+    (void)state;
+    assert_int_equal(fall_short(second, 20, 60, 180, 0.9) + fall_short(minute, 5, 600, 1800, 0.9),
+                     0);
+}
+
+static void test_a_pool_of_workers_is_kept_busy(void **state)
+{
+    static const uint32_t works_ms[] = {20, 200, 2000};
+    int count = 0;
+    (void)state;
+    for (size_t i = 0; i < sizeof works_ms / sizeof *works_ms; i++)
+        count += fall_short(
+            (struct timed_receiver){.line_ms = 1, .work_ms = works_ms[i], .workers = 4, .queue = 2},
+            4000.0 / works_ms[i], 60, 300, 0.9);
+    assert_int_equal(count, 0);
+}
+
+static void test_a_pool_behind_a_token_bucket_gets_the_lower_limit(void **state)
+{
+    struct timed_receiver both = {
+        .line_ms = 2, .work_ms = 100, .workers = 4, .queue = 2, .burst = 10};
+    (void)state;
+    both.rate = 10;
+    int count = fall_short(both, 10, 60, 180, 0.9);
+    both.rate = 100;
+    assert_int_equal(count + fall_short(both, 40, 60, 180, 0.85), 0);
+}
+
+static void test_a_long_queue_stops_timing_out(void **state)
+{
+    struct trial trial;
+    (void)state;
+    begin(&trial,
+          (struct timed_receiver){.line_ms = 1, .work_ms = 6000, .workers = 2, .queue = 40});
+    run_for(&trial, 600);
+    trial.blamed = 0; /* At first it looks like an outage. */
+    assert_true(holds(&trial, 3000, 2000.0 / 6000, 0.9));
+    controller_release(&trial.controller);
+}
+
+/* One of its machines is down. Sending less would not help. */
+static void test_refusals_that_ignore_the_rate_do_not_stop_it(void **state)
+{
+    static const uint32_t percents[] = {1, 10, 33};
+    (void)state;
+    for (size_t i = 0; i < sizeof percents / sizeof *percents; i++) {
+        struct trial trial;
+        begin(&trial,
+              (struct timed_receiver){.line_ms = 20, .refusal = 503, .flaky_percent = percents[i]});
+        run_for(&trial, 10);
+        trial.blamed = 0;
+        assert_true(holds(&trial, 300, WINDOW * 50 * (100 - percents[i]) / 100.0, 0.8));
+        controller_release(&trial.controller);
+    }
+}
+
+static void test_it_follows_a_limit_that_changes(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 2; variant++) {
+        struct trial trial;
+        begin(&trial, (struct timed_receiver){.line_ms = 10,
+                                              .refusal = 429,
+                                              .rate = 200,
+                                              .burst = 10,
+                                              .says_retry_after = variant == 1});
+        run_for(&trial, 60);
+        trial.receiver.rate = 5;
+        run_for(&trial, 60);
+        assert_true(holds(&trial, 120, 5, 0.9));
+        trial.receiver.rate = 0;
+        run_for(&trial, 120);
+        assert_true(pace_is_free(&trial.controller.pace));
+        controller_release(&trial.controller);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_token_bucket_is_used_up),
+        cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
+        cmocka_unit_test(test_a_fixed_window_is_used_up),
+        cmocka_unit_test(test_a_pool_of_workers_is_kept_busy),
+        cmocka_unit_test(test_a_pool_behind_a_token_bucket_gets_the_lower_limit),
+        cmocka_unit_test(test_a_long_queue_stops_timing_out),
+        cmocka_unit_test(test_refusals_that_ignore_the_rate_do_not_stop_it),
+        cmocka_unit_test(test_it_follows_a_limit_that_changes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,103 @@
+#include "timed_receiver.h"
+
+#include "src/delivery/backoff.h"
+
+/* Returns when the limit allows the next request; 0: it has taken this one. */
+static uint64_t take_token(struct timed_receiver *receiver, uint64_t now_ms)
+{
+    if (receiver->rate == 0)
+        return 0;
+    receiver->owed -= receiver->rate * (double)(now_ms - receiver->owed_ms) / 1000;
+    receiver->owed = receiver->owed < 0 ? 0 : receiver->owed;
+    receiver->owed_ms = now_ms;
+    if (receiver->owed > receiver->burst)
+        return now_ms + (uint64_t)((receiver->owed - receiver->burst) * 1000 / receiver->rate) + 1;
+    receiver->owed++;
+    return 0;
+}
+
+static uint64_t enter_window(struct timed_receiver *receiver, uint64_t now_ms)
+{
+    if (receiver->window_ms == 0)
+        return 0;
+    if (receiver->window != now_ms / receiver->window_ms)
+        receiver->in_window = 0;
+    receiver->window = now_ms / receiver->window_ms;
+    return ++receiver->in_window > receiver->window_requests
+               ? (receiver->window + 1) * receiver->window_ms
+               : 0;
+}
+
+static uint64_t *first_free(uint64_t *free_ms, uint32_t count)
+{
+    uint64_t *first = free_ms;
+    for (uint32_t i = 1; i < count; i++)
+        first = free_ms[i] < *first ? &free_ms[i] : first;
+    return first;
+}
+
+/* Returns when the work is done; 0: the queue is full. It takes from half to one and a half of its
+ * usual time. */
+static uint64_t work(struct timed_receiver *receiver, uint64_t now_ms)
+{
+    uint64_t work_ms =
+        receiver->work_ms / 2 + random_next(&receiver->random) % (receiver->work_ms + 1);
+    if (receiver->workers == 0)
+        return now_ms + work_ms;
+    uint64_t *place = first_free(receiver->place_free_ms, receiver->workers + receiver->queue);
+    uint64_t *worker = first_free(receiver->worker_free_ms, receiver->workers);
+    if (*place > now_ms)
+        return 0;
+    *worker = (*worker > now_ms ? *worker : now_ms) + work_ms;
+    *place = *worker;
+    return *worker;
+}
+
+static struct timed_answer answer(uint16_t status, uint64_t now_ms, uint64_t duration_ms)
+{
+    enum attempt_class class = status == 0    ? ATTEMPT_TIMEOUT
+                               : status < 300 ? ATTEMPT_OK
+                               : status < 500 ? ATTEMPT_HTTP_4XX
+                                              : ATTEMPT_HTTP_5XX;
+    return (struct timed_answer){
+        .at_ms = now_ms + duration_ms,
+        .attempt = {.class = class, .status = status, .duration_ms = (uint32_t)duration_ms}};
+}
+
+static struct timed_answer refuse(struct timed_receiver *receiver, uint64_t until_ms,
+                                  uint64_t now_ms)
+{
+    struct timed_answer refusal = answer(receiver->refusal, now_ms, receiver->line_ms);
+    receiver->refused++;
+    if (receiver->says_retry_after) /* In whole seconds. */
+        refusal.retry_after_ms = (until_ms - now_ms + 999) / 1000 * 1000;
+    return refusal;
+}
+
+struct timed_answer timed_receiver_take(struct timed_receiver *receiver, uint64_t position,
+                                        uint64_t now_ms)
+{
+    receiver->random |= receiver->random == 0;
+    uint64_t until_ms = take_token(receiver, now_ms);
+    if (until_ms == 0)
+        until_ms = enter_window(receiver, now_ms);
+    if (until_ms != 0)
+        return refuse(receiver, until_ms, now_ms);
+    if (random_next(&receiver->random) % 100 < receiver->flaky_percent)
+        return refuse(receiver, now_ms + 1, now_ms);
+    if (position <= receiver->poison_upto ||
+        (receiver->poison_every != 0 && position % receiver->poison_every == 0)) {
+        receiver->rejected++;
+        return answer(receiver->rejection, now_ms,
+                      receiver->rejection == 0 ? receiver->timeout_ms : receiver->line_ms);
+    }
+    uint64_t done_ms = work(receiver, now_ms);
+    if (done_ms == 0)
+        return refuse(receiver, now_ms + 1, now_ms);
+    if (done_ms - now_ms + receiver->line_ms > receiver->timeout_ms) {
+        receiver->timed_out++;
+        return answer(0, now_ms, receiver->timeout_ms);
+    }
+    receiver->taken++;
+    return answer(200, now_ms, done_ms - now_ms + receiver->line_ms);
+}

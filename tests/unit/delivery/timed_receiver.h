@@ -1,0 +1,55 @@
+/* timed_receiver.h - a simulated receiver whose answers take time, and that has limits as real ones
+ * do: a token bucket, a fixed window, a pool of workers, messages that it rejects, or all of them. */
+#ifndef POSTOFFICE_TESTS_TIMED_RECEIVER_H
+#define POSTOFFICE_TESTS_TIMED_RECEIVER_H
+
+#include "storage/model/model.h"
+
+enum { TIMED_WORKERS_MAX = 16, TIMED_PLACES_MAX = 64 };
+
+/* A limit of 0 is none. */
+struct timed_receiver {
+    uint32_t line_ms; /* There and back; at least 1. */
+    uint32_t work_ms;
+    uint32_t timeout_ms; /* Of the sender. */
+    uint16_t refusal;    /* The status beyond a limit. */
+    bool says_retry_after;
+
+    double rate;              /* A second, ... */
+    uint32_t burst;           /* ... and so many at once beyond the first. */
+    uint32_t window_ms;       /* In each such time ... */
+    uint32_t window_requests; /* ... so many. */
+    uint32_t workers;
+    uint32_t queue;
+    uint32_t flaky_percent; /* Refused whatever their rate. */
+
+    uint16_t rejection;    /* The status for poison; 0: it hangs. */
+    uint64_t poison_upto;  /* These positions, ... */
+    uint64_t poison_every; /* ... and each such one. */
+
+    /* What it has done. */
+    uint32_t taken;
+    uint32_t refused;
+    uint32_t rejected;
+    uint32_t timed_out;
+
+    /* Private. */
+    double owed; /* Tokens. */
+    uint64_t owed_ms;
+    uint64_t window;
+    uint32_t in_window;
+    uint64_t worker_free_ms[TIMED_WORKERS_MAX];
+    uint64_t place_free_ms[TIMED_PLACES_MAX];
+    uint64_t random;
+};
+
+struct timed_answer {
+    uint64_t at_ms;
+    struct attempt attempt;
+    uint64_t retry_after_ms;
+};
+
+struct timed_answer timed_receiver_take(struct timed_receiver *receiver, uint64_t position,
+                                        uint64_t now_ms);
+
+#endif
