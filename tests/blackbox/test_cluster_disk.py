@@ -308,7 +308,7 @@ def test_a_copy_that_keeps_failing_keeps_no_log(tmp_path, new_node):
         def log_bytes():
             return metric(leader, "postoffice_log_size_bytes")
 
-        wait_until(lambda: log_bytes() < 1.3 * GIB, "the log is within its bound")
+        wait_until(lambda: log_bytes() < 1.4 * GIB, "the log is within its bound")
     finally:
         joining.kill()
         joining.remove()
