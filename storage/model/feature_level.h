@@ -15,9 +15,9 @@
  *                     that was set back; idempotency keys of replays, and keys that
  *                     end with their topic; deleting a publisher only if it has no
  *                     backlog; the request headers of attempts
- *     5      0.4.0    runs whose table is longer than a chunk are not cut; positions that
- *                     join their topic's last run (storage/log_append.h); when_full and
- *                     dead_letter_seconds; removing what was discarded before its turn
+ *     5      0.4.0    positions that join their topic's last run (storage/log_append.h);
+ *                     when_full and dead_letter_seconds; removing what was discarded before
+ *                     its turn
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
