@@ -230,6 +230,14 @@ def descriptors(node):
     return len(os.listdir(f"/proc/{node.process.pid}/fd"))
 
 
+def is_connected(world, node):
+    """It has three connections to each other member, and three from it."""
+    namespace = world.network.namespace(world.cluster.id_of(node))
+    ports = " or ".join(f"sport :{n.raft_port} or dport :{n.raft_port}" for n in world.nodes)
+    found = run("ip", "netns", "exec", namespace, "ss", "-Htn", "state", "established", ports)
+    return len(found.splitlines()) == 6 * (len(world.nodes) - 1)
+
+
 def heap_kib(node):
     status = Path(f"/proc/{node.process.pid}/status").read_text()
     return int(status.split("RssAnon:")[1].split()[0])
@@ -362,6 +370,7 @@ def test_promises_hold_in_any_weather(world):
     world.ask("POST", "/api/topics", {"name": "orders"})
     origin = {"origin_host": world.targets.origin.url, "recovery_enabled": True}
     world.ask("POST", "/api/topics", {"name": "kept", **origin})
+    wait_until(lambda: all(is_connected(world, node) for node in world.nodes), "all are connected")
     before = {
         "descriptors": max(map(descriptors, world.nodes)),
         "heap": max(map(heap_kib, world.nodes)),
