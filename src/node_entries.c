@@ -140,6 +140,7 @@ static void lead_when_applied(struct node *node)
     node->leading = true;
     proposer_know_clock(node->proposer, catalog_identity(node->catalog)->clock_ms);
     proposer_lead(node->proposer, node->entries->elected_term);
+    clock_watch_check(&node->clock_watch);
     leadership_lead(node->leadership, clock_wall_ms());
     /* A new cluster has its level before its first client is served. */
     if (catalog_identity(node->catalog)->id_spaces.count == 0)

@@ -228,6 +228,8 @@ static void watch_clock(struct node *node)
     node->clock_watch = (struct clock_watch){.cluster = node->cluster,
                                              .gateway = node->gateway,
                                              .leadership = node->leadership,
+                                             .proposer = node->proposer,
+                                             .catalog = node->catalog,
                                              .node_id = node->settings->node_id};
     clock_watch_start(&node->clock_watch, &node->loop);
 }

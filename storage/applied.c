@@ -80,6 +80,7 @@ bool applied_next(struct slice *entry, const struct command_result *result, stru
         return false;
     ret_applied->type = command.type;
     ret_applied->time_ms = command.time_ms;
+    ret_applied->held = (command.flags & COMMAND_HELD) != 0;
     ret_applied->who = command.author.who;
     ret_applied->result = result;
     int rc = result->code == 0 ? decode(command.body, arena, ret_applied) : 0;

@@ -15,6 +15,7 @@
 struct applied {
     enum command_type type;
     uint64_t time_ms; /* The proposer's wall clock. */
+    bool held;        /* COMMAND_HELD */
     struct slice who; /* Name of the author; empty if not signed. */
     const struct command_result *result;
     /* By type; only set if the result's code is 0. */

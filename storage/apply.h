@@ -22,6 +22,8 @@ typedef int apply_function(struct store *store, const struct command *command,
 
 /* apply_cluster.c */
 apply_function apply_init, apply_transfer, apply_level;
+/* apply_clock.c */
+apply_function apply_clock;
 /* apply_topic.c */
 apply_function apply_topic_create, apply_topic_update, apply_topic_delete;
 /* apply_publisher.c */
@@ -49,6 +51,11 @@ apply_function apply_replay_start, apply_replay_step, apply_replay_cancel;
 apply_function apply_token_create, apply_token_revoke;
 /* apply_idempotency.c */
 apply_function apply_recovery_forget;
+
+/* Advances the log's clock to the command's time: apply_clock.c. */
+int clock_advance(struct store *store, const struct command *command, struct error *error);
+/* Stores other leaps. */
+int clock_put_leaps(struct store *store, const struct clock_leaps *leaps, struct error *error);
 
 /* Gives the topic's next position to a message. */
 void topic_place(struct store *store, struct topic_state *topic, struct log_pair pair);

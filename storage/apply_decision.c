@@ -365,7 +365,8 @@ static int decision_step(struct store *store, const struct command *command,
         int code = ERR_CONFLICT;
         if (step.cutoff_ms != 0)
             rc = delivery_row_get(&store->transaction, publisher->id, positions[i], &row, error);
-        if (rc == 0 && row.since_ms <= step.cutoff_ms)
+        if (rc == 0 && (step.cutoff_ms == 0 ||
+                        clock_leaps_correct(&store->leaps, row.since_ms) <= step.cutoff_ms))
             rc = decide(store, &subject, &code, error);
         result->count += code == 0;
     }

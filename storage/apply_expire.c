@@ -235,6 +235,7 @@ static bool prepare(struct store *store, const struct topic_state *topic,
         .cutoff_ms = command->cutoff_ms,
         .clock_ms = store->global.clock_ms,
         .clock_set_ms = store->clock_set_ms,
+        .leaps = &store->leaps,
         .bytes_max = UINT64_MAX,
         .level = store->level,
     };

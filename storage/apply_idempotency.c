@@ -18,6 +18,15 @@ enum {
     RECENT_KEYS_MAX = 16 * 1024, /* The limit of a linear search. */
 };
 
+/* `until_ms` is as stored; 0: there is no such key. */
+static bool has_expired(const struct store *store, uint64_t until_ms, uint64_t now_ms)
+{
+    return until_ms == 0 || (until_ms <= now_ms &&
+                             clock_leaps_correct(&store->leaps, until_ms - IDEMPOTENCY_KEPT_MS) +
+                                     IDEMPOTENCY_KEPT_MS <=
+                                 now_ms);
+}
+
 static int forget(struct store *store, struct slice key, uint64_t until_ms, struct error *error)
 {
     struct key time_key = key_of_idempotency_time(until_ms, key);
@@ -60,7 +69,7 @@ static int forget_expired(struct store *store, uint64_t now_ms, struct error *er
         rc = key_read_idempotency_time(key_slice(&time_key), &until_ms, &key);
         if (rc != 0)
             return record_error(error, rc, DATABASE_IDEMPOTENCY_TIME, key_slice(&time_key));
-        if (until_ms > now_ms)
+        if (!has_expired(store, until_ms, now_ms))
             return 0;
         rc = forget(store, key, until_ms, error);
         if (rc != 0)
@@ -154,7 +163,7 @@ static int check_last_commit(struct store *store, struct transaction *past, stru
     if (rc != 0 && rc != ERR_NOT_FOUND)
         return rc;
     rc = record_count(past, DATABASE_IDEMPOTENCY, &count, error);
-    *ret_new = row.until_ms <= store->global.clock_ms &&
+    *ret_new = has_expired(store, row.until_ms, store->global.clock_ms) &&
                count + store->recent_keys.count < store->idempotency_keys_max;
     return rc;
 }
@@ -188,7 +197,7 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, s
     int rc = forget_expired(store, now_ms, error);
     if (rc == 0)
         rc = find(&store->transaction, key, &row, error);
-    if (rc == 0 && row.until_ms > now_ms)
+    if (rc == 0 && !has_expired(store, row.until_ms, now_ms))
         return record_error(error, ERR_CORRUPT, DATABASE_IDEMPOTENCY, key);
     if (rc == 0)
         rc = forget(store, key, row.until_ms, error);
@@ -200,7 +209,7 @@ int idempotency_forget(struct store *store, struct slice key, uint64_t now_ms, s
 /* A key of a deleted topic counts as new, because its messages are gone. */
 static bool is_valid(struct store *store, const struct idempotency_row *row)
 {
-    return row->until_ms > store->global.clock_ms &&
+    return !has_expired(store, row->until_ms, store->global.clock_ms) &&
            (row->topic_id == 0 || machine_topic(store, row->topic_id) != NULL);
 }
 

@@ -380,6 +380,9 @@ static void apply_messages(struct catalog *catalog, const struct applied *applie
 void catalog_apply(struct catalog *catalog, const struct applied *applied)
 {
     const struct command_result *result = applied->result;
+    if (clock_leaps_turns(&catalog->identity.leaps, applied->held))
+        clock_leaps_turn(&catalog->identity.leaps, catalog->identity.clock_ms, applied->time_ms);
+    catalog->identity.clock_ms = result->time_ms;
     if (result->code != 0)
         return;
     switch (applied->type) {

@@ -32,7 +32,7 @@ static bool is_old(const struct expiry *expiry, uint64_t time_ms)
         return true;
     if (expiry->clock_set_ms != 0 && time_ms > expiry->clock_ms)
         time_ms = expiry->clock_set_ms;
-    return time_ms <= expiry->cutoff_ms;
+    return clock_leaps_correct(expiry->leaps, time_ms) <= expiry->cutoff_ms;
 }
 
 /* What a message is to its publishers. */

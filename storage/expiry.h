@@ -47,6 +47,7 @@ struct expiry {
      * moment when it was set back. */
     uint64_t clock_ms;
     uint64_t clock_set_ms;
+    const struct clock_leaps *leaps;
     /* All publishers of the topic. */
     struct expiry_publisher *publishers;
     uint32_t publisher_count;

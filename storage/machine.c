@@ -241,6 +241,8 @@ int machine_load(struct store *store, struct error *error)
     if (rc == 0)
         rc = record_get_clock_set(&store->transaction, &store->clock_set_ms, error);
     if (rc == 0)
+        rc = record_get_leaps(&store->transaction, &store->leaps, error);
+    if (rc == 0)
         rc = load_each(store, DATABASE_TOPIC, load_topic, error);
     if (rc == 0)
         rc = load_each(store, DATABASE_PUBLISHER, load_publisher, error);

@@ -103,6 +103,7 @@ struct store {
     struct global_row global;
     struct global_row global_written; /* As stored in LMDB. */
     uint64_t clock_set_ms;            /* When the log's clock was set back; 0: never. */
+    struct clock_leaps leaps;
     struct record_memory global_stored;
     struct state_hash hash;
     struct state_marks marks; /* Without the newest. */

@@ -15,6 +15,8 @@ int query_identity(struct view *view, struct cluster_identity *ret, struct error
     memcpy(ret->cluster_id, row.cluster_id, sizeof ret->cluster_id);
     ret->clock_ms = row.clock_ms;
     rc = record_get_id_spaces(&view->transaction, &row, &ret->id_spaces, error);
+    if (rc == 0)
+        rc = record_get_leaps(&view->transaction, &ret->leaps, error);
     return rc == 0 ? meta_get_level(&view->transaction, &ret->level, error) : rc;
 }
 

@@ -9,6 +9,7 @@
 #ifndef POSTOFFICE_STORAGE_QUERY_H
 #define POSTOFFICE_STORAGE_QUERY_H
 
+#include "storage/model/clock_leaps.h"
 #include "storage/model/command.h"
 #include "storage/model/history.h"
 #include "storage/model/id_space.h"
@@ -26,7 +27,8 @@ struct cluster_identity {
     uint8_t cluster_id[16];
     struct id_spaces id_spaces; /* None until INIT is applied. */
     uint32_t level;             /* feature_level.h */
-    uint64_t clock_ms;          /* The log's clock when this was read. */
+    uint64_t clock_ms;          /* The log's clock. */
+    struct clock_leaps leaps;
 };
 int query_identity(struct view *view, struct cluster_identity *ret, struct error *error);
 

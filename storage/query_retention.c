@@ -88,6 +88,7 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
     const struct command_expire command = {.mode = expirable->mode,
                                            .room_bytes = expirable->room_bytes};
     struct topic topic;
+    struct clock_leaps leaps;
     struct expired expired[EXPIRE_MAX + 1];
     struct expiry expiry = {
         .topic_id = expirable->topic_id,
@@ -95,9 +96,12 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
         .upto = UINT64_MAX,
         .cutoff_ms = expirable->cutoff_ms,
         .bytes_max = expirable->bytes_max,
+        .leaps = &leaps,
         .expired = expired,
     };
     int rc = expiry_load(view, &expiry, error);
+    if (rc == 0)
+        rc = record_get_leaps(&view->transaction, &leaps, error);
     if (rc == 0)
         rc = query_topic(view, expirable->topic_id, arena, &topic, error);
     if (rc != 0 || (command.mode != EXPIRE_OLD && expiry.level < FEATURE_LEVEL_QUOTAS) ||
@@ -125,14 +129,14 @@ int query_expirable(struct view *view, struct expirable *expirable, struct arena
 /* ---- Dead letters ---- */
 
 /* Adds a dead letter. Returns ERR_END if its message is too young, like all later ones. */
-static int letter_add(struct view *view, struct old_letters *letters, uint64_t position,
-                      struct error *error)
+static int letter_add(struct view *view, const struct clock_leaps *leaps,
+                      struct old_letters *letters, uint64_t position, struct error *error)
 {
     struct command_decision_step *step = &letters->step;
     struct delivery_row row;
     struct message message;
     int rc = delivery_row_get(&view->transaction, step->publisher_id, position, &row, error);
-    if (rc == 0 && row.since_ms <= step->cutoff_ms) {
+    if (rc == 0 && clock_leaps_correct(leaps, row.since_ms) <= step->cutoff_ms) {
         step->upto = position;
         letters->count++;
     } else if (rc == 0 && letters->skipped++ == 0) {
@@ -148,12 +152,15 @@ static int letters_scan(struct view *view, struct old_letters *letters, struct e
 {
     struct cursor cursor = {0};
     uint32_t id = letters->step.publisher_id;
-    int rc = state_open(view, id, DELIVERY_DEAD, letters->step.from, &cursor, error);
+    struct clock_leaps leaps;
+    int rc = record_get_leaps(&view->transaction, &leaps, error);
+    if (rc == 0)
+        rc = state_open(view, id, DELIVERY_DEAD, letters->step.from, &cursor, error);
     while (rc == 0) {
         rc = state_position(&cursor, id, DELIVERY_DEAD, &letters->position, error);
         if (rc != 0 || letters->count + letters->skipped == DECISION_ROWS_MAX)
             break;
-        rc = letter_add(view, letters, letters->position, error);
+        rc = letter_add(view, &leaps, letters, letters->position, error);
         if (rc == 0)
             rc = cursor_next(&cursor, error);
     }

@@ -248,6 +248,20 @@ int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, stru
     return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
 }
 
+int record_get_leaps(struct transaction *transaction, struct clock_leaps *ret_leaps,
+                     struct error *error)
+{
+    struct slice key = slice_text(GLOBAL_KEY_LEAPS);
+    struct slice content = {0};
+    int rc = record_get(transaction, DATABASE_GLOBAL, key, &content, error);
+    ret_leaps->held_ms = 0;
+    ret_leaps->count = 0;
+    if (rc != 0)
+        return rc == ERR_NOT_FOUND ? 0 : rc;
+    rc = clock_leaps_decode(content, ret_leaps);
+    return rc == 0 ? 0 : record_error(error, rc, DATABASE_GLOBAL, key);
+}
+
 int record_put(struct transaction *transaction, enum database database, struct slice key,
                struct slice content, struct error *error)
 {

@@ -16,6 +16,7 @@
 
 #include "storage/deferred.h"
 #include "storage/environment.h"
+#include "storage/model/clock_leaps.h"
 #include "storage/model/id_space.h"
 
 enum { RECORD_CHECK_SIZE = 8 };
@@ -31,6 +32,8 @@ int record_get_global(struct transaction *transaction, struct global_row *ret_ro
                       struct error *error);
 /* Reads when the log's clock was set back (restore.h); 0: never. */
 int record_get_clock_set(struct transaction *transaction, uint64_t *ret_ms, struct error *error);
+int record_get_leaps(struct transaction *transaction, struct clock_leaps *ret_leaps,
+                     struct error *error);
 /* Reads the id spaces: those of a cluster that was restored, or the one in `row`. */
 int record_get_id_spaces(struct transaction *transaction, const struct global_row *row,
                          struct id_spaces *ret_spaces, struct error *error);

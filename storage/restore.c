@@ -118,6 +118,8 @@ static int clock_put(struct store *store, uint64_t now_ms, struct error *error)
     encoder_u64(machine_scratch(store), now_ms);
     int rc = record_put(&store->transaction, DATABASE_GLOBAL, slice_text(GLOBAL_KEY_CLOCK),
                         encoder_slice(&store->scratch), error);
+    if (rc == 0 && (store->leaps.held_ms != 0 || store->leaps.count > 0))
+        rc = clock_put_leaps(store, &(struct clock_leaps){0}, error);
     if (rc == 0)
         rc = idempotency_set_clock(store, error);
     if (rc == 0)

@@ -13,6 +13,7 @@
  *     global      "state"                           identity, clock, next ids
  *                 "spaces"                          id spaces (id_space.h)
  *                 "clock"                           when the clock was set back
+ *                 "leaps"                           its leaps (clock_leaps.h)
  *                 "doubt"                           the last recover or restore
  *     msg         first id u64                      run of messages, or its first
  *                                                   chunk (body.h)
@@ -193,6 +194,7 @@ int key_read_idempotency_time(struct slice key, uint64_t *ret_until_ms, struct s
 #define GLOBAL_KEY_SPACES "spaces" /* Only in a restored cluster: id_space.h. */
 #define GLOBAL_KEY_CLOCK "clock"   /* When the log's clock was set back. */
 #define GLOBAL_KEY_DOUBT "doubt"   /* struct doubt_row. */
+#define GLOBAL_KEY_LEAPS "leaps"   /* Once that clock was held: clock_leaps.h. */
 #define META_KEY_FORMAT "format"
 #define META_KEY_APPLIED "applied"
 #define META_KEY_VERSION "version" /* The program that raised the format. */

@@ -145,12 +145,10 @@ static int apply_entry(struct store *store, struct slice entry, struct command_r
     struct command command;
     assert(results != NULL);
     for (uint32_t i = 0; command_next(&entry, &command) == 0; i++) {
-        /* The log's clock never runs back. */
-        if (command.time_ms > store->global.clock_ms)
-            store->global.clock_ms = command.time_ms;
-        store->proposed_ms = command.time_ms;
+        int rc = clock_advance(store, &command, error);
         results[i].time_ms = store->global.clock_ms;
-        int rc = apply_command(store, &command, &results[i], error);
+        if (rc == 0)
+            rc = apply_command(store, &command, &results[i], error);
         arena_close(&store->arena);
         if (rc != 0)
             return error_wrap(error, rc, "command %u", i);

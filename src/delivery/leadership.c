@@ -261,16 +261,20 @@ void leadership_resume(struct leadership *leadership, uint64_t now_ms)
     leadership_lead(leadership, now_ms);
 }
 
-void leadership_trust_clock(struct leadership *leadership, bool trusted)
+void leadership_trust_clock(struct leadership *leadership, uint64_t upto_ms)
 {
-    leadership->restrictions.clock_wrong = !trusted;
-    if (leadership->scheduler != NULL)
+    struct restrictions *restrictions = &leadership->restrictions;
+    bool changes = restrictions->clock_wrong != (upto_ms == 0);
+    restrictions->clock_wrong = upto_ms == 0;
+    restrictions->trusted_upto_ms = upto_ms;
+    restrictions->leaps = &catalog_identity(leadership->catalog)->leaps;
+    if (changes && leadership->scheduler != NULL)
         scheduler_restricted(leadership->scheduler);
 }
 
-bool leadership_trusts_clock(const struct leadership *leadership)
+bool leadership_trusts_clock(const struct leadership *leadership, uint64_t now_ms)
 {
-    return !leadership->restrictions.clock_wrong;
+    return restrictions_trust_clock(&leadership->restrictions, now_ms);
 }
 
 bool leadership_is_drained(const struct leadership *leadership)

@@ -72,10 +72,10 @@ void leadership_resume(struct leadership *leadership, uint64_t now_ms);
 /* Returns whether it drains, and nothing is open any more. */
 bool leadership_is_drained(const struct leadership *leadership);
 
-/* Sets whether this node's clock agrees with those of the other voters, which is the default.
- * Without it nothing is released and nothing expires. */
-void leadership_trust_clock(struct leadership *leadership, bool trusted);
-bool leadership_trusts_clock(const struct leadership *leadership);
+/* Trusts this node's wall clock while it shows at most `upto_ms`; 0: not at all. Without trust
+ * nothing is released and nothing expires. At first there is no limit. */
+void leadership_trust_clock(struct leadership *leadership, uint64_t upto_ms);
+bool leadership_trusts_clock(const struct leadership *leadership, uint64_t now_ms);
 
 /* Returns false if this node does not deliver to the publisher now. */
 bool leadership_activity(const struct leadership *leadership, uint32_t publisher_id,

@@ -106,11 +106,20 @@ struct pipeline_effects {
 /* Reasons to hold all publishers back. The leadership owns the only copy; the scheduler and the
  * pipelines read it. */
 struct restrictions {
-    bool draining;    /* Grant nothing and take back what was not sent: this
+    bool draining;            /* Grant nothing and take back what was not sent: this
                        * node is about to give up leadership. */
-    bool clock_wrong; /* Release and expire nothing: this node's clock differs
-                       * from those of the other voters. */
+    bool clock_wrong;         /* Release and expire nothing: this node's clock differs
+                       * from those of the other voters, or has jumped. */
+    uint64_t trusted_upto_ms; /* A later time means a jump that nobody has noticed yet; 0: none. */
+    const struct clock_leaps *leaps; /* NULL: there are none. */
 };
+
+static inline bool restrictions_trust_clock(const struct restrictions *restrictions,
+                                            uint64_t now_ms)
+{
+    return !restrictions->clock_wrong &&
+           (restrictions->trusted_upto_ms == 0 || now_ms <= restrictions->trusted_upto_ms);
+}
 
 /* Begins with the state of the view, which is copied. Messages that are open there are read and
  * sent again, marked if they are in doubt. `seed` is for jitter. */

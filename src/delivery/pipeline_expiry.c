@@ -15,7 +15,10 @@ uint64_t expiry_of(const struct pipeline *pipeline, const struct shared_message 
     uint32_t seconds = pipeline->options.expire_after_seconds;
     if (seconds == 0 || replay_id != 0 || budget_from > 0 || pipeline->restrictions->clock_wrong)
         return UINT64_MAX;
-    return message_since_ms(&shared->message) + (uint64_t)seconds * 1000u;
+    const struct clock_leaps *leaps = pipeline->restrictions->leaps;
+    uint64_t since_ms = message_since_ms(&shared->message);
+    return (leaps == NULL ? since_ms : clock_leaps_correct(leaps, since_ms)) +
+           (uint64_t)seconds * 1000u;
 }
 
 static uint64_t expiry_of_prefetched(const struct pipeline *pipeline,
@@ -29,7 +32,8 @@ static uint64_t expiry_of_prefetched(const struct pipeline *pipeline,
 bool expiry_is_over(const struct pipeline *pipeline, const struct prefetched *message,
                     uint64_t now_ms)
 {
-    return expiry_of_prefetched(pipeline, message) <= now_ms;
+    return expiry_of_prefetched(pipeline, message) <= now_ms &&
+           restrictions_trust_clock(pipeline->restrictions, now_ms);
 }
 
 struct attempt pipeline_expired_attempt(const struct pipeline *pipeline,
@@ -95,7 +99,8 @@ uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipelin
 {
     uint32_t window = pipeline_window(pipeline);
     uint32_t room = pipeline->slots.window < window ? window - pipeline->slots.window : 0;
-    if (pipeline->options.expire_after_seconds == 0 || pipeline->restrictions->clock_wrong)
+    if (pipeline->options.expire_after_seconds == 0 ||
+        !restrictions_trust_clock(pipeline->restrictions, now_ms))
         return UINT64_MAX;
     if (now_ms < pipeline->expiry.sweep_ms)
         return pipeline->expiry.sweep_ms;

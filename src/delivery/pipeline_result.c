@@ -35,7 +35,8 @@ static uint64_t expires_ms(const struct pipeline *pipeline, const struct slot *s
 
 bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
 {
-    return expires_ms(pipeline, slot) <= now_ms;
+    return expires_ms(pipeline, slot) <= now_ms &&
+           restrictions_trust_clock(pipeline->restrictions, now_ms);
 }
 
 /* ---- The outcome of an attempt ---- */

@@ -19,28 +19,52 @@ static bool measure(struct clock_watch *watch)
                              clock_ms(), &watch->ahead_ms);
 }
 
-static void report(struct clock_watch *watch)
+/* Without enough reports, a dispute goes on but an agreement ends. */
+static void compare(struct clock_watch *watch)
 {
-    if (!leadership_trusts_clock(watch->leadership))
+    bool was_disputed = watch->verdict == CLOCK_DISPUTED;
+    if (!measure(watch))
+        watch->verdict = was_disputed ? CLOCK_DISPUTED : CLOCK_UNKNOWN;
+    else
+        watch->verdict =
+            imaxabs(watch->ahead_ms) <= DIFFERENCE_MS_MAX ? CLOCK_AGREED : CLOCK_DISPUTED;
+    if (watch->verdict == CLOCK_DISPUTED && !was_disputed)
         LOG_WARN("clock",
                  "this node's clock is far from those of the other voters: while it leads, nothing "
                  "is released, nothing expires",
                  FIELD_TEXT("it_is", watch->ahead_ms > 0 ? "late" : "early"),
                  FIELD_U64("away_ms", imaxabs(watch->ahead_ms)));
-    else
+    else if (watch->verdict == CLOCK_AGREED && was_disputed)
         LOG_INFO("clock", "this node's clock agrees with the voters again");
+}
+
+void clock_watch_check(struct clock_watch *watch)
+{
+    compare(watch);
+    const struct cluster_identity *identity = catalog_identity(watch->catalog);
+    const struct clock_reading reading = {.wall_ms = clock_wall_ms(),
+                                          .now_ms = clock_ms(),
+                                          .verdict = watch->verdict,
+                                          .level = identity->level};
+    bool held = proposer_watch_clock(watch->proposer, &reading);
+    if (held && !watch->held)
+        LOG_WARN(
+            "clock",
+            "this node's clock has jumped ahead: nothing is released and nothing expires, until "
+            "the other voters agree or it has stood by the new time for five minutes",
+            FIELD_U64("ahead_ms", reading.wall_ms - identity->clock_ms));
+    else if (!held && watch->held)
+        LOG_INFO("clock", "the log's clock is no longer held back");
+    watch->held = held;
+    /* The clock may jump before the next look. */
+    leadership_trust_clock(watch->leadership, held || watch->verdict == CLOCK_DISPUTED
+                                                  ? 0
+                                                  : reading.wall_ms + LOG_CLOCK_STEP_MS);
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct clock_watch *watch = timer->data;
-    if (!measure(watch))
-        return; /* Keep the last result. */
-    bool agrees = imaxabs(watch->ahead_ms) <= DIFFERENCE_MS_MAX;
-    if (agrees == leadership_trusts_clock(watch->leadership))
-        return;
-    leadership_trust_clock(watch->leadership, agrees);
-    report(watch);
+    clock_watch_check(timer->data);
 }
 
 void clock_watch_start(struct clock_watch *watch, uv_loop_t *loop)
@@ -48,6 +72,7 @@ void clock_watch_start(struct clock_watch *watch, uv_loop_t *loop)
     uv_timer_init(loop, &watch->timer);
     watch->timer.data = watch;
     uv_timer_start(&watch->timer, on_timer, CHECK_MS, CHECK_MS);
+    clock_watch_check(watch); /* The proposer needs the time before the first entry is applied. */
 }
 
 void clock_watch_close(struct clock_watch *watch)

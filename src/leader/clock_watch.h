@@ -1,11 +1,10 @@
-/* clock_watch.h - compares this node's clock with those of the other voters.
+/* clock_watch.h - decides whether this node's wall clock can be trusted.
  *
  * A leader with a wrong clock would release scheduled messages early and remove messages that are
- * not old:
+ * not old. Nothing is released and nothing expires while the clock
  *
- *     peer reports --> median of the voters' clocks, ours included
- *                 --> more than five seconds from ours: nothing is released,
- *                     nothing expires, until the clocks agree again
+ *     is more than five seconds from the median of the voters' clocks, ours included, or
+ *     has jumped ahead, and the log's clock is held (src/state/log_clock.h).
  *
  * Delivery goes on: it does not depend on the wall clock. Thread: the loop. */
 #ifndef POSTOFFICE_LEADER_CLOCK_WATCH_H
@@ -13,18 +12,25 @@
 
 #include "src/delivery/leadership.h"
 #include "src/state/gateway.h"
+#include "src/state/proposer.h"
 
 struct clock_watch {
     uv_timer_t timer;
     struct cluster *cluster;
     const struct gateway *gateway;
     struct leadership *leadership;
+    struct proposer *proposer;
+    const struct catalog *catalog;
     uint32_t node_id;
+    enum clock_verdict verdict;
+    bool held;
     int64_t ahead_ms; /* Voters' median minus our clock. */
 };
 
 /* The caller sets the borrowed parts first. */
 void clock_watch_start(struct clock_watch *watch, uv_loop_t *loop);
+/* Looks at the clock now, not only within a second. Call it when this node begins to lead. */
+void clock_watch_check(struct clock_watch *watch);
 void clock_watch_close(struct clock_watch *watch);
 
 #endif

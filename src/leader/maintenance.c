@@ -51,7 +51,7 @@ static void prepare_retention(void *context, struct maintenance_step *step)
         disk_watch_reason(parts->disk_watch) != NULL)
         maintenance->full_until_ms = step->monotonic_ms + FULL_MS;
     retention->disk_full = step->monotonic_ms < maintenance->full_until_ms;
-    retention->clock_wrong = !leadership_trusts_clock(parts->leadership);
+    retention->clock_wrong = !leadership_trusts_clock(parts->leadership, step->now_ms);
     while (maintenance->waking_count > 0) {
         struct waking waking = maintenance->wakings[--maintenance->waking_count];
         if (waking.room_bytes != 0)

@@ -1,11 +1,9 @@
 #include "proposer.h"
 
-#include "log_clock.h"
-
 #include "base/bounds.h"
 #include "base/list.h"
-#include "base/logger.h"
 #include "base/memory.h"
+#include "storage/model/feature_level.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -49,6 +47,7 @@ struct proposer {
     struct batch *spare; /* A free batch that keeps its memory. */
     size_t begun;        /* Length of the open batch at proposer_begin(). */
     struct log_clock clock;
+    bool marks_holds;
     uint64_t now_ms; /* Of the last second. */
 };
 
@@ -169,15 +168,11 @@ static struct command last_command(const struct proposer *proposer)
 /* Keeps a wrong wall clock out of the log. */
 static void limit_time(struct proposer *proposer, uint64_t wall_ms)
 {
-    bool was_ahead = proposer->clock.ahead;
     uint64_t time_ms = log_clock_time(&proposer->clock, wall_ms, proposer->now_ms);
     if (time_ms != wall_ms)
         command_set_time(&proposer->open->bytes, proposer->begun, time_ms);
-    if (proposer->clock.ahead && !was_ahead)
-        LOG_WARN("clock",
-                 "this node's clock has jumped ahead: the time that has passed is used in its "
-                 "place, until it has stood by the new time for five minutes",
-                 FIELD_U64("ahead_ms", wall_ms - time_ms));
+    if (proposer->clock.ahead && proposer->marks_holds)
+        command_flag(&proposer->open->bytes, proposer->begun, COMMAND_HELD);
 }
 
 void proposer_end(struct proposer *proposer, proposal_done done, void *context, uint64_t token)
@@ -325,6 +320,24 @@ void proposer_know_clock(struct proposer *proposer, uint64_t log_ms)
     log_clock_note(&proposer->clock, log_ms, proposer->now_ms);
 }
 
+bool proposer_watch_clock(struct proposer *proposer, const struct clock_reading *reading)
+{
+    bool was_ahead = proposer->clock.ahead;
+    proposer->now_ms = reading->now_ms;
+    proposer->clock.verdict = reading->verdict;
+    proposer->marks_holds = reading->level >= FEATURE_LEVEL_LEAPS;
+    if (proposer->term == 0)
+        return false;
+    log_clock_watch(&proposer->clock, reading->wall_ms, reading->now_ms);
+    /* On an idle node, nothing else would end the hold in the log. */
+    if (was_ahead && !proposer->clock.ahead && proposer->marks_holds) {
+        struct encoder *out = proposer_begin(proposer);
+        command_end(out, command_begin(out, COMMAND_CLOCK, reading->wall_ms));
+        proposer_end(proposer, ignore_result, NULL, 0);
+    }
+    return proposer->clock.ahead;
+}
+
 void proposer_lead(struct proposer *proposer, uint64_t term)
 {
     refuse_replaced(proposer, UINT64_MAX);
@@ -335,6 +348,7 @@ void proposer_lead(struct proposer *proposer, uint64_t term)
 void proposer_deposed(struct proposer *proposer, uint64_t now_ms)
 {
     proposer->term = 0;
+    proposer->clock.ahead = false;
     proposer->deposed_ms = now_ms;
     proposer->open = NULL;
     proposer->waiting_bytes = 0;

@@ -13,6 +13,8 @@
 #ifndef POSTOFFICE_STATE_PROPOSER_H
 #define POSTOFFICE_STATE_PROPOSER_H
 
+#include "log_clock.h"
+
 #include "base/codec.h"
 #include "raft/cluster.h"
 #include "storage/model/command.h"
@@ -71,6 +73,16 @@ void proposer_applied(struct proposer *proposer, uint64_t index, uint64_t term,
 
 /* Tells the log's clock, if it is later than the applied results have told. */
 void proposer_know_clock(struct proposer *proposer, uint64_t log_ms);
+
+struct clock_reading {
+    uint64_t wall_ms;
+    uint64_t now_ms;
+    enum clock_verdict verdict;
+    uint32_t level; /* The cluster's feature level. */
+};
+/* Tells the time. Call it once a second, and after proposer_lead(). Returns whether the log's clock
+ * is held. */
+bool proposer_watch_clock(struct proposer *proposer, const struct clock_reading *reading);
 
 /* Accepts commands from now on: this node leads this term, and has applied everything that was
  * committed before. */

@@ -57,7 +57,7 @@ int command_next(struct slice *entry, struct command *ret_command)
     if (in.failed || command.version == 0)
         return ERR_CORRUPT;
     if (command.version != COMMAND_VERSION ||
-        (command.flags != 0 && (command.flags & ~flags_known(command.type)) != 0))
+        (command.flags != 0 && (command.flags & ~(flags_known(command.type) | COMMAND_HELD)) != 0))
         return ERR_VERSION;
     if ((command.flags & COMMAND_KEYED) != 0 && take_field(&command, &command.idempotency) != 0)
         return ERR_CORRUPT;

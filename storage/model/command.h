@@ -7,7 +7,8 @@
  * `length` counts the bytes after the envelope. Each flag adds a field {length u16, bytes} in front
  * of the body. COMMAND_KEYED, for MESSAGES and REPLAY_START: the request's idempotency key
  * (idempotency.h). COMMAND_SIGNED, for changes by users: the author (struct author); apply then
- * writes an audit row (audit.h).
+ * writes an audit row (audit.h). COMMAND_HELD, for any command and without a field: the proposer's
+ * wall clock was far ahead of time_ms (clock_leaps.h).
  *
  * The proposer chooses times and random values, so that apply has the same result on every node.
  * command_body.c has the layout of each body.
@@ -68,6 +69,7 @@ enum command_type {
     COMMAND_LEVEL = 60, /* Raises the feature level: feature_level.h. */
     /* Removes the keys of recovered messages that their host no longer lists. */
     COMMAND_RECOVERY_FORGET = 61,
+    COMMAND_CLOCK = 62, /* Has only its time, which ends a hold of the clock: clock_leaps.h. */
 };
 
 /* Returns whether the command may take the next ids: for messages, or as positions of scheduled
@@ -77,7 +79,7 @@ static inline bool command_takes_ids(enum command_type type)
     return type == COMMAND_MESSAGES || type == COMMAND_RELEASE || type == COMMAND_DISCARD;
 }
 
-enum command_flag { COMMAND_KEYED = 1 << 0, COMMAND_SIGNED = 1 << 1 };
+enum command_flag { COMMAND_KEYED = 1 << 0, COMMAND_SIGNED = 1 << 1, COMMAND_HELD = 1 << 2 };
 
 /* Author of a change through the API. */
 struct author {

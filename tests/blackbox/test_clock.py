@@ -1,13 +1,17 @@
 """A node whose clock is wrong does no harm when it leads: what is scheduled
-does not go early, no message gets a time of the future, and it says so."""
+does not go early, no message gets a time of the future, and it says so. One whose
+clock rightly jumps ahead does none to what is published afterwards."""
 
 import datetime
+import json
+import os
 import time
 from pathlib import Path
 
 import pytest
 from cluster import Cluster
 from node import SANITIZED, Node, wait_until
+from test_feature_level import wait_level
 
 AHEAD_SECONDS = 600
 
@@ -104,3 +108,116 @@ def test_a_clock_that_is_wrong_for_a_moment(new_node, tmp_path):
     year = str(datetime.datetime.now(datetime.timezone.utc).year + 2)
     for message in (ahead, behind):
         assert node.message(message["public_id"])["received_at"] < year
+
+
+class Clock:
+    """The time of day of nodes, which a test moves."""
+
+    def __init__(self, place, offset):
+        self.file = place / "time"
+        self.set(offset)
+        self.prefix = [
+            "env",
+            f"LD_PRELOAD={library()}",
+            f"FAKETIME_TIMESTAMP_FILE={self.file}",
+            "FAKETIME_NO_CACHE=1",
+            "FAKETIME_DONT_FAKE_MONOTONIC=1",
+        ]
+
+    def set(self, offset):
+        self.file.with_suffix(".new").write_text(offset)
+        os.replace(self.file.with_suffix(".new"), self.file)
+
+
+def publish_once(node, topic):
+    answer = node.post(
+        "/api/messages", {"topic": topic, "payload": "after"}, {"idempotency-key": topic}
+    )
+    assert answer.status == 201, answer
+    return answer.json()["id"]
+
+
+def before_the_jump(node, receiver):
+    """One publisher delivers, and one waits. Both give messages up after an hour."""
+    wait_level(node)
+    for topic in ("orders", "waiting", "alone"):
+        node.topic(topic)
+    node.publisher(receiver.url, expire_after_seconds=3600)
+    options = {"topic": "waiting", "active": False, "expire_after_seconds": 3600}
+    waiting = node.publisher(receiver.url + "/waiting", **options)["id"]
+    node.publish("before", "waiting")
+    return waiting, node.publish("before", "alone")["id"]
+
+
+def after_the_jump(node, receiver):
+    ids = {topic: publish_once(node, topic) for topic in ("orders", "waiting", "alone")}
+    receiver.wait_requests(1)
+    return ids
+
+
+def once_it_is_believed(node, receiver, waiting, old, ids):
+    """What came before the jump has aged by it, and nothing else has."""
+    wait_until(lambda: node.get(f"/api/messages/{old}").status == 404, "the old one is removed")
+    assert node.message(ids["alone"])["payload"] == "after"
+    assert {topic: publish_once(node, topic) for topic in ids} == ids
+    node.post(f"/api/publishers/{waiting}/resume")
+    node.wait_backlog(waiting)
+    assert [json.loads(each.body) for each in receiver.arrived()] == ["after", "after"]
+    assert node.publisher_state(waiting)["dead"] == 1
+
+
+@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+@pytest.mark.parametrize("off", [False, True])
+def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, off):
+    """A start believes a month at once, which saves this test five minutes."""
+    clock = Clock(tmp_path, "-40d" if off else "-20d")
+    node = new_node(prefix=clock.prefix)
+    waiting, old = before_the_jump(node, receiver)
+    if off:
+        node.stop()
+    clock.set("+0")
+    if off:
+        node.start()
+    ids = after_the_jump(node, receiver)
+    node.stop()
+    clock.set("-20d" if off else "+0")
+    node.start()
+    once_it_is_believed(node, receiver, waiting, old, ids)
+
+
+@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_cluster_whose_clocks_all_jump(receiver, tmp_path):
+    clock = Clock(tmp_path, "-40d")
+    cluster = Cluster(make=lambda _, *flags: Node(*flags, prefix=clock.prefix)).start()
+    try:
+        leader = cluster.wait_leader()
+        waiting, old = before_the_jump(leader, receiver)
+        clock.set("+0")
+        once_it_is_believed(leader, receiver, waiting, old, after_the_jump(leader, receiver))
+    finally:
+        cluster.close()
+
+
+@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.skipif(library() is None, reason="libfaketime is missing")
+def test_a_clock_that_is_wrong_for_a_moment_ages_nothing(new_node, receiver, tmp_path):
+    clock = Clock(tmp_path, "+0")
+    node = new_node(prefix=clock.prefix)
+    waiting, old = before_the_jump(node, receiver)
+    clock.set("+20d")
+    node.post(f"/api/publishers/{waiting}/resume")
+    node.wait_backlog(waiting)
+    assert [each.body for each in receiver.arrived()] == [b'"before"']
+
+    now = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=3)
+    body = {"topic": "orders", "payload": "later", "schedule_at": now.isoformat()}
+    assert node.post("/api/messages", body).status == 201
+    wait_until(lambda: "clock has jumped ahead" in node.log(), "it says so")
+    entries = node.get("/api/cluster").json()["data"]["commit_index"]
+    time.sleep(1)
+    assert node.get("/api/cluster").json()["data"]["commit_index"] <= entries + 2
+    clock.set("+0")
+    receiver.wait_requests(2)
+    assert node.message(old)["payload"] == "before"

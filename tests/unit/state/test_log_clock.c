@@ -29,26 +29,57 @@ static void test_a_moment_ten_years_ahead(void **state)
     uint64_t wrong = wall + 3650 * DAY_MS;
     (void)state;
     log_clock_note(&clock, wall, 1000);
-    assert_int_equal(log_clock_time(&clock, wrong, 2000), wall + 1000);
+    assert_int_equal(log_clock_time(&clock, wrong, 2000), wall + 1001);
     assert_true(clock.ahead);
-    assert_int_equal(log_clock_time(&clock, wrong + 60000, 62000), wall + 61000);
+    assert_int_equal(log_clock_time(&clock, wrong + 60000, 62000), wall + 61001);
+    log_clock_watch(&clock, wall + 62000, 63000);
     assert_int_equal(log_clock_time(&clock, wall + 62000, 63000), wall + 62000);
     assert_false(clock.ahead);
+}
+
+/* The proposer looks at the clock once a second. */
+static uint64_t time_after_look(struct log_clock *clock, uint64_t wall_ms, uint64_t now_ms)
+{
+    log_clock_watch(clock, wall_ms, now_ms);
+    return log_clock_time(clock, wall_ms, now_ms);
+}
+
+/* Returns for how long a clock that has jumped by two days is not believed, up to an hour. */
+static uint64_t held_ms(enum clock_verdict verdict, bool first)
+{
+    struct log_clock clock = {.verdict = verdict, .first = first};
+    uint64_t late = wall + 2 * DAY_MS;
+    uint64_t now = 0;
+    log_clock_note(&clock, wall, 0);
+    while (now < DAY_MS / 24 && time_after_look(&clock, late + now, now) == wall + now + 1)
+        now += 1000;
+    assert_true(clock.ahead || log_clock_time(&clock, late + now + 1, now + 1) == late + now + 1);
+    return now;
 }
 
 /* It was right after all: a virtual machine's monotonic clock can stand still. */
 static void test_a_clock_that_stands_by_it(void **state)
 {
+    (void)state;
+    assert_int_equal(held_ms(CLOCK_UNKNOWN, false), LOG_CLOCK_STANDS_MS);
+}
+
+static void test_the_voters_decide(void **state)
+{
+    (void)state;
+    assert_int_equal(held_ms(CLOCK_AGREED, false), LOG_CLOCK_AGREED_MS);
+    assert_int_equal(held_ms(CLOCK_DISPUTED, false), DAY_MS / 24);
+    assert_int_equal(held_ms(CLOCK_DISPUTED, true), DAY_MS / 24);
+}
+
+static void test_a_command_from_before_the_jump_ends_no_hold(void **state)
+{
     struct log_clock clock = {0};
-    uint64_t late = wall + 2 * DAY_MS;
     (void)state;
     log_clock_note(&clock, wall, 0);
-    for (uint64_t now = 0; now < LOG_CLOCK_STANDS_MS; now += 1000)
-        assert_int_equal(log_clock_time(&clock, late + now, now), wall + now);
-    uint64_t now = LOG_CLOCK_STANDS_MS;
-    assert_int_equal(log_clock_time(&clock, late + now, now), late + now);
-    assert_int_equal(log_clock_time(&clock, late + now + 1, now + 1), late + now + 1);
-    assert_false(clock.ahead);
+    (void)log_clock_time(&clock, wall + DAY_MS, 0);
+    (void)log_clock_time(&clock, wall, 0);
+    assert_true(clock.ahead);
 }
 
 /* A clock that goes on jumping never stands by anything. */
@@ -58,7 +89,7 @@ static void test_a_clock_that_jumps_again(void **state)
     (void)state;
     log_clock_note(&clock, wall, 0);
     for (uint64_t now = 0; now < 3 * LOG_CLOCK_STANDS_MS; now += 60000)
-        assert_int_equal(log_clock_time(&clock, wall + DAY_MS + 10 * now, now), wall + now);
+        assert_int_equal(time_after_look(&clock, wall + DAY_MS + 10 * now, now), wall + now + 1);
 }
 
 static void test_the_first_time_of_a_leadership(void **state)
@@ -66,9 +97,9 @@ static void test_the_first_time_of_a_leadership(void **state)
     struct log_clock clock = {.first = true};
     (void)state;
     log_clock_note(&clock, wall, 0);
-    assert_int_equal(log_clock_time(&clock, wall + 3650 * DAY_MS, 0), wall);
-    assert_int_equal(log_clock_time(&clock, wall + 20 * DAY_MS, 0), wall + 20 * DAY_MS);
-    assert_int_equal(log_clock_time(&clock, wall + 21 * DAY_MS, 0), wall + 20 * DAY_MS);
+    assert_int_equal(log_clock_time(&clock, wall + 3650 * DAY_MS, 0), wall + 1);
+    assert_int_equal(time_after_look(&clock, wall + 20 * DAY_MS, 0), wall + 20 * DAY_MS);
+    assert_int_equal(log_clock_time(&clock, wall + 21 * DAY_MS, 0), wall + 20 * DAY_MS + 1);
 }
 
 int main(void)
@@ -77,6 +108,8 @@ int main(void)
         cmocka_unit_test(test_usual_times_are_used),
         cmocka_unit_test(test_a_moment_ten_years_ahead),
         cmocka_unit_test(test_a_clock_that_stands_by_it),
+        cmocka_unit_test(test_the_voters_decide),
+        cmocka_unit_test(test_a_command_from_before_the_jump_ends_no_hold),
         cmocka_unit_test(test_a_clock_that_jumps_again),
         cmocka_unit_test(test_the_first_time_of_a_leadership),
     };
