@@ -104,6 +104,7 @@ foreach(rule pipeline_new pipeline_update pipeline_pause pipeline_decided
         pipeline_report pipeline_dispatch filter_match bucket_take order_opened
         releases_take command_release_encode command_outcomes_encode
         command_replay_step_encode replay_row_encode progress_backlog expiry_scan
+        scheduler_passed
         command_expire_encode cursor_delete scheduler_remove_publisher query_replay_feed
         command_purge_encode command_topic_purge_encode deferred_next
         attempt_history_leaves_doubt pipeline_admit)
@@ -139,7 +140,7 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         repeat-unmarked doubt-unread half-delivered waiting-unasked
         pause-ignored decision-dropped outage-counted
         gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
-        retention-unasked retention-idle purge-leaves counters-drift deferred-lost
+        retention-unasked retention-idle passing-unheard purge-leaves counters-drift deferred-lost
         level-unasked)
     sim_mutant(${mutant} 200 --members stay)
 endforeach()

@@ -17,8 +17,7 @@
  *                     backlog; the request headers of attempts
  *     5      0.4.0    positions that join their topic's last run (storage/log_append.h);
  *                     when_full and dead_letter_seconds; removing what was discarded before
- *                     its turn;
- *                     commands with a held clock (clock_leaps.h)
+ *                     its turn; commands with a held clock (clock_leaps.h)
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the

@@ -59,7 +59,7 @@ def test_settled_messages_are_removed_behind_many_dead_letters(node, new_receive
         wait_until(lambda: send(node, number).status == 201, "there is room")
     node.wait_backlog(publisher)
     assert counts(node, publisher) == {"dead": 80, "delivered": 70}
-    assert len(node.get("/api/messages?state=dead&limit=200").json()["data"]) == 80
+    assert all(node.message(n + 1)["payload"] == 0 for n in range(120) if n % 3 < 2)
 
 
 def test_a_backlog_is_refused_and_everybody_is_told(node, receiver):

@@ -240,6 +240,14 @@ void __wrap_command_expire_encode(struct encoder *out, uint64_t time_ms,
         __real_command_expire_encode(out, time_ms, expire);
 }
 
+void __real_scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next);
+void __wrap_scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next);
+void __wrap_scheduler_passed(struct scheduler *scheduler, uint32_t publisher_id, uint64_t next)
+{
+    if (mutant_now != MUTANT_PASSING_UNHEARD)
+        __real_scheduler_passed(scheduler, publisher_id, next);
+}
+
 int __real_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error);
 int __wrap_cursor_delete(struct cursor *cursor, struct error *error)

@@ -165,6 +165,9 @@ static void tell(struct world *world, const struct command *command,
     if (!model_apply(world->ledger->model, command, result))
         oracle_violate(world, "entry %lu: command %u has another result in the naive model than %d",
                        (unsigned long)entry->index, command->type, result->code);
+    if (command->type == COMMAND_MESSAGES)
+        ledger_record_room(world);
+    world->result->totals.dropped += result->dropped;
     if (result->code != 0)
         return;
     switch (command->type) {

@@ -31,7 +31,8 @@ static void let_go(struct world *world, const struct command_expire *expire)
             continue;
         uint64_t position = model_position(ledger->model, id);
         if (expire != NULL)
-            check_expired(world, position, expire->cutoff_ms);
+            check_expired(world, position,
+                          expire->mode == EXPIRE_OLD ? expire->cutoff_ms : UINT64_MAX);
         ledger->gone[id] = true;
         ledger->tokens[ledger->token_of[id]].gone++;
         if (position != 0)
@@ -45,6 +46,11 @@ static void record_expire(struct world *world, const struct command *command)
     struct command_expire expire;
     if (command_expire_decode(command->body, &expire) == 0)
         let_go(world, &expire);
+}
+
+void ledger_record_room(struct world *world)
+{
+    let_go(world, &(struct command_expire){.mode = EXPIRE_EXCESS});
 }
 
 /* ---- Topics ---- */

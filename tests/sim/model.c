@@ -27,8 +27,8 @@ static struct command_result record_messages(struct model *model, const struct c
     struct message messages[BATCH_MAX];
     uint32_t count;
     struct slice records;
-    if (result->code != 0 || command_messages_decode(command->body, &count, &records) != 0 ||
-        count > BATCH_MAX)
+    if ((result->code != 0 && result->code != ERR_NO_SPACE) ||
+        command_messages_decode(command->body, &count, &records) != 0 || count > BATCH_MAX)
         return *result; /* It was refused or repeated, and changes nothing. */
     for (uint32_t i = 0; i < count; i++)
         if (message_next(&records, &messages[i]) != 0)
@@ -54,8 +54,12 @@ static struct command_result record_topic(struct model *model, const struct comm
         return broken;
     snprintf(name, sizeof name, "%.*s", (int)options.name.length, (const char *)options.name.data);
     struct command_result result = naive_topic_create(model->naive, name);
-    if (result.code == 0)
-        model->naive->topics[result.id].retention_seconds = options.retention_seconds;
+    if (result.code == 0) {
+        struct naive_topic *topic = &model->naive->topics[result.id];
+        topic->retention_seconds = options.retention_seconds;
+        topic->bytes_max = options.max_backlog_bytes;
+        topic->when_full = options.when_full;
+    }
     return result;
 }
 

@@ -4,18 +4,27 @@
 #include "storage/model/feature_level.h"
 #include "world.h"
 
+#include "storage/model/feature_level.h"
+
 #include <stdio.h>
+
+enum { LIMIT_BYTES = 600 }; /* In every fourth seed: a dozen messages. */
 
 static void encode_topic(struct node *node, const struct client *client, uint32_t topic_id,
                          struct encoder *out)
 {
     char name[8];
     snprintf(name, sizeof name, "t%u", client->topic);
-    const struct command_topic_update update = {
+    struct command_topic_update update = {
         .topic_id = topic_id,
         .options = {.name = slice_text(name),
                     .origin_host = slice_text("h"),
                     .retention_seconds = client->retention_seconds}};
+    if (node->world->options.seed % 4 == 0 &&
+        catalog_identity(node->catalog)->level >= FEATURE_LEVEL_QUOTAS) {
+        update.options.max_backlog_bytes = LIMIT_BYTES;
+        update.options.when_full = WHEN_FULL_DROP_OLDEST;
+    }
     const struct command_topic_delete deletion = {.topic_id = topic_id, .force = client->force};
     if (client->action == ACTION_TOPIC)
         command_topic_create_encode(out, node_wall_ms(node), &update.options);

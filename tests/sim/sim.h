@@ -67,6 +67,7 @@ struct sim_options {
     X(matched, "messages that they have matched")                                                  \
     X(swept, "messages that they have discarded")                                                  \
     X(replays_sent, "requests of replays")                                                         \
+    X(dropped, "deliveries dropped by a full topic")                                               \
     X(let_go, "messages removed, by retention or with their topic")                                \
     X(deleted, "publishers deleted")                                                               \
     X(topics_deleted, "topics deleted")                                                            \

@@ -274,8 +274,8 @@ export const topicOptions: Option[] = [
         label: 'Near that limit',
         kind: 'choice',
         choices: [
-            ['forget_settled', 'Remove the oldest settled messages early'],
-            ['drop_oldest', 'Remove the oldest messages, even undelivered'],
+            ['forget_settled', 'Remove the oldest settled messages'],
+            ['drop_oldest', 'Remove the oldest, even undelivered'],
             ['refuse', 'Remove nothing early'],
         ],
     },
