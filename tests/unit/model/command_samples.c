@@ -526,6 +526,8 @@ int decode_body(const struct command *command, struct arena *arena)
         return command_level_decode(command->body, &level);
     case COMMAND_RECOVERY_FORGET:
         return command_recovery_forget_decode(command->body, &forget);
+    case COMMAND_CLOCK:
+        return command->body.length == 0 ? 0 : ERR_CORRUPT;
     }
     return ERR_VERSION;
 }

@@ -1,6 +1,8 @@
 /* Tests the encoding of commands: golden bytes, entries with several commands, and authors. */
 #include "command_samples.h"
 
+#include "storage/model/clock_leaps.h"
+
 #include "base/memory.h"
 #include "storage/model/idempotency.h"
 
@@ -189,6 +191,32 @@ static void test_a_replay_has_key_and_author(void **state)
     encoder_close(&out);
 }
 
+static void assert_ends_with(struct encoder *out, const char *bytes, size_t length)
+{
+    assert_memory_equal(out->data + out->length - length, bytes, length);
+    out->length = 0;
+}
+
+/* These fields follow a body of older versions, and only if they are set. */
+static void test_fields_of_level_5_are_frozen(void **state)
+{
+    const struct command_expire expire = {.cutoff_ms = 1, .mode = EXPIRE_EXCESS, .room_bytes = 7};
+    const struct command_decision_step step = {.rows_max = 1, .cutoff_ms = 9};
+    const struct topic_options topic = {.when_full = WHEN_FULL_DROP_OLDEST};
+    const struct clock_leaps leaps = {.held_ms = 4};
+    struct encoder out = {0};
+    (void)state;
+    command_expire_encode(&out, 0, &expire);
+    assert_ends_with(&out, "\1\0\0\0\0\0\0\0\2\7\0\0\0\0\0\0\0", 17);
+    command_decision_step_encode(&out, COMMAND_DISCARD_STEP, 0, &step);
+    assert_ends_with(&out, "\1\0\0\0\11\0\0\0\0\0\0\0", 12);
+    command_topic_create_encode(&out, 0, &topic);
+    assert_ends_with(&out, "\7\0\1\0\0\0\2", 7);
+    clock_leaps_encode(&out, &leaps);
+    assert_ends_with(&out, "\4\0\0\0\0\0\0\0\0", 9);
+    encoder_close(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +224,7 @@ int main(void)
         cmocka_unit_test(test_entries_hold_many_commands),
         cmocka_unit_test(test_authors_come_back),
         cmocka_unit_test(test_a_replay_has_key_and_author),
+        cmocka_unit_test(test_fields_of_level_5_are_frozen),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
