@@ -77,9 +77,9 @@ static bool scan_object(struct body_fields *fields, struct slice body, bool stri
             add_unknown(fields, &name, strict);
             continue;
         }
-        if (fields->seen & 1u << index)
+        if (fields->seen & (uint64_t)1 << index)
             problem_field(fields->problem, fields->names[index], "is given twice");
-        fields->seen |= 1u << index;
+        fields->seen |= (uint64_t)1 << index;
         fields->values[index] = value;
     }
     return json_scan_end(&scan) ? true : malformed(fields, &scan, body);
@@ -114,7 +114,7 @@ const struct json_value *body_fields_value(const struct body_fields *fields, con
 {
     for (unsigned i = 0; fields->names[i] != NULL; i++)
         if (strcmp(fields->names[i], name) == 0)
-            return fields->seen & 1u << i ? &fields->values[i] : NULL;
+            return fields->seen & (uint64_t)1 << i ? &fields->values[i] : NULL;
     return NULL;
 }
 

@@ -12,12 +12,12 @@
 #include "base/json_scan.h"
 #include "http/problem.h"
 
-enum { BODY_FIELDS_MAX = 32 };
+enum { BODY_FIELDS_MAX = 40 };
 
 struct body_fields {
     const char *const *names; /* At most BODY_FIELDS_MAX names end with NULL. */
     struct json_value values[BODY_FIELDS_MAX];
-    uint32_t seen; /* It has a bit for each name. */
+    uint64_t seen; /* It has a bit for each name. */
     bool digits;   /* The caller sets it to accept strings of digits as integers. */
     struct arena *arena;
     struct problem *problem;

@@ -1,6 +1,7 @@
 /* Writes why a message waits at one publisher: the facts from the store, what the leader's delivery
  * adds, and one sentence. */
 #include "http/resources.h"
+#include "storage/model/options.h"
 
 #include <inttypes.h>
 
@@ -150,7 +151,8 @@ static void describe_limited(struct encoder *out, const struct explained *explai
         encoder_print(out, "The target has asked for fewer requests, so the publisher is ");
         pace_describe(out, explained->paced_per_second);
     } else {
-        encoder_print(out, "The publisher sends as fast as its rate_limit_per_second allows");
+        encoder_print(out, "The publisher sends as fast as its %s allows",
+                      publisher_options_rate_name(&explained->facts->publisher.publisher.options));
     }
     describe_until(out, explained, "; the next message goes", " at ");
 }

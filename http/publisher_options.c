@@ -55,6 +55,70 @@ static void write_word(struct json_writer *json, const struct option_info *optio
     json_member_string(json, option->name, option->words[index]);
 }
 
+/* ---- Statuses ---- */
+
+/* Returns NULL, or what is wrong with the item. Forms and flags send digits as texts. */
+static const char *add_status(struct encoder *list, struct json_value item)
+{
+    uint64_t status;
+    if (item.kind == KIND_STRING) {
+        item.kind = KIND_NUMBER;
+        item.span = slice_of(item.span.data + 1, item.span.length - 2);
+    }
+    if (!json_value_u64(&item, &status) || status < STATUS_LIST_LOWEST ||
+        status > STATUS_LIST_HIGHEST)
+        return PROBLEM_INVALID ": a list of statuses from 300 to 599 is expected";
+    if (status_list_has(encoder_slice(list), (uint16_t)status))
+        return "has a status twice";
+    if (list->length == STATUS_LIST_MAX * sizeof(uint16_t))
+        return "has more than 16 statuses";
+    encoder_u16(list, (uint16_t)status);
+    return NULL;
+}
+
+static void read_statuses(struct body_fields *fields, const struct option_info *option,
+                          void *member)
+{
+    const struct json_value *array = body_fields_filled(fields, option->name);
+    struct encoder list = {0};
+    struct json_value item;
+    const char *fault = NULL;
+    *(struct slice *)member = slice_of(NULL, 0);
+    if (array == NULL)
+        return;
+    if (array->kind != KIND_ARRAY) {
+        body_fields_expect(fields, option->name, "a list of statuses from 300 to 599");
+        return;
+    }
+    struct json_scan scan = json_scan_of(array->span);
+    json_scan_enter(&scan, KIND_ARRAY);
+    while (fault == NULL && json_scan_item(&scan, &item))
+        fault = add_status(&list, item);
+    if (fault != NULL)
+        problem_field(fields->problem, option->name, fault);
+    *(struct slice *)member = arena_copy(fields->arena, encoder_slice(&list));
+    encoder_close(&list);
+}
+
+static void write_statuses(struct json_writer *json, const struct option_info *option,
+                           const void *member)
+{
+    const struct slice *list = member;
+    json_write_name(json, option->name);
+    json_write_begin(json, '[');
+    for (size_t at = 0; at + 2 <= list->length; at += 2)
+        json_write_number(json, get_u16(list->data + at));
+    json_write_end(json, ']');
+}
+
+static bool have_common_status(struct slice list, struct slice other)
+{
+    for (size_t at = 0; at + 2 <= list.length; at += 2)
+        if (status_list_has(other, get_u16(list.data + at)))
+            return true;
+    return false;
+}
+
 /* ---- Texts ---- */
 
 static void read_text(struct body_fields *fields, const struct option_info *option, void *member)
@@ -272,6 +336,7 @@ static const struct {
     [OPTION_NUMBER] = {read_number, write_number},
     [OPTION_TEXT] = {read_text, write_text},
     [OPTION_HEADERS] = {read_headers, write_headers},
+    [OPTION_STATUSES] = {read_statuses, write_statuses},
     [OPTION_FILTER] = {read_filter, write_filter},
     [OPTION_TARGET] = {read_target, write_text},
     [OPTION_URL] = {read_url, write_text},
@@ -379,9 +444,16 @@ const char *publisher_options_conflict(const struct publisher_options *options,
 {
     bool certificate = options->client_certificate.length > 0;
     if (options->type == PUBLISHER_PUBSUB) {
-        *ret_text = "is for publishers of type http: Pub/Sub has credentials of the node "
-                    "(--pubsub-credentials)";
+        bool has_statuses = options->success_statuses.length + options->dead_statuses.length > 0;
+        *ret_text = has_statuses
+                        ? "is for publishers of type http"
+                        : "is for publishers of type http: Pub/Sub has credentials of the node "
+                          "(--pubsub-credentials)";
         return http_option(options);
+    }
+    if (have_common_status(options->dead_statuses, options->success_statuses)) {
+        *ret_text = "has a status that is in success_statuses, too";
+        return "dead_statuses";
     }
     if (certificate && options->client_key.length > 0 &&
         !client_key_fits(options->client_key, options->client_certificate)) {

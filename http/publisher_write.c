@@ -48,9 +48,10 @@ static struct state_reason throttled(const struct publisher_view *view,
         return (struct state_reason){.per_second = activity->paced_per_second,
                                      .since_ms = active_since(view),
                                      .next_ms = activity->limited_until_ms};
-    return (struct state_reason){.reason = slice_text("rate_limit_per_second"),
-                                 .since_ms = active_since(view),
-                                 .next_ms = activity->limited_until_ms};
+    return (struct state_reason){
+        .reason = slice_text(publisher_options_rate_name(&view->publisher.options)),
+        .since_ms = active_since(view),
+        .next_ms = activity->limited_until_ms};
 }
 
 static enum publisher_condition condition_of(const struct publisher_view *view,

@@ -1,6 +1,7 @@
 /* Gives scheduled messages their positions: when they are due, or when a user discards them
  * earlier. */
 #include "storage/apply.h"
+#include "storage/model/feature_level.h"
 #include "storage/position.h"
 
 struct due {
@@ -88,7 +89,7 @@ int apply_release(struct store *store, const struct command *command, struct com
 {
     struct command_release release;
     struct due list[RELEASE_MAX];
-    uint32_t count = 0;
+    uint32_t most = store->level >= FEATURE_LEVEL_DUE_FIRST ? RELEASE_ALL_MAX : RELEASE_MAX;
     int rc = command_release_decode(command->body, &release);
     if (rc != 0)
         return command_error(error, rc, "release");
@@ -99,16 +100,20 @@ int apply_release(struct store *store, const struct command *command, struct com
     }
     if (release.upto_ms > store->global.clock_ms)
         release.upto_ms = store->global.clock_ms;
-    if (release.count_max > RELEASE_MAX)
-        release.count_max = RELEASE_MAX;
+    if (release.count_max > most)
+        release.count_max = most;
     /* A message that this entry has scheduled may be due already. */
     rc = machine_write_messages(store, error);
-    if (rc == 0)
-        rc = due_collect(store, topic->id, release.upto_ms, list, release.count_max, &count, error);
+    uint64_t first = store->global.next_message_id;
+    for (uint32_t count = RELEASE_MAX; rc == 0 && count == RELEASE_MAX;) {
+        uint32_t left = release.count_max - result->count;
+        rc = due_collect(store, topic->id, release.upto_ms, list,
+                         left < RELEASE_MAX ? left : RELEASE_MAX, &count, error);
+        for (uint32_t i = 0; rc == 0 && i < count; i++)
+            rc = release_one(store, topic, &list[i], error);
+        result->count += count;
+    }
     result->id = topic->id;
-    result->count = count;
-    result->position = count > 0 ? store->global.next_message_id : 0;
-    for (uint32_t i = 0; rc == 0 && i < count; i++)
-        rc = release_one(store, topic, &list[i], error);
+    result->position = result->count > 0 ? first : 0;
     return rc;
 }

@@ -74,9 +74,10 @@ static void propose(struct service *service, uint32_t topic_id,
                     const struct backend_publish *publish, proposal_done done, void *context,
                     uint64_t token)
 {
+    uint64_t now_ms = clock_wall_ms();
+    leadership_release_due(service->parts.leadership, topic_id, now_ms);
     struct encoder *out = proposer_begin(service->parts.proposer);
-    size_t begun =
-        command_messages_begin_once(out, clock_wall_ms(), publish->idempotency, publish->count);
+    size_t begun = command_messages_begin_once(out, now_ms, publish->idempotency, publish->count);
     for (uint32_t i = 0; i < publish->count; i++) {
         struct message message = message_of(publish, i);
         message.topic_id = topic_id;

@@ -12,6 +12,7 @@ enum reason {
     REASON_RETRY_AFTER,
     REASON_PACED,
     REASON_RATE_LIMIT,
+    REASON_MINUTE_LIMIT,
     REASON_ORDER,
     REASON_SLOW,
     REASON_RETRYING,
@@ -38,6 +39,8 @@ static const struct {
                       "publisher list --state throttled"},
     [REASON_RATE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
                            " --rate-limit-per-second N", "publisher list --state throttled"},
+    [REASON_MINUTE_LIMIT] = {"it has reached its rate limit", NULL, "publisher change",
+                             " --rate-limit-per-minute N", "publisher list --state throttled"},
     [REASON_ORDER] = {"it keeps the order, and an earlier message has failed", "last_error.text",
                       "search --state retrying --publisher", "",
                       "publisher list --sort oldest_undelivered_at"},
@@ -106,6 +109,8 @@ static enum reason throttled_reason(const char *text)
     static const char paced[] = "throttled to ";
     if (strncmp(text, paced, sizeof paced - 1) == 0)
         return REASON_PACED;
+    if (strcmp(text, "rate_limit_per_minute") == 0)
+        return REASON_MINUTE_LIMIT;
     return strcmp(text, "rate_limit_per_second") == 0 ? REASON_RATE_LIMIT : REASON_RETRY_AFTER;
 }
 

@@ -1,10 +1,10 @@
 #include "bucket.h"
 
-enum { TOKEN = 1000 };
+enum { TOKEN = 60 * 1000 };
 
 static uint64_t capacity(const struct bucket *bucket)
 {
-    uint64_t tokens = bucket->rate / 25;
+    uint64_t tokens = bucket->rate / 60 / 25;
     return (tokens == 0 ? 1 : tokens) * TOKEN;
 }
 

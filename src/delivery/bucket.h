@@ -1,4 +1,4 @@
-/* bucket.h - a token bucket for rate_limit_per_second: each request takes a token.
+/* bucket.h - a token bucket for a publisher's rate limit: each request takes a token.
  *
  * The bucket fills at the rate and holds the tokens of a 25th of a second, at least one. So
  * requests are spread over the second, and no second has more than the rate plus a twentieth,
@@ -12,8 +12,8 @@
 
 /* Zero-initialised: no limit. */
 struct bucket {
-    uint32_t rate;   /* Tokens a second; 0: no limit. */
-    uint64_t filled; /* Thousandths of a token, ... */
+    uint32_t rate;   /* Tokens a minute; 0: no limit. */
+    uint64_t filled; /* Sixty-thousandths of a token, ... */
     uint64_t at_ms;  /* ... at this time. */
 };
 

@@ -1,6 +1,7 @@
 #include "leadership_internal.h"
 
 #include "base/memory.h"
+#include "storage/model/feature_level.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -83,6 +84,20 @@ static void propose(struct leadership *leadership, struct encoder *command, uint
 {
     leadership->port.propose(leadership->port.context, encoder_slice(command), token);
     encoder_close(command);
+}
+
+void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms)
+{
+    if (leadership->restrictions.clock_wrong ||
+        (leadership->phase == PHASE_RUNNING &&
+         !scheduler_would_overtake(leadership->scheduler, topic_id, now_ms)) ||
+        catalog_identity(leadership->catalog)->level < FEATURE_LEVEL_DUE_FIRST)
+        return;
+    const struct command_release release = {
+        .topic_id = topic_id, .upto_ms = now_ms, .count_max = RELEASE_ALL_MAX};
+    struct encoder command = {0};
+    command_release_encode(&command, now_ms, &release);
+    propose(leadership, &command, 0);
 }
 
 /* Proposes the cluster's id, a random UUID (RFC 9562, version 4), and the space of its public

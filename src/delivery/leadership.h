@@ -83,4 +83,8 @@ bool leadership_activity(const struct leadership *leadership, uint32_t publisher
 /* Returns the sums over all epochs. */
 struct scheduler_statistics leadership_statistics(const struct leadership *leadership);
 
+/* Call it before messages are proposed with this time. Releases the topic's scheduled messages that
+ * are due, so that the new ones line up behind them. */
+void leadership_release_due(struct leadership *leadership, uint32_t topic_id, uint64_t now_ms);
+
 #endif

@@ -23,7 +23,7 @@ static void set_options(struct pipeline *pipeline, const struct publisher_option
 
 static void limit_rate(struct pipeline *pipeline, uint64_t now_ms)
 {
-    uint32_t rate = pipeline->options.rate_limit_per_second;
+    uint32_t rate = publisher_options_rate(&pipeline->options);
     bucket_limit(&pipeline->bucket, rate, now_ms);
     bucket_limit(&pipeline->wire, rate, now_ms);
 }

@@ -38,6 +38,9 @@ struct pipeline;
 /* Numbers of commands start again at 0 here; far fewer are ever in flight. */
 enum { PIPELINE_BATCHES = 1 << 28 };
 
+/* The token of a connection check (pipeline_outage.c). */
+#define PIPELINE_CHECK_TOKEN UINT64_MAX
+
 enum pipeline_command {
     PIPELINE_OUTCOMES = 1,
     PIPELINE_WITHDRAW,

@@ -299,8 +299,6 @@ uint64_t expiry_sweep(struct pipeline *pipeline, uint64_t now_ms, struct pipelin
 
 /* ---- pipeline_outage.c ---- */
 
-#define PIPELINE_CHECK_TOKEN UINT64_MAX
-
 /* Brings the next probe forward if a new message waits, and plans connection checks. Returns when to
  * step for the next check; 0: never. */
 uint64_t outage_plan(struct pipeline *pipeline, bool stopped, uint64_t now_ms);

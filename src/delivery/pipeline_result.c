@@ -79,7 +79,7 @@ static enum verdict judge(struct pipeline *pipeline, const struct slot *slot,
     if (result->hold_until_ms > now_ms)
         hold_publisher(pipeline, result->hold_until_ms);
     if (verdict != VERDICT_DELIVERED && result->attempt->status == 410 &&
-        pipeline->run == PIPELINE_RUNNING)
+        result->fault != FAULT_OF_MESSAGE && pipeline->run == PIPELINE_RUNNING)
         pipeline->run = PIPELINE_GONE;
     return verdict;
 }

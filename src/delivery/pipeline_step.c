@@ -33,9 +33,8 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
     uint32_t used = pipeline->slots.window;
     uint32_t left = used < most ? most - used : 0;
     uint32_t limit = UINT32_MAX;
-    if (pipeline->options.rate_limit_per_second != 0)
-        limit = rate_room(pipeline->options.rate_limit_per_second,
-                          bucket_level(&pipeline->bucket, now_ms));
+    if (pipeline->bucket.rate != 0)
+        limit = rate_room(pipeline->bucket.rate / 60.0, bucket_level(&pipeline->bucket, now_ms));
     if (pace_rate(pace) != 0) {
         uint32_t paced = rate_room(pace_rate(pace), pace_next_ms(pace, now_ms) <= now_ms);
         limit = paced < limit ? paced : limit;

@@ -59,6 +59,13 @@ void releases_known(struct releases *releases, uint32_t topic_id, uint64_t due_m
         releases_scheduled(releases, topic_id, release->scheduled_ms);
 }
 
+bool releases_may_be_due(const struct releases *releases, uint32_t topic_id, uint64_t now_ms)
+{
+    const struct release *release = table_get(&releases->topics, topic_id);
+    return release != NULL &&
+           (release->busy || (timer_is_set(&release->timer) && release->timer.at_ms <= now_ms));
+}
+
 void releases_forget(struct releases *releases, uint32_t topic_id)
 {
     struct release *release = table_get(&releases->topics, topic_id);

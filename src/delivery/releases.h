@@ -27,6 +27,8 @@ uint32_t releases_take(struct releases *releases, uint64_t now_ms);
 /* The release was applied or refused, and the store says when the next message is due; 0: there is
  * none. */
 void releases_known(struct releases *releases, uint32_t topic_id, uint64_t due_ms);
+/* Returns whether messages of the topic may be due, and not released yet. */
+bool releases_may_be_due(const struct releases *releases, uint32_t topic_id, uint64_t now_ms);
 void releases_forget(struct releases *releases, uint32_t topic_id);
 uint64_t releases_first_ms(const struct releases *releases); /* 0: none. */
 void releases_close(struct releases *releases);

@@ -141,7 +141,7 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
     if (publisher != NULL) {
         assert(publisher->sends > 0);
         bool answered = attempt->class != ATTEMPT_TIMEOUT && !attempt_had_no_connection(attempt);
-        if (sent && !result->follows)
+        if (sent && !result->follows && result->token != PIPELINE_CHECK_TOKEN)
             scheduler_note_result(scheduler, publisher, answered, now_ms);
         scheduler_count_requests(scheduler, publisher, publisher->sends - 1,
                                  sent ? answered : publisher->responsive);

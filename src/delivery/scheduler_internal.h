@@ -37,6 +37,7 @@ struct delivery_topic {
     uint64_t last_position;
     struct cached_topic cached;
     LIST_HEAD(, delivery_publisher) publishers;
+    uint64_t overtaken_ms;          /* When scheduler_would_overtake() last looked. */
     uint32_t readers;               /* Publishers with `reads` set. */
     struct fifo waits_for_messages; /* Publishers to step on the next one. */
 };
@@ -77,6 +78,7 @@ struct scheduler {
     struct timer retry; /* Of scheduler_run(), when the port was not ready. */
     struct releases releases;
     bool schedules_read;      /* All pages of schedules were requested. */
+    bool schedules_known;     /* And they have come. */
     uint64_t schedules_ms;    /* Else: when to request the next page ... */
     uint64_t schedules_after; /* ... and behind which topic. */
     uint64_t run_ms;          /* Time of the last scheduler_run(). */

@@ -13,6 +13,21 @@ void scheduler_scheduled(struct scheduler *scheduler, uint32_t topic_id, uint64_
         releases_scheduled(&scheduler->releases, topic_id, due_ms);
 }
 
+bool scheduler_would_overtake(struct scheduler *scheduler, uint32_t topic_id, uint64_t now_ms)
+{
+    if (scheduler->schedules_known && !releases_may_be_due(&scheduler->releases, topic_id, now_ms))
+        return false;
+    struct delivery_topic *topic = table_get(&scheduler->topics, topic_id);
+    const struct delivery_publisher *publisher;
+    if (topic == NULL || topic->overtaken_ms == now_ms)
+        return false;
+    topic->overtaken_ms = now_ms;
+    LIST_FOREACH(publisher, &topic->publishers, link)
+    if (pipeline_options(publisher->pipeline)->ordering != ORDERING_NONE)
+        return true;
+    return false;
+}
+
 /* Reads the schedule of one topic, or (count above 1) a page of the schedules behind a topic. */
 static void read_schedules(struct scheduler *scheduler, uint32_t topic_id, uint32_t count)
 {
@@ -53,8 +68,8 @@ void schedules_read_done(struct scheduler *scheduler, const struct delivery_read
         scheduler->schedules_after = read->schedules[i].topic_id;
     }
     scheduler->schedules_ms = 0;
-    if (read->schedule_count == read->count)
-        scheduler->schedules_read = false;
+    scheduler->schedules_known = read->schedule_count < read->count;
+    scheduler->schedules_read = scheduler->schedules_known;
 }
 
 static bool may_release(const struct scheduler *scheduler)

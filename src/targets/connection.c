@@ -309,7 +309,7 @@ size_t carried_queued(const struct carried *carried)
  * them. */
 bool carried_has_arrived(const struct carried *carried)
 {
-    return is_written(carried) && carried_queued(carried) == 0;
+    return is_written(carried) && !carried->was_cut && carried_queued(carried) == 0;
 }
 
 static bool is_broken(const struct connection *connection)
@@ -373,10 +373,13 @@ static void end_answer(struct connection *connection)
 {
     struct carried *carried = connection->carried;
     uint16_t status = carried->answer.status;
-    if (status < 200 || status >= 300 || carried_has_arrived(carried))
-        end(carried, CURLE_OK);
-    else
+    bool has_arrived = carried_has_arrived(carried);
+    if (!has_arrived && status >= 200 && status < 300) {
         finish_request(connection);
+        return;
+    }
+    carried->was_cut = !has_arrived;
+    end(carried, CURLE_OK);
 }
 
 /* Ends the request of a connection from which nothing more comes. */
@@ -460,6 +463,7 @@ static void join(struct connection *connection, struct carried *carried)
     carried->sent = 0;
     carried->began = false;
     carried->answered = false;
+    carried->was_cut = false;
     carried->code = CURLE_OK;
     carried->error[0] = '\0';
     connection->carried = carried;

@@ -78,6 +78,7 @@ struct carried {
     struct connection *connection; /* NULL: it has ended. */
     struct timer timeout;
     CURLcode code; /* Other than CURLE_OK: how it ends in the next turn. */
+    bool was_cut;  /* It has ended with bytes that were not acknowledged. */
     bool answered; /* The response was read, and the request must still arrive. */
 };
 
@@ -94,8 +95,7 @@ bool connections_carry(struct connections *all, const struct connection_goal *go
  * cannot watch it; then it is closed. */
 bool connections_add(struct connections *all, int descriptor, const struct connection_goal *goal,
                      struct carried *carried);
-/* Returns whether the target has the whole request; once it has ended, whether all of it was
- * written. */
+/* Returns whether the target has the whole request. */
 bool carried_has_arrived(const struct carried *carried);
 /* Returns the bytes of its connection that are not acknowledged. */
 size_t carried_queued(const struct carried *carried);

@@ -145,6 +145,8 @@ void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class
 /* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
  * request goes out again, and finished() will be called again. */
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
+/* Returns whether the target had the whole request when it answered. */
+bool http_exchange_was_whole(const struct http_exchange *exchange);
 /* Returns whether the response's body was longer than it may be. */
 bool http_exchange_is_long(const struct http_exchange *exchange);
 

@@ -32,6 +32,8 @@ struct request {
     struct outgoing outgoing;
     struct curl_slist headers[HEADERS_MAX];
     uint32_t header_count;
+    struct encoder success_statuses; /* Copies of the options. */
+    struct encoder dead_statuses;
     /* With a token of OAuth. */
     struct oauth_wait wait;
     struct encoder url;
@@ -100,6 +102,8 @@ static void request_free(struct request *request)
 {
     http_call_close(&request->call);
     outgoing_close(&request->outgoing);
+    encoder_close(&request->success_statuses);
+    encoder_close(&request->dead_statuses);
     encoder_close(&request->url);
     encoder_close(&request->authorization);
     free(request);
@@ -154,8 +158,15 @@ static void report(struct http_call *call)
 {
     struct request *request = container_of(call, struct request, call);
     struct http_exchange *exchange = &call->exchange;
-    if (goes_again(request))
+    uint16_t status = exchange->stale ? 0 : exchange->attempt.status;
+    if (status_list_has(encoder_slice(&request->success_statuses), status) &&
+        http_exchange_was_whole(exchange)) {
+        exchange->attempt.class = ATTEMPT_OK;
+        exchange->attempt.response = slice_of(NULL, 0);
+        exchange->hold_until_ms = 0;
+    } else if (goes_again(request)) {
         return;
+    }
     exchange->attempt.started_ms = request->started_ms;
     exchange->attempt.headers = sent_headers(request);
     struct target_result result = {
@@ -164,6 +175,8 @@ static void report(struct http_call *call)
                                   : TARGET_ATTEMPTED,
         .attempt = &exchange->attempt,
         .hold_until_ms = exchange->hold_until_ms,
+        .fault = status_list_has(encoder_slice(&request->dead_statuses), status) ? FAULT_OF_MESSAGE
+                                                                                 : FAULT_UNKNOWN,
         .sending_ms = progress_moving_ms(&exchange->progress),
     };
     end(request, &result);
@@ -279,6 +292,10 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->epoch = send->epoch;
     request->token = send->token;
     request->allowed = false;
+    request->success_statuses.length = 0;
+    request->dead_statuses.length = 0;
+    encoder_bytes(&request->success_statuses, send->options->success_statuses);
+    encoder_bytes(&request->dead_statuses, send->options->dead_statuses);
     request->keeps_headers = send->attempt > 1 || send->test;
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();

@@ -3,6 +3,7 @@
 #include "base/endpoint.h"
 #include "base/json_scan.h"
 #include "base/json_write.h"
+#include "base/slice_parse.h"
 #include "cloudevent.h"
 #include "header_rule.h"
 #include "storage/model/command.h"
@@ -210,16 +211,27 @@ static void signature_lines(struct outgoing *outgoing, const struct publisher_op
         signature_key_wipe(&keys[i]);
 }
 
+/* Adds a line unless the publisher has its own. */
+static void default_line(struct outgoing *outgoing, const struct publisher_options *options,
+                         const char *name, const char *value)
+{
+    struct slice list = options->headers, own, own_value;
+    while (text_list_next(&list, &own) == 0 && text_list_next(&list, &own_value) == 0)
+        if (slice_is_word(own, name))
+            return;
+    line(outgoing, name, slice_text(value));
+}
+
 static void make_headers(struct outgoing *outgoing, const struct delivery_send *send,
                          const struct outgoing_context *context)
 {
     const struct message *message = &send->shared->message;
     outgoing->headers.length = 0;
     outgoing->header_count = 0;
-    line(outgoing, "content-type",
-         slice_text(send->options->body_format == BODY_CLOUDEVENTS ? "application/cloudevents+json"
-                                                                   : "application/json"));
-    line(outgoing, "user-agent", slice_text("Postoffice/" POSTOFFICE_VERSION));
+    bool is_event = send->options->body_format == BODY_CLOUDEVENTS;
+    default_line(outgoing, send->options, "content-type",
+                 is_event ? "application/cloudevents+json" : "application/json");
+    default_line(outgoing, send->options, "user-agent", "Postoffice/" POSTOFFICE_VERSION);
     number_line(outgoing, "message-id", message->id);
     signature_lines(outgoing, send->options, context);
     line(outgoing, "postoffice-topic", send->topic);

@@ -7,43 +7,52 @@
 
 #include <ctype.h>
 #include <openssl/evp.h>
+#include <stdio.h>
 
 static const char id_name[] = "postoffice-id";
 static const char doubt_name[] = "postoffice-maybe-duplicate";
+static const char replay_name[] = "postoffice-replay";
 static const char test_name[] = "postoffice-test";
 
 /* ---- Messages ---- */
 
-static uint32_t count_attributes(struct slice attributes)
-{
-    struct slice name;
-    struct slice value;
-    uint32_t count = 0;
-    while (attribute_next(&attributes, &name, &value) == 0)
-        count++;
-    return count;
-}
-
-/* Ours are left out where Google's limit leaves no room: the message counts. */
+/* Ours replace the message's own of the same name. They are left out where Google's limit leaves no
+ * room: the message counts. */
 static void write_attributes(struct json_writer *json, const struct delivery_send *send,
                              const char *public_id)
 {
     struct slice attributes = send->shared->message.attributes;
     struct slice name;
     struct slice value;
-    uint32_t room = PUBSUB_ATTRIBUTES - count_attributes(attributes);
+    char replay[16];
+    snprintf(replay, sizeof replay, "%u", send->replay_id);
+    const struct {
+        const char *name;
+        const char *value;
+    } ours[] = {{id_name, public_id},
+                {replay_name, send->replay_id != 0 ? replay : NULL},
+                {doubt_name, send->doubt ? "true" : NULL},
+                {test_name, send->test ? "true" : NULL}};
+    enum { OURS = sizeof ours / sizeof *ours };
+    uint32_t room = PUBSUB_ATTRIBUTES;
     json_write_name(json, "attributes");
     json_write_begin(json, '{');
     while (attribute_next(&attributes, &name, &value) == 0) {
+        bool is_ours = false;
+        for (size_t i = 0; i < OURS; i++)
+            is_ours |= ours[i].value != NULL && slice_is(name, ours[i].name);
+        if (is_ours)
+            continue;
         json_write_name_slice(json, name);
         json_write_text(json, value);
+        room -= room > 0;
     }
-    if (room > 0)
-        json_member_string(json, id_name, public_id);
-    if (room > 1 && send->doubt)
-        json_member_string(json, doubt_name, "true");
-    if (room > 1 && send->test)
-        json_member_string(json, test_name, "true");
+    for (size_t i = 0; i < OURS && room > 0; i++) {
+        if (ours[i].value == NULL)
+            continue;
+        json_member_string(json, ours[i].name, ours[i].value);
+        room--;
+    }
     json_write_end(json, '}');
 }
 

@@ -202,3 +202,11 @@ bool text_list_has(struct slice list, struct slice text)
             return true;
     return false;
 }
+
+bool status_list_has(struct slice list, uint16_t status)
+{
+    for (size_t at = 0; at + 2 <= list.length; at += 2)
+        if (get_u16(list.data + at) == status)
+            return true;
+    return false;
+}

@@ -104,6 +104,9 @@ struct publisher_options {
     uint32_t expire_after_seconds;  /* 0: never. */
     uint32_t dead_letter_seconds;   /* 0: dead letters stay. */
     uint32_t rate_limit_per_second; /* 0: none. */
+    uint32_t rate_limit_per_minute; /* Likewise; the lower one counts. */
+    struct slice success_statuses;  /* For status_list_has(), as is the next. */
+    struct slice dead_statuses;
     enum ordering ordering;
     enum poison on_poison;
     enum body_format body_format;
@@ -312,6 +315,10 @@ uint64_t key_hash(struct slice key);
 struct encoder;
 void text_list_add(struct encoder *out, struct slice text);
 int text_list_next(struct slice *list, struct slice *ret_text);
+
+/* Lists of HTTP statuses: u16 back to back. */
+enum { STATUS_LIST_MAX = 16, STATUS_LIST_LOWEST = 300, STATUS_LIST_HIGHEST = 599 };
+bool status_list_has(struct slice list, uint16_t status);
 
 /* A replay sends settled messages again, or discards undelivered ones. */
 enum replay_state {

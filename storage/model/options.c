@@ -2,6 +2,7 @@
 
 #include "base/bounds.h"
 #include "base/memory.h"
+#include "base/slice_parse.h"
 #include "feature_level.h"
 
 #include <assert.h>
@@ -246,9 +247,37 @@ bool publisher_options_differ(const struct publisher_options *old,
     return false;
 }
 
+uint32_t publisher_options_rate(const struct publisher_options *options)
+{
+    uint32_t by_second = options->rate_limit_per_second * 60;
+    uint32_t by_minute = options->rate_limit_per_minute;
+    return by_minute != 0 && (by_second == 0 || by_minute < by_second) ? by_minute : by_second;
+}
+
+const char *publisher_options_rate_name(const struct publisher_options *options)
+{
+    return publisher_options_rate(options) == options->rate_limit_per_second * 60
+               ? "rate_limit_per_second"
+               : "rate_limit_per_minute";
+}
+
+/* Older leaders would send these beside their own. */
+static bool replaces_header(struct slice headers)
+{
+    struct slice name, value;
+    while (text_list_next(&headers, &name) == 0 && text_list_next(&headers, &value) == 0)
+        if (slice_is_word(name, "user-agent") || slice_is_word(name, "content-type"))
+            return true;
+    return false;
+}
+
 const struct option_info *publisher_options_too_new(const struct publisher_options *options,
                                                     uint32_t level)
 {
+    static const struct option_info own_header = {
+        .name = "headers", LEVEL("An own User-Agent or Content-Type", 5, "0.4.0")};
+    if (own_header.level > level && replaces_header(options->headers))
+        return &own_header;
     OPTIONS_FOREACH (option, publisher_option_table)
         if (option->level > level && option_is_set(option, options))
             return option;

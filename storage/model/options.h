@@ -21,8 +21,9 @@ enum option_type {
     OPTION_U64,
     /* The remaining ones are slices, and empty by default. */
     OPTION_TEXT,
-    OPTION_LIST,    /* A text list. */
-    OPTION_HEADERS, /* A text list of names and values; the values are secret. */
+    OPTION_LIST,     /* A text list. */
+    OPTION_HEADERS,  /* A text list of names and values; the values are secret. */
+    OPTION_STATUSES, /* A status list. */
     OPTION_FILTER,
     OPTION_TARGET,
     OPTION_URL,
@@ -120,7 +121,13 @@ extern const struct option_table publisher_option_table;
            CHOICE("client_secret_basic", "client_secret_post"), \
            .traits = OPTION_CREDENTIAL, .part_of = 27) \
     OPTION(33, dead_letter_seconds, "dead_letter_seconds", NUMBER(0, 1, DAYS(3650)), \
-           LEVEL("dead_letter_seconds", 5, "0.4.0"))
+           LEVEL("dead_letter_seconds", 5, "0.4.0")) \
+    OPTION(34, rate_limit_per_minute, "rate_limit_per_minute", NUMBER(0, 1, 1000000), \
+           LEVEL("rate_limit_per_minute", 5, "0.4.0")) \
+    OPTION(35, success_statuses, "success_statuses", OPTION_STATUSES, \
+           .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("success_statuses", 5, "0.4.0")) \
+    OPTION(36, dead_statuses, "dead_statuses", OPTION_STATUSES, \
+           .traits = OPTION_HTTP_ONLY, LEVEL("dead_statuses", 5, "0.4.0"))
 /* clang-format on */
 
 /* Expands to the names in the API and a final NULL. */
@@ -167,6 +174,10 @@ void publisher_options_mask(struct publisher_options *options, struct slice mask
 /* Returns whether an option with this trait differs. */
 bool publisher_options_differ(const struct publisher_options *old,
                               const struct publisher_options *new, enum option_trait trait);
+/* Returns the lower of the two rate limits, in messages a minute; 0: there is none. */
+uint32_t publisher_options_rate(const struct publisher_options *options);
+/* Returns the name of that option. */
+const char *publisher_options_rate_name(const struct publisher_options *options);
 /* Returns the first option that is set but needs a higher feature level, or NULL. */
 const struct option_info *publisher_options_too_new(const struct publisher_options *options,
                                                     uint32_t level);

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from forward_proxy import ForwardProxy
 from google import PubSub, error
 from node import free_port, run_program, wait_until
 from receiver import Reply, fail, ok
@@ -42,6 +43,15 @@ def nginx(tmp_path):
     for process in started:
         process.terminate()
         process.wait()
+
+
+@pytest.fixture
+def pubsub(new_node):
+    google = PubSub().up()
+    node = new_node(f"--pubsub-endpoint={google.endpoint}", "--pubsub-project=shop")
+    node.topic()
+    yield node, google
+    google.down()
 
 
 def circuits(node):
@@ -102,12 +112,9 @@ def test_a_gateway_error_under_an_order_opens_the_circuit(node, new_receiver):
     assert node.publisher_state(publisher)["dead"] == 0
 
 
-def test_one_failed_request_to_pubsub_opens_no_circuit(new_node, request):
-    google = PubSub().up()
-    request.addfinalizer(google.down)
+def test_one_failed_request_to_pubsub_opens_no_circuit(pubsub):
+    node, google = pubsub
     google.refusal = lambda _: error(503, "UNAVAILABLE", "") if len(google.requests) == 1 else None
-    node = new_node(f"--pubsub-endpoint={google.endpoint}", "--pubsub-project=shop")
-    node.topic()
     node.publish_many(range(20))
     publisher = node.publisher("orders", type="pubsub", **DEFAULTS)["id"]
     wait_until(lambda: node.publisher_state(publisher)["retrying"] == 20, "the request has failed")
@@ -150,3 +157,81 @@ def test_a_target_that_returns_is_found_before_the_next_probe(node, receiver):
     receiver.up()
     node.wait_backlog(publisher)
     assert sorted(receiver.counts()) == list(range(1, 21))
+
+
+# ---- Options for receivers with habits ----
+
+
+@pytest.mark.parametrize("way", ["direct", "proxy"])
+def test_listed_statuses_mean_delivered_or_dead(new_node, new_receiver, request, way):
+    receiver = new_receiver(lambda each: Reply(int(each.body)))
+    proxy = ForwardProxy().up()
+    request.addfinalizer(proxy.down)
+    node = new_node(*([f"--target-proxy={proxy.url}"] if way == "proxy" else []))
+    node.topic()
+    flags = ["--success-status=302", "--dead-status=410", "--dead-status=500"]
+    made = run_program(
+        "publisher", "create", "-t", "orders", "--target", receiver.url, *flags, "--url", node.url
+    )
+    assert made.returncode == 0, made
+    node.kill()
+    state = node.start().publisher_state(1)
+    assert (state["success_statuses"], state["dead_statuses"]) == ([302], [410, 500])
+    for status, expected in ((302, "delivered"), (410, "dead"), (500, "dead"), (301, "retrying")):
+        [delivery] = node.wait_state(node.publish(status)["id"], expected)["deliveries"]
+        assert [attempt["status"] for attempt in delivery["history"]] == [status]
+    assert node.publisher_state(1)["state"] == "active"
+
+
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [
+        ({"dead_statuses": 422}, "a list of statuses from 300 to 599"),
+        ({"dead_statuses": [200]}, "a list of statuses from 300 to 599"),
+        ({"dead_statuses": ["4xx"]}, "a list of statuses from 300 to 599"),
+        ({"dead_statuses": [400, 400]}, "twice"),
+        ({"dead_statuses": list(range(400, 417))}, "more than 16"),
+        ({"dead_statuses": [302], "success_statuses": [302]}, "is in success_statuses"),
+    ],
+)
+def test_bad_statuses_are_refused(shared, name, options, words):
+    shared.topic(name)
+    answer = shared.post("/api/publishers", {"topic": name, "target": "http://a.test/", **options})
+    assert answer.status == 400 and list(answer.errors) == ["dead_statuses"]
+    assert words in answer.json()["detail"]
+
+
+def test_own_headers_replace_user_agent_and_content_type(node, receiver):
+    own = {"User-Agent": "shop/1", "Content-Type": "application/vnd.api+json"}
+    node.topic()
+    node.publisher(receiver.url, headers=own)
+    node.publish(1)
+    [got] = receiver.wait_requests(1)
+    assert {name: got.headers.get_all(name) for name in own} == {k: [v] for k, v in own.items()}
+
+
+def test_a_limit_per_minute_leaves_the_next_message_pending(node, receiver):
+    node.topic()
+    publisher = node.publisher(receiver.url, rate_limit_per_minute=1)["id"]
+    node.publish_many(range(3))
+    node.wait_backlog(publisher, 2)
+    state = node.publisher_state(publisher)
+    assert (state["state"], state["state_reason"]) == ("throttled", "rate_limit_per_minute")
+    assert node.message(2)["state"] == "pending" and len(receiver.arrived()) == 1
+    node.request("PATCH", f"/api/publishers/{publisher}", {"rate_limit_per_minute": 600})
+    node.wait_backlog(publisher)
+
+
+def test_subscribers_can_tell_repetitions_and_replays(pubsub):
+    node, google = pubsub
+    late = error(504, "DEADLINE_EXCEEDED", "")
+    google.refusal = lambda _: late if len(google.requests) == 1 else None
+    publisher = node.publisher("orders", type="pubsub")["id"]
+    message = node.publish(1, attributes={"postoffice-id": "msg_earlier"})
+    node.wait_backlog(publisher)
+    replay = node.post(f"/api/publishers/{publisher}/replay", {}).json()["data"]["id"]
+    wait_until(lambda: len(google.messages) == 2, "it is replayed")
+    repeated, replayed = (each["attributes"] for each in google.messages)
+    assert repeated == {"postoffice-id": message["public_id"], "postoffice-maybe-duplicate": "true"}
+    assert replayed["postoffice-replay"] == str(replay)
+    assert all(each.body.count(b'"postoffice-id"') == 1 for each in google.arrived())

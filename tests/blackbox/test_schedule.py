@@ -178,3 +178,23 @@ def test_called_off_for_nobody(node):
     problem = assert_problem(node.post(f"/api/messages/{message}/discard"), 409)
     assert "no publisher" in problem["detail"]
     assert node.get("/api/topics/orders").json()["data"]["scheduled"] == 1
+
+
+def test_due_messages_keep_their_place_before_newer_ones(node, receiver):
+    """Thousands are due at one moment, and more of one key are published while it passes."""
+    node.topic()
+    watched = {"attributes": {"watched": "yes"}}
+    publisher = node.publisher(receiver.url, ordering="key", filter=watched)["id"]
+    due = int(time.time()) + 4
+    common = {"topic": "orders", "schedule_at": time.strftime("%FT%TZ", time.gmtime(due))}
+    for _ in range(4):
+        assert node.post("/api/bulk_messages", {**common, "payload": [0] * 3000}).status == 201
+    time.sleep(max(0, due - 0.1 - time.time()))
+    count = 0
+    while time.time() < due + 0.1 or count < 2:
+        answer = node.post("/api/messages", {**common, **watched, "key": "k", "payload": count})
+        assert answer.status == 201
+        count += 1
+    receiver.wait_requests(count)
+    node.wait_backlog(publisher)
+    assert [int(request.body) for request in receiver.arrived()] == list(range(count))

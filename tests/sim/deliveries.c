@@ -108,7 +108,7 @@ bool __real_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t n
 bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
 bool __wrap_pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
 {
-    if (token == UINT64_MAX) /* A connection check. */
+    if (token == PIPELINE_CHECK_TOKEN)
         return mutant_now != MUTANT_OUTAGE_BACKS_OFF &&
                __real_pipeline_admit(pipeline, token, now_ms);
     return mutant_now == MUTANT_WAITING_UNASKED || __real_pipeline_admit(pipeline, token, now_ms);

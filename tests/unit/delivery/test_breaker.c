@@ -201,7 +201,7 @@ static void test_the_rate_is_kept(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof rates / sizeof *rates; i++) {
         struct bucket bucket = {0};
-        bucket_limit(&bucket, rates[i], 1000);
+        bucket_limit(&bucket, rates[i] * 60, 1000);
         uint32_t first = taken_in(&bucket, 1000, 2000);
         assert_in_range(first, rates[i] - rates[i] / 1000, rates[i] + rates[i] / 20);
         assert_in_range(taken_in(&bucket, 2000, 12000), rates[i] * 10 - 1, rates[i] * 10 + 1);
@@ -217,7 +217,7 @@ static void test_the_time_of_the_next_token(void **state)
     (void)state;
     assert_int_equal(bucket_level(&bucket, 5), UINT32_MAX);
     assert_int_equal(bucket_next_ms(&bucket, 5), 5);
-    bucket_limit(&bucket, 3, 1000);
+    bucket_limit(&bucket, 3 * 60, 1000);
     for (int i = 0; i < 20; i++) {
         uint64_t next = bucket_next_ms(&bucket, 1000);
         assert_true(next == 1000 || !bucket_take(&bucket, next - 1));
@@ -234,7 +234,7 @@ static void test_a_clock_that_was_set_back_adds_no_tokens(void **state)
 {
     struct bucket bucket = {0};
     (void)state;
-    bucket_limit(&bucket, 10, 100000);
+    bucket_limit(&bucket, 10 * 60, 100000);
     assert_true(bucket_take(&bucket, 100000));
     assert_false(bucket_take(&bucket, 50000));
     assert_int_equal(bucket_next_ms(&bucket, 50000), 50100);

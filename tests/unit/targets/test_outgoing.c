@@ -235,7 +235,6 @@ static void test_header_rules(void **state)
                                          {"x-a", "b "},
                                          {"Host", "z"},
                                          {"CONTENT-LENGTH", "5"},
-                                         {"content-type", "text/plain"},
                                          {"Transfer-Encoding", "chunked"},
                                          {"connection", "close"},
                                          {"upgrade", "h2c"},

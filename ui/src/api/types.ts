@@ -1078,6 +1078,12 @@ export interface components {
             dead_letter_seconds?: number | string | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | string | null;
+            /** @description Maximum number of requests per minute, evenly spread. Default: none. */
+            rate_limit_per_minute?: number | string | null;
+            /** @description Statuses that mean delivered, besides 2xx. Default: none. */
+            success_statuses?: (number | string)[] | null;
+            /** @description Statuses that make a dead letter at once. Default: none. */
+            dead_statuses?: (number | string)[] | null;
             /**
              * @default none
              * @enum {unknown}
@@ -1178,6 +1184,12 @@ export interface components {
             dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
             rate_limit_per_second?: number | null;
+            /** @description Maximum number of requests per minute, evenly spread. Default: none. */
+            rate_limit_per_minute?: number | null;
+            /** @description Statuses that mean delivered, besides 2xx. Default: none. */
+            success_statuses?: (number | string)[] | null;
+            /** @description Statuses that make a dead letter at once. Default: none. */
+            dead_statuses?: (number | string)[] | null;
             /**
              * @default none
              * @enum {unknown}
@@ -1293,6 +1305,9 @@ export interface components {
             expire_after_seconds: number | null;
             dead_letter_seconds: number | null;
             rate_limit_per_second: number | null;
+            rate_limit_per_minute: number | null;
+            success_statuses: number[];
+            dead_statuses: number[];
             /** @enum {unknown} */
             ordering: "none" | "key" | "strict";
             /** @enum {unknown} */

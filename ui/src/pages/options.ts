@@ -103,6 +103,27 @@ export const publisherOptions: Option[] = [
         usual: 'no limit',
     },
     {
+        name: 'rate_limit_per_minute',
+        label: 'Requests a minute',
+        hint: 'Evenly spread.',
+        kind: 'number',
+        usual: 'no limit',
+    },
+    {
+        name: 'success_statuses',
+        label: 'Statuses that mean delivered',
+        hint: 'One a line, besides 2xx.',
+        kind: 'lines',
+        usual: '302',
+    },
+    {
+        name: 'dead_statuses',
+        label: 'Statuses that make a dead letter at once',
+        hint: 'One a line.',
+        kind: 'lines',
+        usual: '422',
+    },
+    {
         name: 'chunk_size',
         label: 'Messages per request',
         hint: 'Only for Pub/Sub.',

@@ -73,6 +73,26 @@ function slow(publisher: Publisher): string {
     return `Sends less than arrives: ${flow}.`
 }
 
+/** Says whether the publisher waits for a limit of its own. */
+export function isLimited(publisher: Publisher): boolean {
+    return publisher.state_reason?.startsWith('rate_limit_per_') === true
+}
+
+function throttled(publisher: Publisher): string {
+    const reason = publisher.state_reason ?? ''
+    const error = publisher.last_error
+    if (reason.startsWith('throttled to ')) {
+        return `The target takes no more: ${reason}. It goes on by itself.`
+    }
+    if (reason === 'rate_limit_per_minute') {
+        return `Sends ${publisher.rate_limit_per_minute ?? 0} a minute, as its limit says.`
+    }
+    if (isLimited(publisher)) {
+        return `Sends ${rate(publisher.rate_limit_per_second ?? 0)}/s, as its limit says.`
+    }
+    return `${error === null ? 'The target asked to wait' : behaviour(error.status, error.class).replace(/\.$/, '')} with Retry-After. It goes on by itself.`
+}
+
 /** Says how a publisher stands. */
 export function standing(publisher: Publisher, now: Date, zone: Zone): Standing {
     const waits = publisher.backlog > 0
@@ -103,14 +123,11 @@ export function standing(publisher: Publisher, now: Date, zone: Zone): Standing 
                 held: waits,
             }
         case 'throttled': {
-            const limited = publisher.rate_limit_per_second !== null && error === null
             return {
                 mark: 'clock',
                 tone: 'hold',
                 word: 'Throttled',
-                why: limited
-                    ? `Sends ${rate(publisher.rate_limit_per_second ?? 0)}/s, as its limit says.`
-                    : `${error === null ? 'The target asked to wait' : behaviour(error.status, error.class).replace(/\.$/, '')} with Retry-After. It goes on by itself.`,
+                why: throttled(publisher),
                 next,
                 held: waits,
             }

@@ -4,7 +4,7 @@ import type { Publisher } from '../api/schema.ts'
 import { phrase } from './answer.ts'
 import { age, moment, type Zone } from './duration.ts'
 import { counted, rate } from './number.ts'
-import { standing, type Mark, type Tone } from './reason.ts'
+import { isLimited, standing, type Mark, type Tone } from './reason.ts'
 
 export interface Verdict {
     mark: Mark
@@ -47,6 +47,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
         publisher.state_since === null
             ? 'just now'
             : moment(new Date(publisher.state_since), now, zone)
+    const retries = publisher.retrying > 0 ? 'try' : undefined
     switch (publisher.state) {
         case 'circuit_open':
             return {
@@ -76,7 +77,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
                 ...base,
                 title: `Throttled since ${since}`,
                 text: `${stands.why} ${publisher.backlog === 0 ? '' : `${counted(publisher.backlog, 'message')} ${publisher.backlog === 1 ? 'waits' : 'wait'}.`}`,
-                remedy: publisher.rate_limit_per_second === null ? 'try' : undefined,
+                remedy: isLimited(publisher) ? retries : 'try',
             }
         case 'active':
             break
@@ -86,7 +87,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
             ...base,
             title: stands.word === 'Catches up' ? 'It catches up' : 'It is slower than messages arrive',
             text: stands.why,
-            remedy: undefined,
+            remedy: retries,
         }
     }
     const last = publisher.last_error
@@ -97,7 +98,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
             tone: 'hold',
             title: `It delivers, but ${counted(publisher.dead, 'message')} ${one ? 'was' : 'were'} given up`,
             text: `${one ? 'It is a dead letter and is' : 'They are dead letters and are'} kept until somebody sends ${one ? 'it' : 'them'} again or discards ${one ? 'it' : 'them'}.`,
-            remedy: undefined,
+            remedy: retries,
         }
     }
     if (publisher.backlog === 0 && publisher.last_delivered_at === null && last === null) {
@@ -106,7 +107,7 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
             tone: 'soft',
             title: 'It is ready',
             text: 'No message has come for it yet.',
-            remedy: undefined,
+            remedy: retries,
         }
     }
     return {
@@ -118,6 +119,6 @@ export function verdict(publisher: Publisher, now: Date, zone: Zone): Verdict {
                 ? ''
                 : ` ${counted(publisher.retrying, 'message')} had ${last.status} ${phrase(last.status)} and will be tried again.`
         }`,
-        remedy: undefined,
+        remedy: retries,
     }
 }
