@@ -129,6 +129,8 @@ int body_put(struct transaction *transaction, uint32_t level, uint64_t first_id,
 
 static int chunk_lacks(const struct body_reader *reader, uint32_t number, struct error *error)
 {
+    struct key key = key_of_chunk(reader->first_id, number);
+    record_look_around(reader->transaction, DATABASE_CHUNK, key_slice(&key));
     return error_set(error, ERR_CORRUPT, "database msg lacks chunk %u of run %llu", number,
                      (unsigned long long)reader->first_id);
 }
@@ -323,7 +325,12 @@ static int find(struct body_reader *reader, uint64_t id, size_t *ret_from, size_
         rc = body_run_check(reader, error);
     if (rc != 0 && rc != ERR_END)
         return rc;
-    if (rc == ERR_END || !holds(reader, id) || is_gone(reader, (uint32_t)(id - reader->first_id)))
+    if (!holds(reader, id)) {
+        struct key key = key_of_u64(id);
+        record_look_around(reader->transaction, DATABASE_MESSAGE, key_slice(&key));
+        return ERR_NOT_FOUND;
+    }
+    if (is_gone(reader, (uint32_t)(id - reader->first_id)))
         return ERR_NOT_FOUND;
     struct run_place place = message_run_place(&reader->run, (uint32_t)(id - reader->first_id));
     *ret_from = message_run_header_size(reader->run.count) + place.begin;

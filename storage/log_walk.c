@@ -8,7 +8,9 @@ static int enter_run(struct log_walk *walk, struct error *error)
     uint32_t topic_id;
     uint64_t first;
     int rc = key_read_position(walk->cursor.key, &topic_id, &first);
-    if (rc == 0 && topic_id != walk->topic_id)
+    /* The damage may be in the key, so a member does not take the run for another topic's. */
+    bool in_doubt = walk->cursor.damaged && !damage_is_final(walk->cursor.transaction->damage);
+    if (rc == 0 && topic_id != walk->topic_id && !in_doubt)
         return ERR_END;
     if (walk->cursor.damaged)
         return cursor_check(&walk->cursor, error);

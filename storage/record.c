@@ -401,6 +401,9 @@ static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, str
     cursor->damaged = false;
     if (rc == MDB_NOTFOUND)
         return ERR_END;
+    /* Callers copy the keys of damaged records, too. */
+    if (rc == 0 && key.mv_size >= KEY_SIZE_MAX)
+        rc = MDB_CORRUPTED;
     if (rc != 0)
         return lmdb_error(cursor->transaction, error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
@@ -451,6 +454,15 @@ int cursor_open_lenient(struct transaction *transaction, enum database database,
     int rc = cursor_open(transaction, database, cursor, error);
     cursor->lenient = true;
     return rc == 0 ? cursor_seek(cursor, key, error) : rc;
+}
+
+void record_look_around(struct transaction *transaction, enum database database, struct slice key)
+{
+    struct cursor cursor = {0};
+    (void)cursor_open_lenient(transaction, database, key, &cursor, NULL);
+    if (cursor.cursor != NULL)
+        (void)cursor_seek_back(&cursor, key, NULL);
+    cursor_close(&cursor);
 }
 
 int cursor_next(struct cursor *cursor, struct error *error)

@@ -27,6 +27,9 @@ int record_get(struct transaction *transaction, enum database database, struct s
 /* Returns whether this result of reading something that must exist means that it is lost for good,
  * so that the caller should go on without it. */
 bool record_is_lost(const struct transaction *transaction, int rc);
+/* Verifies the records on both sides of a key that is missing. If damage to a key has misled the
+ * search, it ends beside that record, and the damage is noted. */
+void record_look_around(struct transaction *transaction, enum database database, struct slice key);
 /* Reads the cluster's own record. */
 int record_get_global(struct transaction *transaction, struct global_row *ret_row,
                       struct error *error);

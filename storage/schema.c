@@ -155,7 +155,7 @@ struct key key_of_idempotency_time(uint64_t until_ms, struct slice idem_key)
     return key;
 }
 
-static_assert(KEY_SIZE_MAX >= 8 + 4 + 1 + IDEMPOTENCY_KEY_MAX, "the longest key of idem_time fits");
+static_assert(KEY_SIZE_MAX > 8 + 4 + 1 + IDEMPOTENCY_KEY_MAX, "the longest key of idem_time fits");
 
 int key_read_u32(struct slice key, uint32_t *ret_id)
 {

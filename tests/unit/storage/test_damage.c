@@ -110,6 +110,24 @@ static void test_a_flipped_row_stops_apply(void **state)
     fixture_close(&fixture);
 }
 
+/* The length of a key stands in LMDB's page, before the key. */
+static void test_a_key_that_is_too_long_is_not_copied(void **state)
+{
+    static const uint8_t stored[] = {8, 0, 0, 0, 0, 0, 0, 0, 0, 1, 5, 0, 0, 0};
+    struct fixture fixture;
+    struct error error = {0};
+    struct scrub scrub = {0};
+    (void)state;
+    fill(&fixture);
+    store_close(fixture.store);
+    fixture.store = NULL;
+    fixture_flip(&fixture, slice_of(stored, sizeof stored), 1);
+    expect_ok(try_open(&fixture, &error), &error);
+    assert_int_equal(scrub_step(fixture.store, &scrub, UINT32_MAX, &error), ERR_CORRUPT);
+    assert_true(store_damage(fixture.store, NULL));
+    fixture_close(&fixture);
+}
+
 /* A file without its end is an error somewhere, never a dead process. Pages that were free are not
  * missed. */
 static void test_a_cut_file_is_survived(void **state)
@@ -436,6 +454,7 @@ int main(void)
         cmocka_unit_test(test_a_flipped_payload_bit_is_named),
         cmocka_unit_test(test_a_flipped_topic_bit_is_named),
         cmocka_unit_test(test_a_flipped_row_stops_apply),
+        cmocka_unit_test(test_a_key_that_is_too_long_is_not_copied),
         cmocka_unit_test(test_a_cut_file_is_survived),
         cmocka_unit_test(test_a_file_without_its_header_is_created_again),
         cmocka_unit_test(test_a_file_of_garbage_is_refused),
