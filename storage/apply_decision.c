@@ -56,15 +56,15 @@ static int row_take(struct store *store, const struct subject *subject,
 }
 
 /* Reads the row of a delivery that is to be retried or discarded. *ret_code refuses one that is
- * open or delivered. */
+ * open or delivered, or whose row is lost to damage. */
 static int row_to_change(struct store *store, const struct subject *subject,
                          struct delivery_row *ret_row, int *ret_code, struct error *error)
 {
     bool open = progress_find_open(&subject->publisher->progress, subject->position) != NULL;
     int rc = open ? 0 : row_take(store, subject, ret_row, error);
-    *ret_code = open                                              ? ERR_BUSY
-                : rc == 0 && ret_row->state == DELIVERY_DELIVERED ? ERR_CONFLICT
-                                                                  : 0;
+    bool refused = rc == 0 ? !open && ret_row->state == DELIVERY_DELIVERED
+                           : rc == ERR_CORRUPT && record_is_lost(&store->transaction, rc);
+    *ret_code = open ? ERR_BUSY : refused ? ERR_CONFLICT : 0;
     return rc;
 }
 
@@ -365,8 +365,10 @@ static int decision_step(struct store *store, const struct command *command,
         int code = ERR_CONFLICT;
         if (step.cutoff_ms != 0)
             rc = delivery_row_get(&store->transaction, publisher->id, positions[i], &row, error);
-        if (rc == 0 && (step.cutoff_ms == 0 ||
-                        clock_leaps_correct(&store->leaps, row.since_ms) <= step.cutoff_ms))
+        if (record_is_lost(&store->transaction, rc))
+            rc = 0;
+        else if (rc == 0 && (step.cutoff_ms == 0 ||
+                             clock_leaps_correct(&store->leaps, row.since_ms) <= step.cutoff_ms))
             rc = decide(store, &subject, &code, error);
         result->count += code == 0;
     }

@@ -59,15 +59,15 @@ static int next_head(struct store *store, struct publisher_state *publisher, uin
             key_index_next(&store->transaction, publisher->topic_id, key, from, &position, error);
         if (rc == 0)
             rc = delivery_row_get(&store->transaction, publisher->id, position, &row, error);
-        else if (rc == ERR_END)
-            return 0;
+        else
+            return rc == ERR_END ? 0 : rc;
         /* The row of an open position still has its earlier state. */
         if (rc == 0 && holds_place(&row) && row.key == key &&
             progress_find_open(&publisher->progress, position) == NULL) {
             *ret_head = position;
             return 0;
         }
-        if (rc != 0 && rc != ERR_NOT_FOUND)
+        if (rc != 0 && rc != ERR_NOT_FOUND && !record_is_lost(&store->transaction, rc))
             return rc;
         from = position + 1;
     }

@@ -63,8 +63,10 @@ static bool state_at(struct store *store, const struct publisher_state *publishe
         *ret_state = row.state;
         return true;
     }
-    if (*ret_rc != ERR_NOT_FOUND)
+    if (*ret_rc != ERR_NOT_FOUND) {
+        *ret_rc = record_is_lost(&store->transaction, *ret_rc) ? 0 : *ret_rc;
         return false;
+    }
     *ret_rc = 0;
     *ret_state = DELIVERY_PENDING;
     return position >= publisher->progress.next;

@@ -40,7 +40,7 @@ int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_
               void *context, struct error *error);
 
 /* The same for a backup. It also reads every message, which a receiver cannot do in a stream. If no
- * other member has the state, damaged records are left out. */
+ * other member has the state, damaged records are made anew (salvage.h) or left out. */
 int copy_send_backup(struct view *view, uint64_t created_ms, copy_write write, void *context,
                      struct error *error);
 

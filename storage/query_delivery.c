@@ -150,7 +150,8 @@ static int due_take(struct items *items, struct view *view, uint32_t publisher_i
     struct delivery_row row;
     struct log_walk walk = {0};
     int rc = delivery_row_get(&view->transaction, publisher_id, position, &row, error);
-    if (rc == 0 && was_tried(&row, range))
+    /* A retry whose row is lost goes on waiting, and holds up no other. */
+    if (rc == 0 ? was_tried(&row, range) : record_is_lost(&view->transaction, rc))
         return 0;
     if (rc == 0)
         rc = log_walk_open(&view->transaction, topic_id, position, &walk, error);

@@ -144,7 +144,7 @@ static int letter_add(struct view *view, const struct clock_leaps *leaps,
         if (rc == 0 && message.received_ms > step->cutoff_ms)
             rc = ERR_END;
     }
-    return rc;
+    return rc == ERR_NOT_FOUND || record_is_lost(&view->transaction, rc) ? 0 : rc;
 }
 
 /* Examines one publisher's dead letters. Returns ERR_END after the last that can be old. */
