@@ -115,9 +115,11 @@ static void begin(struct request *request)
     };
     int rc = backend->backup_open(backend->context, on_ready, stream, &stream->backup);
     if (rc != 0) {
-        problem_from_code(
-            &problem, rc, NULL,
-            "This node is sending too many backups: wait for one to end, or ask another node.");
+        problem_from_code(&problem, rc, NULL,
+                          rc == ERR_UNAVAILABLE
+                              ? "This node is still applying its log: try again in a moment."
+                              : "This node is sending too many backups: wait for one to end, or "
+                                "ask another node.");
         request_fail(request, &problem);
         return;
     }

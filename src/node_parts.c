@@ -348,7 +348,10 @@ static void make_background_parts(struct node *node, struct watermarks watermark
     const struct backups_parts backups = {.loop = &node->loop,
                                           .store = node->store,
                                           .writer = node->writer,
-                                          .watermarks = watermarks};
+                                          .watermarks = watermarks,
+                                          .cluster = node->cluster,
+                                          .unapplied = node->unapplied,
+                                          .handed_index = &node->handed_index};
     node->backups = backups_new(&backups);
     node->scrubber = scrubber_start(node->store);
     const struct snapshot_sender_parts snapshot_sender = {.loop = &node->loop,

@@ -1,5 +1,6 @@
 #include "backups.h"
 
+#include "raft/cluster.h"
 #include "storage/copy.h"
 
 #include "base/bounds.h"
@@ -193,6 +194,8 @@ int backup_open(struct backups *backups, void (*ready)(void *reader), void *read
     pthread_condattr_t attributes;
     if (backups->count >= BOUND_BACKUPS)
         return ERR_BUSY;
+    if (cluster_status(backups->parts.cluster).handed_index + 1 < backups->parts.unapplied)
+        return ERR_UNAVAILABLE;
     struct backup *backup = memory_new_zeroed(1, sizeof *backup);
     backup->owner = backups;
     backup->ready = ready;
@@ -200,6 +203,8 @@ int backup_open(struct backups *backups, void (*ready)(void *reader), void *read
     struct writer_statistics now = writer_statistics(backups->parts.writer);
     backup->file_bytes = now.space.file_bytes;
     backup->waiter.index = now.applied_index;
+    if (backups->parts.unapplied != 0 && *backups->parts.handed_index > now.applied_index)
+        backup->waiter.index = *backups->parts.handed_index;
     sem_init(&backup->committed, 0, 0);
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);

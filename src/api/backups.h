@@ -17,6 +17,7 @@
 #include <uv.h>
 
 struct backups;
+struct cluster;
 struct backup;
 
 struct backups_parts {
@@ -24,12 +25,16 @@ struct backups_parts {
     struct store *store;
     struct writer *writer;
     struct watermarks watermarks;
+    const struct cluster *cluster;
+    uint64_t unapplied;           /* Apply stops before this entry, for damage; 0: it does not. */
+    const uint64_t *handed_index; /* The last entry that was given to the writer. */
 };
 
 struct backups *backups_new(const struct backups_parts *parts);
 
 /* Begins a backup of the state as it is now. `ready` is called when there is something again after
- * backup_take() had nothing. ERR_BUSY: BOUND_BACKUPS are under way. */
+ * backup_take() had nothing. ERR_BUSY: BOUND_BACKUPS are under way. ERR_UNAVAILABLE: the
+ * node has yet to apply the entries before `unapplied`, which it may have acknowledged. */
 int backup_open(struct backups *backups, void (*ready)(void *reader), void *reader,
                 struct backup **ret_backup);
 /* Exchanges the reader's buffer for the next part; length 0: it is not there yet. ERR_END: there is
