@@ -82,8 +82,11 @@ static void read_topics(struct desk *desk, struct slice body, bool change)
         request_body_topic_change(body, &desk->arena, &desk->problem, &changed);
     } else {
         request_body_topic(body, &desk->arena, &desk->problem, &options);
-        if (desk->problem.status == 0)
-            check_topic(&options);
+        if (desk->problem.status != 0)
+            return;
+        if (options.when_full == WHEN_FULL_DEFAULT) /* The leader replaces it. */
+            options.when_full = WHEN_FULL_FORGET_SETTLED;
+        check_topic(&options);
     }
 }
 

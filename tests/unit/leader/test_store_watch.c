@@ -8,10 +8,11 @@
 
 #include "src/leader/store_watch.h"
 
-int cluster_transfer(struct cluster *cluster, uint32_t node_id, cluster_done done, void *context)
+int cluster_transfer_for_stall(struct cluster *cluster, const struct stall *stall,
+                               cluster_done done, void *context)
 {
     (void)cluster;
-    (void)node_id;
+    (void)stall;
     (void)done;
     (void)context;
     return ERR_NOT_LEADER;
