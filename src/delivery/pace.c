@@ -97,7 +97,7 @@ static void raise_window(struct pace *pace, const struct pace_limits *limits,
     bool is_known = pace->window + limits->window_step < pace->window_high;
     uint32_t needed = request->is_slow               ? 2 * WINDOW_SUCCESSES
                       : is_known || pace->raises > 2 ? STEP_SUCCESSES
-                                                     : WINDOW_SUCCESSES >> pace->raises;
+                                                     : (uint32_t)WINDOW_SUCCESSES >> pace->raises;
     uint64_t lasts_ms = pace->raises == 0 && !is_known ? (uint64_t)pace->hold_ms * WINDOW_HOLDS : 0;
     pace->successes++;
     pace->full_successes += request->others + 1 >= pace->window;

@@ -1,7 +1,6 @@
 /* Encodes the operator's actions as commands, at the node that receives them. */
 #include "operator.h"
 
-#include "storage/model/feature_level.h"
 #include "world.h"
 
 #include "storage/model/feature_level.h"
