@@ -83,7 +83,7 @@ add_executable(delivery_links ${CMAKE_BINARY_DIR}/delivery_links.c)
 target_link_libraries(delivery_links PRIVATE project_options
     -Wl,--whole-archive $<TARGET_FILE:delivery> -Wl,--no-whole-archive
     $<TARGET_FILE:storage> $<TARGET_FILE:model> $<TARGET_FILE:base>
-    PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads)
+    PkgConfig::LMDB PkgConfig::XXHASH Threads::Threads m)
 add_dependencies(delivery_links delivery storage model base)
 add_layer(targets src/targets wire delivery storage base PkgConfig::UV
     PkgConfig::CURL PkgConfig::CARES PkgConfig::OPENSSL)
