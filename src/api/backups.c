@@ -194,7 +194,8 @@ int backup_open(struct backups *backups, void (*ready)(void *reader), void *read
     pthread_condattr_t attributes;
     if (backups->count >= BOUND_BACKUPS)
         return ERR_BUSY;
-    if (cluster_status(backups->parts.cluster).handed_index + 1 < backups->parts.unapplied)
+    if (backups->parts.unapplied != 0 &&
+        cluster_status(backups->parts.cluster).handed_index + 1 < backups->parts.unapplied)
         return ERR_UNAVAILABLE;
     struct backup *backup = memory_new_zeroed(1, sizeof *backup);
     backup->owner = backups;
