@@ -298,8 +298,7 @@ int attribute_next(struct slice *attributes, struct slice *ret_name, struct slic
 struct command_release {
     uint32_t topic_id;
     uint64_t upto_ms;
-    uint32_t
-        count_max; /* Capped at RELEASE_MAX; from FEATURE_LEVEL_DUE_FIRST on, at RELEASE_ALL_MAX. */
+    uint32_t count_max; /* Capped at RELEASE_MAX, or at RELEASE_ALL_MAX from level 5 on. */
 };
 enum { RELEASE_MAX = 1000, RELEASE_ALL_MAX = 50 * 1000 };
 void command_release_encode(struct encoder *out, uint64_t time_ms,

@@ -324,7 +324,7 @@ def test_cluster(machine):
 
 
 def test_benchmarks(machine):
-    (text,) = blocks("docs/benchmarks.md")
+    text = "".join(blocks("docs/benchmarks.md"))
     told = subprocess.run(
         [ROOT / "scripts/bench", "--help"], capture_output=True, text=True, check=True
     ).stdout
