@@ -29,7 +29,8 @@ class NameServer:
     one, a name that is not there does not exist, and one that begins with
     "hang" is never answered, as nothing is while `silent`. `unanswered` types
     (1: A, 28: AAAA) are not answered, and for names that end in one of `failing`
-    it has failed. `late`: {type: seconds} for one answer. `options` are further lines of /etc/resolv.conf."""
+    it has failed. `late`: {type: seconds} for one answer. `options` are further lines of
+    /etc/resolv.conf."""
 
     def __init__(self, addresses=None, ttl=1, options="", host=None):
         self.addresses = dict(addresses or {})

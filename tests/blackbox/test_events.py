@@ -50,12 +50,12 @@ def following(node, query="", **headers):
         follower.connection.close()
 
 
-def test_a_publishers_life(node):
+def test_a_publishers_life(node, new_receiver):
     with following(node) as events:
         events.wait("open", node=1)
         topic = node.topic("t")["id"]
         events.wait("topic", topic_id=topic, topic="t", action="created")
-        identity = node.publisher("http://127.0.0.1:1/", "t", max_attempts=1)["id"]
+        identity = node.publisher(new_receiver(fail(422)).url, "t", max_attempts=1)["id"]
         events.wait("publisher", publisher=identity, topic="t", action="created")
         node.publish(1, "t")
         events.wait("dead", publisher=identity, topic="t", dead=1, ambiguous=0)
