@@ -43,8 +43,8 @@ struct transport;
 /* 0 selects the default. */
 struct transport_times {
     uint32_t idle_ms;        /* A silent connection is closed after this time. */
-    uint32_t dial_ms;        /* Per address, from dialing to the end of the handshake. */
-    uint32_t handshake_ms;   /* For the handshake of an inbound connection. */
+    uint32_t dial_ms;        /* Per address, from dialing to the first byte of an answer. */
+    uint32_t handshake_ms;   /* For the handshake, from then or from accepting. */
     uint32_t backoff_ms_min; /* Between dials: doubled up to the maximum. */
     uint32_t backoff_ms_max;
 };

@@ -364,6 +364,8 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
     if (length == 0 || !has_connection(channel))
         return;
     if (channel->state == CHANNEL_HANDSHAKE && length > 0) {
+        if (!channel->heard) /* With TLS, two of four round trips are still to come. */
+            arm(channel, times_of(channel)->handshake_ms, 0);
         channel->heard = true;
         if (channel->secure != NULL)
             receive_encrypted(channel, slice_of(buffer->base, (size_t)length));
@@ -473,7 +475,12 @@ static void on_timer(uv_timer_t *timer)
         break;
     case CHANNEL_CONNECTING:
     case CHANNEL_HANDSHAKE:
-        error_set(&error, ERR_UNAVAILABLE, "no answer within %u ms", times_of(channel)->dial_ms);
+        if (channel->heard)
+            error_set(&error, ERR_UNAVAILABLE, "no complete handshake within %u ms",
+                      times_of(channel)->handshake_ms);
+        else
+            error_set(&error, ERR_UNAVAILABLE, "no answer within %u ms",
+                      times_of(channel)->dial_ms);
         fail(channel, &error);
         break;
     case CHANNEL_OPEN:

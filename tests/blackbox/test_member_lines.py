@@ -9,7 +9,9 @@ from cluster import Cluster
 from marks import slow
 from name_server import OVERLAY, NameServer
 from network import HERE, Network, Refused, run
-from node import BINARY, environment, run_program, wait_until
+from node import BINARY, Node, environment, run_program, wait_until
+from router import Router
+from test_cluster_tls import tls_flags
 
 DEFAULTS = ("--election-timeout-ms=1000", "--heartbeat-ms=100")
 
@@ -116,6 +118,30 @@ def test_status_names_the_mtu_if_only_small_packets_arrive(network, wired):
     network.heal()
     wired.wait_agreement()
     wait_until(lambda: not warning(leader) and not warning(other), "the warning ends")
+
+
+def test_members_connect_with_tls_over_a_long_round_trip(authority, request):
+    """Their handshake takes four round trips, of 0.7 s each."""
+    try:
+        router = Router()
+        request.addfinalizer(router.close)
+        sites = [router.site(), router.site(delay_ms=350)]
+    except Refused as refused:
+        pytest.skip(f"no line with delay here: {refused}")
+
+    def make(number, *flags):
+        site = sites[number - 1]
+        tls = tls_flags(authority, authority.issue(site.address))
+        prefix = ["ip", "netns", "exec", site.namespace]
+        return Node("--insecure-no-auth", *flags, *tls, host=site.address, prefix=prefix)
+
+    nodes = Cluster(*DEFAULTS, size=2, make=make).nodes
+    for node in nodes:
+        request.addfinalizer(node.remove)
+        node.start(wait=False)
+        request.addfinalizer(node.kill)
+    for node in nodes:
+        wait_until(lambda node=node: "connected to a member" in node.log(), "they are connected")
 
 
 def unsent(network, host):
