@@ -140,7 +140,6 @@ void curl_loop_add(struct curl_transfer *transfer)
     TAILQ_INSERT_TAIL(&loop->waiting, transfer, waiting_link);
     transfer->is_waiting = true;
     transfer->has_peer = false;
-    transfer->was_cut = false;
     transfer->socket_error = 0;
 }
 

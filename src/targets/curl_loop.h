@@ -35,7 +35,6 @@ struct curl_transfer {
     /* Known from the last curl_loop_add() on. */
     bool has_peer;          /* It got a connection, ... */
     struct ip_address peer; /* ... to this address. */
-    bool was_cut;           /* Bytes of it were dropped. */
     int socket_error;       /* The errno if no socket could be made. */
 
     /* Private. */

@@ -140,15 +140,12 @@ size_t curl_loop_queued(const struct curl_transfer *transfer)
     return transfer->socket == NULL ? 0 : socket_queue_bytes(transfer->socket->descriptor);
 }
 
-/* Returns whether the socket holds a part of a request that was given up, and tells its transfer. */
+/* Returns whether the socket holds a part of a request that was given up. */
 static bool holds_given_up(const struct curl_socket *socket)
 {
     struct curl_transfer *user = socket->user;
-    if (user == NULL || socket_queue_bytes(socket->descriptor) == 0 ||
-        (user->is_delivered != NULL && user->is_delivered(user)))
-        return false;
-    user->was_cut = true;
-    return true;
+    return user != NULL && socket_queue_bytes(socket->descriptor) > 0 &&
+           (user->is_delivered == NULL || !user->is_delivered(user));
 }
 
 void curl_sockets_forget(struct curl_transfer *transfer)

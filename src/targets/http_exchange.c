@@ -113,8 +113,10 @@ static bool allows_connection(struct curl_transfer *transfer, const struct socka
 static bool is_delivered(struct curl_transfer *transfer)
 {
     const struct http_exchange *exchange = exchange_of(transfer);
-    return !exchange->is_given_up && http_exchange_succeeds(exchange) &&
-           http_exchange_is_sent(exchange);
+    uint16_t status = (uint16_t)http_exchange_status(exchange);
+    return !exchange->is_given_up && http_exchange_is_sent(exchange) &&
+           (http_exchange_succeeds(exchange) ||
+            status_list_has(exchange->success_statuses, status));
 }
 
 /* Returns whether the request may go out now. If so, the target has the whole time-out from here. */

@@ -67,6 +67,7 @@ struct http_exchange {
     uint32_t timeout_ms;
     bool fresh; /* Use a new connection. */
     enum http_method method;
+    struct slice success_statuses; /* Those that mean delivered, besides 2xx. */
     /* Gets the response's body, whatever its status; NULL: only its beginning is kept, for errors.
      * Reading ends behind body_bytes_max, or a bound if that is 0. */
     struct encoder *answer;
@@ -145,8 +146,9 @@ void http_exchange_fail(struct http_exchange *exchange, enum attempt_class class
 /* Fills in the result. Returns false if the target refused HTTP/1.1, or a TLS session: then the
  * request goes out again, and finished() will be called again. */
 bool http_exchange_end(struct http_exchange *exchange, CURLcode code);
-/* Returns whether the target had the whole request when it answered. */
-bool http_exchange_was_whole(const struct http_exchange *exchange);
+/* Returns whether the whole request was sent, and has arrived as far as that is known: libcurl does
+ * not tell. */
+bool http_exchange_is_sent(const struct http_exchange *exchange);
 /* Returns whether the response's body was longer than it may be. */
 bool http_exchange_is_long(const struct http_exchange *exchange);
 

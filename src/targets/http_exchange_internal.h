@@ -9,9 +9,6 @@
 bool http_exchange_went_out(const struct http_exchange *exchange);
 /* Returns how many bytes of its body were. */
 size_t http_exchange_written(const struct http_exchange *exchange);
-/* Returns whether the whole request was sent, and has arrived as far as that is known: libcurl does
- * not tell. */
-bool http_exchange_is_sent(const struct http_exchange *exchange);
 /* Returns the status of the response; 0: there is none. */
 long http_exchange_status(const struct http_exchange *exchange);
 /* Returns whether that is 2xx. */

@@ -35,12 +35,6 @@ bool http_exchange_is_sent(const struct http_exchange *exchange)
     return http_exchange_written(exchange) >= exchange->body.length;
 }
 
-bool http_exchange_was_whole(const struct http_exchange *exchange)
-{
-    return http_exchange_is_sent(exchange) &&
-           (exchange->way == CARRIED || !exchange->transfer.was_cut);
-}
-
 long http_exchange_status(const struct http_exchange *exchange)
 {
     long status = 0;

@@ -160,7 +160,7 @@ static void report(struct http_call *call)
     struct http_exchange *exchange = &call->exchange;
     uint16_t status = exchange->stale ? 0 : exchange->attempt.status;
     if (status_list_has(encoder_slice(&request->success_statuses), status) &&
-        http_exchange_was_whole(exchange)) {
+        http_exchange_is_sent(exchange)) {
         exchange->attempt.class = ATTEMPT_OK;
         exchange->attempt.response = slice_of(NULL, 0);
         exchange->hold_until_ms = 0;
@@ -296,6 +296,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->dead_statuses.length = 0;
     encoder_bytes(&request->success_statuses, send->options->success_statuses);
     encoder_bytes(&request->dead_statuses, send->options->dead_statuses);
+    request->call.exchange.success_statuses = encoder_slice(&request->success_statuses);
     request->keeps_headers = send->attempt > 1 || send->test;
     request->started_ms = clock_wall_ms();
     request->call.exchange.started_us = clock_us();

@@ -12,6 +12,7 @@ import pytest
 from dark import darken, light
 from node import wait_until
 from raw_receiver import RawReceiver, read_request
+from test_feature_level import wait_level
 
 OK = b"HTTP/1.1 204 OK\r\nkeep-alive: timeout=20\r\n\r\n"
 WAYS = ["direct", "proxy", "Pub/Sub"]
@@ -131,6 +132,34 @@ def test_a_stalled_upload_says_how_much_has_arrived(sending, way):
     done.set()
     told = re.match(r"timed out while sending to 127.0.0.1: (\d+) of (\d+) bytes", error["text"])
     assert 0 < int(told[1]) < 1_000_000 < int(told[2])
+
+
+@pytest.mark.parametrize("has_certificate", [False, True])
+def test_a_success_status_counts_while_the_end_of_tls_is_on_its_way(
+    new_node, authority, request, has_certificate
+):
+    """On a line with delay, the node's close_notify is not acknowledged when it closes."""
+    done = threading.Event()
+    request.addfinalizer(done.set)
+
+    def serve(connection, _number):
+        with connection.makefile("rb") as stream:
+            read_request(stream)
+        darken(connection)
+        connection.sendall(b"HTTP/1.1 409 No\r\nconnection: close\r\ncontent-length: 0\r\n\r\n")
+        done.wait(60)
+
+    receiver = RawReceiver(serve, tls=authority.server("localhost"))
+    request.addfinalizer(receiver.close)
+    certificate, key = (file.read_text() for file in authority.issue("shop"))
+    options = {"client_certificate": certificate, "client_key": key} if has_certificate else {}
+    node = new_node(f"--target-ca={authority.file}")
+    wait_level(node)
+    node.topic()
+    publisher = node.publisher(receiver.url, success_statuses=[409], max_attempts=1, **options)
+    message = node.publish(1)["id"]
+    node.wait_backlog(publisher["id"])
+    assert node.message(message)["state"] == "delivered"
 
 
 def test_idle_connections_of_libcurl_give_their_descriptors_back(sending):
