@@ -21,7 +21,8 @@ static int find_last(struct cursor *cursor, struct scrub *scrub, struct error *e
     /* A damaged record has a key, too. */
     if (rc != 0 && rc != ERR_CORRUPT)
         return rc;
-    memcpy(scrub->last.bytes, cursor->key.data, cursor->key.length);
+    if (cursor->key.length > 0)
+        memcpy(scrub->last.bytes, cursor->key.data, cursor->key.length);
     scrub->last.length = cursor->key.length;
     return 0;
 }
