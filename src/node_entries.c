@@ -171,8 +171,10 @@ static void take_level(struct node *node)
     uint32_t level = catalog_identity(node->catalog)->level;
     if (node->cluster != NULL)
         cluster_allow_changes(node->cluster, level >= FEATURE_LEVEL_MEMBERS);
-    if (level != node->entries->level && node->leading)
+    if (level != node->entries->level && node->leading) {
         reconciler_reload(&node->definitions);
+        clock_watch_check(&node->clock_watch);
+    }
     node->entries->level = level;
 }
 

@@ -25,6 +25,7 @@ def flip(node, found, offset, bits=1):
     after the day's scrub. Old pages may hold them, too."""
     path = node.directory / "store" / "data.mdb"
     wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    node.get("/api/messages?limit=1")  # A read ends the transaction, which may hold a sound copy.
     wait_until(lambda: found in path.read_bytes(), "it is in the store")
     with path.open("r+b") as file:
         content = file.read()
