@@ -140,11 +140,20 @@ def test_leader_whose_store_hangs_gives_way(cluster, receiver, writers):
 def test_leader_stays_when_a_disk_that_all_share_returns(cluster, receiver, writers):
     leader = cluster.wait_leader()
     term = cluster.told_by(leader)["term"]
-    for node in [*cluster.others(leader), leader]:
-        node.strike("stall", "/data/log/")
-    wait_until(lambda: leader.has_said(LOG_HANGS), "it wants to give way")
-    for node in cluster.nodes:
-        node.repair()
+
+    def has_hung():
+        """It writes nothing if it already waits for followers that were struck just before."""
+        writers.wait_count(8)
+        for node in [*cluster.others(leader), leader]:
+            node.strike("stall", "/data/log/")
+        until = time.monotonic() + 3
+        while not leader.has_said(LOG_HANGS) and time.monotonic() < until:
+            time.sleep(0.02)
+        for node in cluster.nodes:
+            node.repair()
+        return leader.has_said(LOG_HANGS)
+
+    wait_until(has_hung, "it wants to give way")
     writers.wait_count(8)
     assert cluster.told_by(leader)["term"] == term
     settle(cluster, receiver, writers, 0)
