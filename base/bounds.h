@@ -141,6 +141,9 @@ enum {
     /* Open positions of one publisher: what a crash of the leader may put in doubt, and a part of
      * its `hot` record. */
     BOUND_OPEN_POSITIONS = 1024,
+    /* Ordered messages that share a request. Encoding may make them 14 times as large, and Pub/Sub
+     * takes 10 MiB. */
+    BOUND_SEQUENCE_REQUEST_BYTES = 512 * 1024,
     /* Answers of receivers: kept of the last failure; read in all, headers and body each. */
     BOUND_RESPONSE_KEPT = 4096,
     BOUND_RESPONSE_KEPT_OLD = 256,

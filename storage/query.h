@@ -128,6 +128,7 @@ struct feed_item {
     bool undecided;
     uint64_t decided_ms; /* The last change since a manual retry or replay; 0: there was none. */
     bool ordered;        /* It keeps its place in the order. */
+    bool follows;        /* From query_due(): it must not go before the previous item. */
     /* From query_ahead(): discarded before its turn. It counts as examined, but is neither opened
      * nor parked. */
     bool discarded;
@@ -147,6 +148,9 @@ struct due_range {
      * Messages tried after now_ms are included: that clock was set back. */
     uint64_t since_ms;
     uint64_t now_ms;
+    /* Of the ordered messages of a key, only the first that waits can be due, and only while none is
+     * open. The others follow it, whatever their times (sequence.h). */
+    bool in_order;
 };
 /* Returns retries due within the range, earliest first, and when the next one is due (0: none). */
 int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,

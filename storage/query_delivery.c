@@ -2,6 +2,7 @@
 #include "storage/blocked.h"
 #include "storage/delivery_row.h"
 #include "storage/query.h"
+#include "storage/sequence.h"
 #include "storage/view.h"
 
 /* ---- Items ---- */
@@ -143,68 +144,125 @@ static bool was_tried(const struct delivery_row *row, const struct due_range *ra
     return tried_ms >= range->since_ms && tried_ms <= range->now_ms;
 }
 
-static int due_take(struct items *items, struct view *view, uint32_t publisher_id,
-                    uint32_t topic_id, uint64_t position, const struct due_range *range,
-                    struct arena *arena, struct error *error)
+/* A search for retries. */
+struct due {
+    struct items items;
+    struct view *view;
+    struct arena *arena;
+    struct due_range range;
+    struct publisher publisher;
+    struct sequence *sequence; /* NULL: each message goes at its own time. */
+};
+
+static int retry_take(struct due *due, uint64_t position, const struct delivery_row *row,
+                      bool follows, struct error *error)
 {
-    struct delivery_row row;
     struct log_walk walk = {0};
-    int rc = delivery_row_get(&view->transaction, publisher_id, position, &row, error);
+    int rc =
+        log_walk_open(&due->view->transaction, due->publisher.topic_id, position, &walk, error);
+    if (rc == 0)
+        rc = position_take(&due->items, due->view, &walk, position, due->arena, error);
+    log_walk_close(&walk);
+    if (rc != 0)
+        return rc;
+    struct feed_item *item = &due->items.items[due->items.count - 1];
+    item_fill(item, row);
+    item->follows = follows;
+    if (due->sequence != NULL && row->ordered)
+        item->key = row->key;
+    return 0;
+}
+
+static int sequence_take(struct due *due, uint64_t position, struct delivery_row *row,
+                         struct error *error)
+{
+    struct sequence *sequence = due->sequence;
+    int rc = sequence_find(sequence, position, row->key, error);
+    if (rc != 0 || !sequence->may_go)
+        return rc;
+    rc = retry_take(due, position, row, false, error);
+    for (uint32_t i = 0; rc == 0 && i < sequence->count && !items_full(&due->items); i++) {
+        rc = delivery_row_get(&due->view->transaction, due->publisher.id, sequence->followers[i],
+                              row, error);
+        if (rc == 0)
+            rc = retry_take(due, sequence->followers[i], row, true, error);
+    }
+    return rc;
+}
+
+static int due_take(struct due *due, uint64_t position, struct error *error)
+{
+    struct transaction *transaction = &due->view->transaction;
+    struct delivery_row row;
+    int rc = delivery_row_get(transaction, due->publisher.id, position, &row, error);
     /* A retry whose row is lost goes on waiting, and holds up no other. */
-    if (rc == 0 ? was_tried(&row, range) : record_is_lost(&view->transaction, rc))
+    if (rc == 0 ? was_tried(&row, &due->range) : record_is_lost(transaction, rc))
         return 0;
     if (rc == 0)
-        rc = log_walk_open(&view->transaction, topic_id, position, &walk, error);
-    if (rc == 0)
-        rc = position_take(items, view, &walk, position, arena, error);
-    if (rc == 0)
-        item_fill(&items->items[items->count - 1], &row);
-    log_walk_close(&walk);
+        rc = due->sequence != NULL && row.ordered ? sequence_take(due, position, &row, error)
+                                                  : retry_take(due, position, &row, false, error);
     if (rc == ERR_NOT_FOUND)
         rc = error_set(error, ERR_CORRUPT, "database rdue, publisher %u: position %llu is missing",
-                       publisher_id, (unsigned long long)position);
+                       due->publisher.id, (unsigned long long)position);
     return rc;
+}
+
+static int due_walk(struct due *due, uint64_t *ret_next_due_ms, struct error *error)
+{
+    struct cursor cursor = {0};
+    struct key prefix = key_of_u32(due->publisher.id);
+    struct key from = key_of_due(due->publisher.id, due->range.from_ms, 0);
+    int rc = cursor_open_at(&due->view->transaction, DATABASE_RETRY_DUE, key_slice(&from), &cursor,
+                            error);
+    while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
+        uint64_t due_ms;
+        uint64_t position;
+        rc = key_read_due(cursor.key, &due_ms, &position);
+        if (rc != 0) {
+            record_error(error, rc, DATABASE_RETRY_DUE, cursor.key);
+            break;
+        }
+        if (due_ms > due->range.upto_ms || items_full(&due->items)) {
+            *ret_next_due_ms = due_ms;
+            break;
+        }
+        rc = due_take(due, position, error);
+        if (rc == 0)
+            rc = cursor_next(&cursor, error);
+    }
+    cursor_close(&cursor);
+    return rc == ERR_END ? 0 : rc;
 }
 
 int query_due(struct view *view, uint32_t publisher_id, struct due_range range, uint32_t count_max,
               size_t bytes_max, struct arena *arena, struct feed_item **ret_items,
               uint32_t *ret_count, uint64_t *ret_next_due_ms, struct error *error)
 {
-    struct items items = {.count_max = count_max, .bytes_max = bytes_max};
-    struct publisher publisher;
-    struct cursor cursor = {0};
-    struct key prefix = key_of_u32(publisher_id);
-    struct key from = key_of_due(publisher_id, range.from_ms, 0);
+    struct due due = {.items = {.count_max = count_max, .bytes_max = bytes_max},
+                      .view = view,
+                      .arena = arena,
+                      .range = range};
+    struct progress progress = {0};
     *ret_next_due_ms = 0;
-    int rc = view_publisher(view, publisher_id, arena, &publisher, error);
+    int rc = view_publisher(view, publisher_id, arena, &due.publisher, error);
     if (rc == ERR_NOT_FOUND)
         return error_set(error, rc, "publisher %u: %s", publisher_id, error_text(rc));
-    if (rc == 0)
-        rc = cursor_open_at(&view->transaction, DATABASE_RETRY_DUE, key_slice(&from), &cursor,
-                            error);
-    while (rc == 0 && cursor_within(&cursor, key_slice(&prefix))) {
-        uint64_t due;
-        uint64_t position;
-        rc = key_read_due(cursor.key, &due, &position);
-        if (rc != 0) {
-            record_error(error, rc, DATABASE_RETRY_DUE, cursor.key);
-            break;
-        }
-        if (due > range.upto_ms || items_full(&items)) {
-            *ret_next_due_ms = due;
-            break;
-        }
-        rc = due_take(&items, view, publisher_id, publisher.topic_id, position, &range, arena,
-                      error);
-        if (rc == 0)
-            rc = cursor_next(&cursor, error);
+    if (rc == 0 && range.in_order) {
+        due.sequence = arena_take(arena, sizeof *due.sequence);
+        *due.sequence = (struct sequence){.transaction = &view->transaction,
+                                          .progress = &progress,
+                                          .topic_id = due.publisher.topic_id,
+                                          .publisher_id = publisher_id};
+        rc = view_progress(view, publisher_id, &progress, error);
     }
-    cursor_close(&cursor);
-    if (rc != 0 && rc != ERR_END)
+    if (rc == 0)
+        rc = due_walk(&due, ret_next_due_ms, error);
+    progress_close(&progress);
+    if (rc != 0)
         return rc;
-    *ret_items = items.items;
-    *ret_count = items.count;
-    return add_doubt(view, publisher_id, items.items, items.count, error);
+    *ret_items = due.items.items;
+    *ret_count = due.items.count;
+    return add_doubt(view, publisher_id, due.items.items, due.items.count, error);
 }
 
 /* ---- Messages that are not sent yet ---- */

@@ -18,14 +18,19 @@ enum {
 
 /* ---- Limits ---- */
 
-static uint32_t messages_in_request(const struct publisher_options *options)
+bool controller_sends_batches(const struct publisher_options *options)
 {
-    return options->type == PUBLISHER_PUBSUB ? options->chunk_size : 1;
+    return options->type == PUBLISHER_PUBSUB;
+}
+
+uint32_t controller_request_max(const struct publisher_options *options)
+{
+    return controller_sends_batches(options) ? options->chunk_size : 1;
 }
 
 uint32_t controller_window_max(const struct publisher_options *options)
 {
-    uint64_t messages = (uint64_t)options->max_in_flight * messages_in_request(options);
+    uint64_t messages = (uint64_t)options->max_in_flight * controller_request_max(options);
     return messages < BOUND_OPEN_POSITIONS ? (uint32_t)messages : BOUND_OPEN_POSITIONS;
 }
 
@@ -40,7 +45,7 @@ static struct pace_limits pace_limits_of(const struct publisher_options *options
 {
     uint64_t wait_ms = (uint64_t)options->retry_seconds * 1000u;
     return (struct pace_limits){.window = controller_window_max(options),
-                                .window_step = messages_in_request(options),
+                                .window_step = controller_request_max(options),
                                 .wait_ms_max = wait_ms < THROTTLE_MS_MAX ? (uint32_t)wait_ms
                                                                          : THROTTLE_MS_MAX};
 }
@@ -71,7 +76,7 @@ bool controller_is_refusal(const struct attempt *attempt)
     return attempt->class != ATTEMPT_OK && (attempt->status == 429 || attempt->status == 503);
 }
 
-static bool is_rejection(const struct target_result *result)
+bool controller_is_rejection(const struct target_result *result)
 {
     uint16_t status = result->attempt->status;
     return result->fault == FAULT_OF_MESSAGE ||
@@ -125,6 +130,8 @@ static void succeed(struct controller *controller, const struct sample *sample)
     uint32_t timeout_ms = sample->options->timeout_seconds * 1000u;
     note_life(controller, sample);
     controller->success_ms = sample->now_ms;
+    if (sample->result->follows && sample->message->ordered)
+        return; /* The pace has counted one request. */
     /* Uploads that share a thin line starve each other, and send much twice. */
     if (sample->result->sending_ms > timeout_ms / 4 && sample->message->others > 0) {
         pace_overloaded(pace, &sample->request, sample->now_ms);
@@ -201,7 +208,7 @@ static enum verdict judge(struct controller *controller, const struct sample *sa
         succeed(controller, sample);
         return VERDICT_DELIVERED;
     }
-    if (is_rejection(result)) {
+    if (controller_is_rejection(result)) {
         if (result->attempt->status != 0)
             note_life(controller, sample);
         return VERDICT_MESSAGE;

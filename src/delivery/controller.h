@@ -56,6 +56,9 @@ void controller_release(struct controller *controller);
 /* Forgets everything: the publisher has a new target. */
 void controller_reset(struct controller *controller, uint64_t now_ms);
 
+/* Returns whether the target takes many messages in a request, and how many. */
+bool controller_sends_batches(const struct publisher_options *options);
+uint32_t controller_request_max(const struct publisher_options *options);
 /* Returns how many messages may be open at once, whatever the circuit's state. */
 uint32_t controller_window_max(const struct publisher_options *options);
 /* Returns how many may be in flight now. */
@@ -69,6 +72,8 @@ enum verdict controller_judge(struct controller *controller,
                               const struct controller_message *message,
                               const struct target_result *result, uint64_t random, uint64_t now_ms);
 
+/* Returns whether the target says "not this one" in so many words. */
+bool controller_is_rejection(const struct target_result *result);
 /* Returns whether this is 429 or 503. */
 bool controller_is_refusal(const struct attempt *attempt);
 

@@ -253,6 +253,8 @@ enum failure_event leadership_report(struct leadership *leadership,
 
 void leadership_run(struct leadership *leadership, uint64_t now_ms)
 {
+    leadership->restrictions.sequences =
+        catalog_identity(leadership->catalog)->level >= FEATURE_LEVEL_SEQUENCES;
     if (leadership->phase == PHASE_RUNNING)
         scheduler_run(leadership->scheduler, now_ms);
 }

@@ -1,7 +1,7 @@
 /* order.h - the ordering of one publisher's messages: which keys are held, and whether the order as
  * a whole is.
  *
- * Under ORDERING_KEY at most one message of a key is open or waits for its retry. The others of
+ * Under ORDERING_KEY at most one message of a key, or one sequence (pipeline_sequence.c), is open or waits for its retry. The others of
  * that key are *parked* in the store, which keeps one record for each such key and none for each
  * message. This table has the keys that are not free: with a message that is open, waits, is stuck
  * (ambiguous) or parked. It is loaded at takeover and then updated with each grant and outcome.

@@ -62,8 +62,14 @@ static void load_open(struct pipeline *pipeline, const struct open_position *ope
     slot->doubt = open->doubt;
     slot->ordered = open->ordered;
     slot->key = open->key;
-    if (open->ordered)
-        order_opened(&pipeline->order, open->key, 0);
+    if (!open->ordered)
+        return;
+    order_opened(&pipeline->order, open->key, 0);
+    if (!sequence_may_wait(pipeline))
+        return;
+    sequence_join(pipeline, slot);
+    /* The last leader may have ended before it had taken back all of a sequence. */
+    slot->behind = pipeline->order.waits > 0;
 }
 
 /* Takes a slot's place in the order from the store: the message may have been proposed under
@@ -349,30 +355,40 @@ bool pipeline_has_ready(const struct pipeline *pipeline)
     return pipeline->slots.by_state[SLOT_READY] > 0 || pipeline->outage.check == CHECK_DUE;
 }
 
-bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
+/* Chooses the messages of the next request. Returns false if there is none now. */
+static bool begin_request(struct pipeline *pipeline, uint64_t now_ms)
+{
+    uint32_t window = pipeline_window_now(pipeline, now_ms);
+    uint32_t sending = pipeline->slots.by_state[SLOT_SENDING];
+    if (window <= sending || pace_next_ms(&pipeline->controller.pace, now_ms) > now_ms)
+        return false;
+    struct slot *slot = sequence_next_first(pipeline);
+    /* The next step settles a message that is lost. */
+    if (slot == NULL || slot->shared->message.lost || !bucket_take(&pipeline->bucket, now_ms))
+        return false;
+    slot->round = pace_sent(&pipeline->controller.pace, now_ms);
+    slot->request_count = sequence_request(pipeline, slot, window - sending);
+    pipeline->request.next = slot;
+    pipeline->request.rest = slot->request_count;
+    return true;
+}
+
+static void send_next(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
 {
     struct slots *slots = &pipeline->slots;
-    if (is_held(pipeline, now_ms) || !pipeline_has_ready(pipeline))
-        return false;
-    if (pipeline->outage.check == CHECK_DUE) {
-        outage_send_check(pipeline, ret_send);
-        return true;
-    }
-    if (pipeline_window_now(pipeline, now_ms) <= slots->by_state[SLOT_SENDING] ||
-        pace_next_ms(&pipeline->controller.pace, now_ms) > now_ms ||
-        !bucket_take(&pipeline->bucket, now_ms))
-        return false;
-    uint32_t at = 0;
-    struct slot *slot = slots_next(slots, SLOT_READY, &at);
-    if (slot->shared->message.lost)
-        return false; /* The next step settles it. */
+    struct slot *slot = pipeline->request.next;
     slots_move(slots, slot, SLOT_SENDING);
+    slot->follows = pipeline->request.rest < slot->request_count;
     slot->probe = pipeline_in_outage(pipeline);
-    slot->round = pace_sent(&pipeline->controller.pace, now_ms);
     slot->old_target = false;
     slot->options_version = pipeline->options_version;
     slot->dispatched_ms = now_ms;
     pipeline->metrics->doubtful += slot->doubt;
+    if (--pipeline->request.rest > 0) {
+        pipeline->request.next = slots_after(slots, slot);
+        pipeline->request.next->round = slot->round;
+        pipeline->request.next->request_count = slot->request_count;
+    }
     *ret_send = (struct delivery_send){.publisher_id = pipeline->id,
                                        .token = slots_token(slots, slot),
                                        .options = &pipeline->options,
@@ -380,8 +396,31 @@ bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delive
                                        .attempt = slot->attempt,
                                        .replay_id = slot->replay_id,
                                        .doubt = slot->doubt,
-                                       .fresh = slot->repeated};
+                                       .fresh = slot->repeated,
+                                       .follows = slot->follows,
+                                       .rest = pipeline->request.rest};
+}
+
+bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send)
+{
+    if (pipeline->request.rest == 0) {
+        if (is_held(pipeline, now_ms) || !pipeline_has_ready(pipeline))
+            return false;
+        if (pipeline->outage.check == CHECK_DUE) {
+            outage_send_check(pipeline, ret_send);
+            return true;
+        }
+        if (!begin_request(pipeline, now_ms))
+            return false;
+    }
+    send_next(pipeline, now_ms, ret_send);
     return true;
+}
+
+bool pipeline_follows(const struct pipeline *pipeline, uint64_t token)
+{
+    const struct slot *slot = slots_of_token(&pipeline->slots, token);
+    return slot != NULL && slot->follows;
 }
 
 bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
@@ -389,7 +428,7 @@ bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms)
     const struct slot *slot = slots_of_token(&pipeline->slots, token);
     if (token == PIPELINE_CHECK_TOKEN)
         pipeline->outage.check = CHECK_CONNECTED;
-    if (slot == NULL || slot->state != SLOT_SENDING ||
+    if (slot == NULL || slot->state != SLOT_SENDING || slot->behind ||
         slot->options_version != pipeline->options_version || is_held(pipeline, now_ms) ||
         pipeline_has_expired(pipeline, slot, now_ms))
         return false;

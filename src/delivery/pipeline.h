@@ -115,6 +115,8 @@ struct restrictions {
                        * from those of the other voters, or has jumped. */
     uint64_t trusted_upto_ms; /* A later time means a jump that nobody has noticed yet; 0: none. */
     const struct clock_leaps *leaps; /* NULL: there are none. */
+    /* Every member can take over several open messages of one key (pipeline_sequence.c). */
+    bool sequences;
 };
 
 static inline bool restrictions_trust_clock(const struct restrictions *restrictions,
@@ -198,13 +200,16 @@ struct attempt pipeline_expired_attempt(const struct pipeline *pipeline,
 /* Returns whether a message may be sent, as soon as nothing holds it back. */
 bool pipeline_has_ready(const struct pipeline *pipeline);
 /* Fills in the next message to send, save for the epoch and the topic's name; the caller must send
- * it now. Returns false if there is none. A token is never used twice. */
+ * it now, and call again at once while its `rest` is not 0. Returns false if there is none. A token
+ * is never used twice. */
 bool pipeline_dispatch(struct pipeline *pipeline, uint64_t now_ms, struct delivery_send *ret_send);
 /* Returns whether a request may go out at this moment, and takes its place in the rate limit. It
  * was dispatched some time ago, for example because it needed a connection. Since then the
  * publisher may have been held back or changed, and the message may have expired. One that is
  * refused must be reported as TARGET_NOT_SENT. */
 bool pipeline_admit(struct pipeline *pipeline, uint64_t token, uint64_t now_ms);
+/* Returns whether a message was dispatched with `follows`, so that it is no request of its own. */
+bool pipeline_follows(const struct pipeline *pipeline, uint64_t token);
 /* Takes the result of a request, and copies the response. Returns false if the message must be sent
  * again under the same grant, so that the delivery has no result yet. */
 bool pipeline_report(struct pipeline *pipeline, const struct target_result *result,

@@ -37,6 +37,7 @@ static void batch_settled(struct pipeline *pipeline, uint32_t batch, uint64_t no
             pipeline_due_at(pipeline, now_ms);
         else if (slot->outcome.state == DELIVERY_RETRYING)
             pipeline_due_at(pipeline, slot->outcome.next_attempt_ms);
+        sequence_settled(pipeline, slot, now_ms);
         slots_release(&pipeline->slots, slot);
     }
 }

@@ -42,27 +42,29 @@ enum turn {
 };
 
 static enum turn judge_by_key(const struct pipeline *pipeline, const struct prefetched *message,
-                              uint64_t now_ms)
+                              uint32_t batch, uint64_t now_ms)
 {
     const struct order_key *entry = order_find(&pipeline->order, message->key);
     if (entry != NULL && order_key_is_held(&pipeline->order, message->key))
         return PARK;
-    if (entry == NULL || entry->open == 0)
+    if (entry == NULL || entry->open == 0 || sequence_has_room(pipeline, batch, message->key))
         return message->unwanted ? COUNT : OPEN;
     return entry->opened_ms + KEY_WAIT_MS <= now_ms ? PARK : WAIT_FOR_KEY;
 }
 
 static enum turn judge(const struct pipeline *pipeline, const struct prefetched *message,
-                       uint64_t now_ms)
+                       uint32_t batch, uint64_t now_ms)
 {
     enum ordering ordering = pipeline->options.ordering;
     if (message->shared == NULL)
         return COUNT;
     if (ordering == ORDERING_KEY && message->key != 0)
-        return judge_by_key(pipeline, message, now_ms);
+        return judge_by_key(pipeline, message, batch, now_ms);
     if (message->unwanted)
         return COUNT;
-    return ordering == ORDERING_STRICT && pipeline_strict_waits(pipeline) ? WAIT : OPEN;
+    if (ordering != ORDERING_STRICT || !pipeline_strict_waits(pipeline))
+        return OPEN;
+    return sequence_has_room(pipeline, batch, message->key) ? OPEN : WAIT;
 }
 
 /* Returns whether a message behind the first one could be opened now. *found_at caches its position
@@ -123,7 +125,7 @@ static void fill(struct pipeline *pipeline, struct draft *draft, uint32_t most, 
     uint64_t found_at = 0;
     while (ahead->count > 0 && grant->examined < EXAMINED_MAX) {
         const struct prefetched *next = prefetch_queue_at(ahead, 0);
-        enum turn turn = judge(pipeline, next, now_ms);
+        enum turn turn = judge(pipeline, next, batch, now_ms);
         bool expired = expiry_is_over(pipeline, next, now_ms);
         if (turn == OPEN && expired && grant->open_count == 0) {
             begin_expired(pipeline, draft);

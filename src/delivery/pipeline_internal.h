@@ -5,6 +5,7 @@
  *   pipeline_read.c     which reads a step starts, and their results
  *   pipeline_grant.c    which new messages are granted or parked
  *   pipeline_unpark.c   parked messages whose key is free again
+ *   pipeline_sequence.c ordered messages that share a request
  *   pipeline_applied.c  results of proposed commands
  *   pipeline_result.c   results of requests
  *   pipeline_expiry.c   messages that are too old to be sent
@@ -45,7 +46,7 @@
 enum {
     GRANTS_MAX = 2,          /* In flight at once. */
     PARKED_KEYS = 16,        /* Keys that are unparked at once. */
-    PARKED_READ = 32,        /* Parked messages read at once. */
+    PARKED_READ = 32,        /* Parked messages read at once, or as many as a request takes. */
     EXPIRED_MAX = 256,       /* In one grant. */
     ERROR_BACKOFF_MS = 1000, /* After a failed read or a refused command. */
 };
@@ -100,9 +101,10 @@ struct parked_key {
     uint64_t key;  /* 0, until it was read: the key with the first message. */
     uint64_t from; /* First position that is not in `messages`. */
     struct prefetch_queue messages;
-    uint32_t batch;             /* Of the command in flight, ... */
-    uint32_t examined;          /* ... which covers so many messages ... */
-    uint64_t open[PARKED_READ]; /* ... and opens these. */
+    uint32_t batch;    /* Of the command in flight, ... */
+    uint32_t examined; /* ... which covers so many messages ... */
+    uint64_t *open;    /* ... and opens these. */
+    uint32_t open_capacity;
 };
 
 /* The keys that are being unparked, and the memory of their effects. */
@@ -138,6 +140,10 @@ struct pipeline {
     } parked;
     struct slots slots;
     struct order order;
+    struct {
+        struct slot *next; /* Of the request that is being dispatched, ... */
+        uint32_t rest;     /* ... of which so many messages are left. */
+    } request;
 
     /* State of the store that must be read before anything is granted. */
     struct {
@@ -211,9 +217,7 @@ static inline uint32_t pipeline_window(const struct pipeline *pipeline)
 static inline uint32_t pipeline_window_now(const struct pipeline *pipeline, uint64_t now_ms)
 {
     uint32_t window = controller_window(&pipeline->controller, &pipeline->options, now_ms);
-    uint64_t limit = pipeline->requests_max;
-    if (pipeline->options.type == PUBLISHER_PUBSUB)
-        limit *= pipeline->options.chunk_size;
+    uint64_t limit = (uint64_t)pipeline->requests_max * controller_request_max(&pipeline->options);
     return limit < window ? (uint32_t)limit : window;
 }
 
@@ -279,8 +283,8 @@ bool pipeline_has_expired(const struct pipeline *pipeline, const struct slot *sl
  * doubt under AT_MOST_ONCE. */
 void pipeline_settle_unsent(struct pipeline *pipeline, uint64_t now_ms);
 /* Gives an outcome to messages that were to be sent again at once, because the publisher is held
- * back: they are due when it is not. */
-void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms);
+ * back (`all`), or because they are behind one that waits. They are due at once. */
+void pipeline_settle_repeats(struct pipeline *pipeline, bool all, uint64_t now_ms);
 
 /* ---- pipeline_expiry.c ---- */
 
@@ -324,6 +328,29 @@ bool pipeline_reload(struct pipeline *pipeline, struct pipeline_effects *effects
 /* Reads new messages, and at most `most` due retries. */
 void pipeline_read(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
                    struct pipeline_effects *effects);
+
+/* ---- pipeline_sequence.c ---- */
+
+/* Returns how many messages a new sequence may have. */
+uint32_t sequence_max(const struct pipeline *pipeline);
+/* Returns whether ordered retries may have to wait for one another. */
+bool sequence_may_wait(const struct pipeline *pipeline);
+/* Returns whether this command has opened messages of the key, and may open one more. */
+bool sequence_has_room(const struct pipeline *pipeline, uint32_t batch, uint64_t key);
+/* Puts a new slot behind those of its key that were opened with it, if there are any. */
+void sequence_join(struct pipeline *pipeline, struct slot *slot);
+/* Returns whether a retry is opened together with the messages that wait behind it. */
+bool sequence_takes_followers(const struct pipeline *pipeline, const struct prefetched *first);
+/* Returns a ready slot that waits for no other, or NULL. */
+struct slot *sequence_next_first(const struct pipeline *pipeline);
+/* Returns how many messages the request of this slot carries, up to `most`. */
+uint32_t sequence_request(const struct pipeline *pipeline, const struct slot *first, uint32_t most);
+/* Returns whether the slot's message must be sent again in a smaller request, and notes its size. */
+bool sequence_splits(struct slot *slot, const struct target_result *result);
+/* The slot's message goes back to the store. */
+void sequence_break(struct pipeline *pipeline, const struct slot *slot);
+/* The slot's outcome or withdrawal was applied. */
+void sequence_settled(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms);
 
 /* ---- pipeline_unpark.c ---- */
 

@@ -166,7 +166,8 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     if (due) {
         retries->replan.read_ms = 0;
         retries->first_due_ms = 0; /* The result has the next one. */
-        effects->due = (struct due_range){.upto_ms = now_ms};
+        effects->due =
+            (struct due_range){.upto_ms = now_ms, .in_order = sequence_may_wait(pipeline)};
         return;
     }
     retries->replan.read_ms = retries->replan.from_ms;
@@ -175,7 +176,8 @@ static void read_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
     effects->due = (struct due_range){.from_ms = retries->replan.from_ms,
                                       .upto_ms = UINT64_MAX,
                                       .since_ms = retries->replan.since_ms,
-                                      .now_ms = now_ms};
+                                      .now_ms = now_ms,
+                                      .in_order = sequence_may_wait(pipeline)};
 }
 
 void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetched *messages,
@@ -189,9 +191,15 @@ void pipeline_take_due(struct pipeline *pipeline, int code, const struct prefetc
         pipeline_back_off(pipeline, now_ms);
         return;
     }
+    bool takes_followers = false;
     for (uint32_t i = 0; i < count; i++) {
-        if (slots_at(&pipeline->slots, messages[i].position) == NULL)
-            prefetch_queue_push(&retries->due, &messages[i]);
+        const struct prefetched *message = &messages[i];
+        bool takes = (takes_followers || !message->follows) &&
+                     slots_at(&pipeline->slots, message->position) == NULL;
+        takes_followers =
+            takes && (message->follows || sequence_takes_followers(pipeline, message));
+        if (takes)
+            prefetch_queue_push(&retries->due, message);
     }
     if (next_due_ms != 0)
         pipeline_due_at(pipeline, next_due_ms);

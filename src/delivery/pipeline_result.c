@@ -13,6 +13,7 @@
  *                                   marked if in doubt; once a grant. If the publisher is
  *                                   held back: retried later; uses no attempt
  *
+ * Of ordered messages that share a request only the first uses an attempt, and waits for a backoff.
  * Retry-After also holds the whole publisher, and 410 pauses it. The result of a request to a
  * replaced target counts only for the message, which is then retried at once. */
 #include "pipeline_internal.h"
@@ -130,6 +131,11 @@ static void failed(struct pipeline *pipeline, struct slot *slot, enum verdict ve
         return;
     }
     outcome->state = DELIVERY_RETRYING;
+    if (slot->follows && fault != FAULT_OF_MESSAGE) {
+        outcome->next_attempt_ms = now_ms;
+        outcome->uncounted = true;
+        return;
+    }
     outcome->next_attempt_ms = at_once ? now_ms : retry_ms(pipeline, slot, verdict, now_ms);
     outcome->uncounted = verdict != VERDICT_MESSAGE;
     outcome->held = !at_once && pipeline->controller.suspects;
@@ -194,6 +200,10 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
         slots_send_again(&pipeline->slots, slot);
         return false;
     }
+    if (sequence_splits(slot, result)) {
+        slots_send_again(&pipeline->slots, slot);
+        return false;
+    }
     slot->outcome.attempt = *attempt;
     slot->outcome.attempt.number = slot->attempt;
     slot->outcome.attempt.maybe_duplicate = slot->doubt;
@@ -220,12 +230,12 @@ bool pipeline_report(struct pipeline *pipeline, const struct target_result *resu
 /* ---- Messages that are not sent ---- */
 
 /* They cannot be withdrawn: the log would not know that they may have arrived. */
-void pipeline_settle_repeats(struct pipeline *pipeline, uint64_t now_ms)
+void pipeline_settle_repeats(struct pipeline *pipeline, bool all, uint64_t now_ms)
 {
     struct slot *slot;
     uint32_t at = 0;
     while ((slot = slots_next(&pipeline->slots, SLOT_READY, &at)) != NULL) {
-        if (!slot->repeated)
+        if (!slot->repeated || (!all && !slot->behind))
             continue;
         pipeline->metrics->outcomes[slot->outcome.attempt.class]++;
         decide(pipeline, slot, NULL, now_ms);

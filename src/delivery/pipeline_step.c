@@ -37,6 +37,7 @@ static uint32_t room(struct pipeline *pipeline, uint64_t now_ms)
         limit = rate_room(pipeline->bucket.rate / 60.0, bucket_level(&pipeline->bucket, now_ms));
     if (pace_rate(pace) != 0) {
         uint32_t paced = rate_room(pace_rate(pace), pace_next_ms(pace, now_ms) <= now_ms);
+        paced *= sequence_max(pipeline); /* The pace counts a sequence as one. */
         limit = paced < limit ? paced : limit;
     }
     uint32_t waiting = by_state[SLOT_PROPOSED] + by_state[SLOT_READY];
@@ -95,8 +96,13 @@ static void reserve_outcomes(struct pipeline *pipeline)
 static void leave_order(struct pipeline *pipeline, const struct slot *slot,
                         enum delivery_state state)
 {
+    if (state == DELIVERY_RETRYING)
+        sequence_break(pipeline, slot);
     if (!slot->ordered)
         return;
+    /* A key that is being read would replace its counts with older ones. */
+    if (pipeline->reload.needs_keys && (state == DELIVERY_RETRYING || state == DELIVERY_AMBIGUOUS))
+        pipeline_recount(pipeline);
     if (state == DELIVERY_RETRYING)
         order_waits(&pipeline->order, slot->key);
     else if (state == DELIVERY_AMBIGUOUS)
@@ -136,12 +142,15 @@ static void propose_outcomes(struct pipeline *pipeline, struct pipeline_effects 
     effects->outcome_count = count;
 }
 
-static void withdraw(struct pipeline *pipeline, enum slot_state state,
+static void withdraw(struct pipeline *pipeline, enum slot_state state, bool all,
                      struct pipeline_effects *effects)
 {
     struct slot *slot;
     uint32_t at = 0;
     while ((slot = slots_next(&pipeline->slots, state, &at)) != NULL) {
+        if (!all && (!slot->behind || slot->repeated))
+            continue;
+        effects->withdraw = pipeline_positions(pipeline, POSITIONS_WITHDRAW);
         slot->batch = effects->withdraw_batch;
         slot->withdrawn = true;
         effects->withdraw[effects->withdraw_count++] = slot->position;
@@ -154,9 +163,8 @@ static void withdraw(struct pipeline *pipeline, enum slot_state state,
  * them: the store remembers that they are in doubt. */
 static void withdraw_unsent(struct pipeline *pipeline, struct pipeline_effects *effects)
 {
-    effects->withdraw = pipeline_positions(pipeline, POSITIONS_WITHDRAW);
-    withdraw(pipeline, SLOT_READY, effects);
-    withdraw(pipeline, SLOT_LOADING, effects);
+    withdraw(pipeline, SLOT_READY, true, effects);
+    withdraw(pipeline, SLOT_LOADING, true, effects);
 }
 
 /* Logs what the next leader must know about the target. */
@@ -201,8 +209,11 @@ void pipeline_open(struct pipeline *pipeline, struct prefetched *message, uint32
     message->ordered = pipeline->options.ordering == ORDERING_STRICT ||
                        (pipeline->options.ordering == ORDERING_KEY && message->key != 0);
     struct slot *slot = take_slot(pipeline, message, batch);
-    if (slot->ordered)
-        order_opened(&pipeline->order, slot->key, now_ms);
+    if (!slot->ordered)
+        return;
+    order_opened(&pipeline->order, slot->key, now_ms);
+    if (sequence_max(pipeline) > 1)
+        sequence_join(pipeline, slot);
 }
 
 uint32_t pipeline_propose_due(struct pipeline *pipeline, uint32_t most, uint64_t now_ms,
@@ -213,15 +224,22 @@ uint32_t pipeline_propose_due(struct pipeline *pipeline, uint32_t most, uint64_t
     if (count == 0 || pending_in_flight(&retries->intent))
         return 0;
     effects->intent = pipeline_positions(pipeline, POSITIONS_INTENT);
+    uint32_t last = 0; /* An index: taking a slot may move the others. */
     for (uint32_t i = 0; i < count; i++) {
         struct prefetched message = prefetch_queue_pop(&retries->due);
         struct slot *slot = take_slot(pipeline, &message, effects->intent_batch);
         effects->intent[i] = slot->position;
+        if (message.follows)
+            slots_link(&pipeline->slots, &pipeline->slots.array[last], slot);
+        last = (uint32_t)(slot - pipeline->slots.array);
         if (!slot->ordered)
             continue;
         order_opened(&pipeline->order, slot->key, now_ms);
         order_retried(&pipeline->order, slot->key);
     }
+    /* The rest of a sequence is read again when this part is settled. */
+    while (retries->due.count > 0 && prefetch_queue_at(&retries->due, 0)->follows)
+        shared_message_unref(prefetch_queue_pop(&retries->due).shared);
     effects->intent_count = count;
     pending_begin(&retries->intent);
     retries->intent_count = count;
@@ -336,9 +354,12 @@ static void step(struct pipeline *pipeline, uint64_t now_ms, struct pipeline_eff
     uint64_t check_ms = outage_plan(pipeline, stopped, now_ms);
     uint64_t until_ms = held_until_ms(pipeline, now_ms);
     bool held = stopped || until_ms > 0;
-    if (held)
-        pipeline_settle_repeats(pipeline, now_ms);
+    bool has_sequences = controller_sends_batches(&pipeline->options);
+    if (held || has_sequences)
+        pipeline_settle_repeats(pipeline, held, now_ms);
     propose_outcomes(pipeline, effects);
+    if (has_sequences)
+        withdraw(pipeline, SLOT_READY, false, effects);
     log_target(pipeline, effects);
     if (held) {
         hold(pipeline, stopped ? 0 : until_ms, now_ms, effects);

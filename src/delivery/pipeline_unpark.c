@@ -4,7 +4,7 @@
  *                                   ^                                 |
  *                                   +------------ delivered ----------+
  *
- * Under ORDERING_KEY several keys are unparked at once, each with one open message. After a change
+ * Under ORDERING_KEY several keys are unparked at once, each with one open sequence. After a change
  * to another ordering, messages that are still parked go before all new ones, in the order of the
  * keys' first positions: as many as may be in flight with ORDERING_NONE, one at a time with
  * ORDERING_STRICT. */
@@ -103,13 +103,19 @@ static bool is_blocked(const struct pipeline *pipeline, const struct parked_key 
            (entry == NULL || order_key_is_blocked(&pipeline->order, entry));
 }
 
+/* Returns how many messages of a key are read, and at most opened, at once. */
+static uint32_t read_count(const struct pipeline *pipeline)
+{
+    return sequence_max(pipeline) > PARKED_READ ? sequence_max(pipeline) : PARKED_READ;
+}
+
 static void read_messages(struct pipeline *pipeline, struct parked_key *key,
                           struct pipeline_effects *effects)
 {
     key->state = PARKED_KEY_READING;
     effects->parked_reads = pipeline->parked.work->parked_reads;
     effects->parked_reads[effects->parked_read_count++] =
-        (struct parked_read){.key = key->key, .from = key->from, .count = PARKED_READ};
+        (struct parked_read){.key = key->key, .from = key->from, .count = read_count(pipeline)};
 }
 
 /* Opens messages as far as the order allows, and counts those that the filter excludes. Under
@@ -119,9 +125,15 @@ static void propose(struct pipeline *pipeline, struct parked_key *key, uint32_t 
 {
     struct prefetch_queue *messages = &key->messages;
     bool expires = expiry_is_over(pipeline, prefetch_queue_at(messages, 0), now_ms);
-    uint32_t most = expires ? expiry_room(pipeline, PARKED_READ)
-                    : pipeline->options.ordering == ORDERING_NONE ? room
-                                                                  : 1;
+    uint32_t most = room;
+    if (expires)
+        most = expiry_room(pipeline, PARKED_READ);
+    else if (pipeline->options.ordering != ORDERING_NONE && most > sequence_max(pipeline))
+        most = sequence_max(pipeline);
+    if (key->open_capacity < most) {
+        key->open_capacity = most;
+        key->open = memory_resize(key->open, most * sizeof *key->open);
+    }
     uint32_t batch = pipeline_batch(pipeline);
     uint32_t i = effects->unpark_count++;
     struct command_unpark *unpark = &pipeline->parked.work->unparks[i];
@@ -275,8 +287,10 @@ void unpark_close(struct pipeline *pipeline)
     parked_cache_empty(&pipeline->parked.cache);
     struct unparking *work = pipeline->parked.work;
     for (uint32_t i = 0; work != NULL && i < PARKED_KEYS; i++) {
-        if (work->keys[i] != NULL)
-            prefetch_queue_close(&work->keys[i]->messages);
+        if (work->keys[i] == NULL)
+            continue;
+        prefetch_queue_close(&work->keys[i]->messages);
+        free(work->keys[i]->open);
         free(work->keys[i]);
     }
     free(work);

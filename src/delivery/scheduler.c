@@ -139,11 +139,12 @@ enum failure_event scheduler_report(struct scheduler *scheduler, const struct ta
     bool sent = result->end != TARGET_NOT_SENT;
     bool final = sent;
     if (publisher != NULL) {
-        assert(publisher->sends > 0);
+        uint32_t ended = !pipeline_follows(publisher->pipeline, result->token);
+        assert(publisher->sends >= ended);
         bool answered = attempt->class != ATTEMPT_TIMEOUT && !attempt_had_no_connection(attempt);
         if (sent && !result->follows && result->token != PIPELINE_CHECK_TOKEN)
             scheduler_note_result(scheduler, publisher, answered, now_ms);
-        scheduler_count_requests(scheduler, publisher, publisher->sends - 1,
+        scheduler_count_requests(scheduler, publisher, publisher->sends - ended,
                                  sent ? answered : publisher->responsive);
         final = pipeline_report(publisher->pipeline, result, now_ms);
         scheduler_wake_senders(scheduler);
@@ -250,6 +251,19 @@ static void propose_all(struct scheduler *scheduler, struct delivery_publisher *
 
 /* ---- Sending ---- */
 
+/* Hands over the messages of one request, of which `send` is the first. */
+static void send_request(struct scheduler *scheduler, struct delivery_publisher *publisher,
+                         struct delivery_send *send, uint64_t now_ms)
+{
+    do {
+        send->epoch = scheduler->options.epoch;
+        send->topic = publisher->topic->name;
+        scheduler->statistics.doubtful += send->doubt;
+        scheduler->turn_bytes += send->shared->size;
+        scheduler->port.send(scheduler->port.context, send);
+    } while (send->rest > 0 && pipeline_dispatch(publisher->pipeline, now_ms, send));
+}
+
 static void send_all(struct scheduler *scheduler, struct delivery_publisher *publisher,
                      bool cautious, uint64_t now_ms)
 {
@@ -261,15 +275,12 @@ static void send_all(struct scheduler *scheduler, struct delivery_publisher *pub
     bool woken = scheduler_take_turn(scheduler, publisher);
     while (pipeline_has_ready(publisher->pipeline) && scheduler_may_send(scheduler, publisher) &&
            pipeline_dispatch(publisher->pipeline, now_ms, &send)) {
-        send.epoch = scheduler->options.epoch;
-        send.topic = publisher->topic->name;
-        scheduler->statistics.doubtful += send.doubt;
         scheduler_note_request(publisher, now_ms);
         if (cautious && publisher->sends < SCHEDULER_FIRST_REQUESTS)
             scheduler->turn_bytes += CONNECTION_BYTES;
         scheduler_count_requests(scheduler, publisher, publisher->sends + 1, publisher->responsive);
-        scheduler->turn_bytes += REQUEST_BYTES + send.shared->size;
-        scheduler->port.send(scheduler->port.context, &send);
+        scheduler->turn_bytes += REQUEST_BYTES;
+        send_request(scheduler, publisher, &send, now_ms);
         if (scheduler->turn_bytes >= BOUND_TURN_BYTES) {
             scheduler_queue_step(scheduler, publisher);
             break;

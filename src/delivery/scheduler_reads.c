@@ -158,6 +158,7 @@ static bool prefetch(const struct delivery_topic *topic, const struct feed_item 
                                .doubt = item->doubt,
                                .undecided = item->undecided,
                                .ordered = item->ordered,
+                               .follows = item->follows,
                                .unwanted = mark != NULL && mark->unwanted,
                                .discarded = item->discarded};
     if (is_range || item->discarded)

@@ -66,8 +66,19 @@ void slots_send_again(struct slots *slots, struct slot *slot)
     slots_move(slots, slot, SLOT_READY);
 }
 
+void slots_link(struct slots *slots, struct slot *last, struct slot *slot)
+{
+    last->after = (uint32_t)(slot - slots->array) + 1;
+    slot->before = (uint32_t)(last - slots->array) + 1;
+    slot->place = last->place + 1;
+}
+
 void slots_release(struct slots *slots, struct slot *slot)
 {
+    if (slot->before != 0)
+        slots->array[slot->before - 1].after = slot->after;
+    if (slot->after != 0)
+        slots->array[slot->after - 1].before = slot->before;
     shared_message_unref(slot->shared);
     free(slot->texts);
     slot->shared = NULL;

@@ -45,6 +45,14 @@ struct slot {
     uint64_t dispatched_ms;   /* ... at this time, ... */
     uint32_t round;           /* ... in this round of the pace. */
     uint32_t batch;           /* Of the command in flight. */
+    /* Its sequence (pipeline_sequence.c). */
+    uint32_t before; /* Neighbours, as an index plus one; 0: none. */
+    uint32_t after;
+    uint32_t place;         /* How many were opened before it. */
+    uint32_t request_count; /* Messages of the sequence in its request, ... */
+    bool follows;           /* ... of which it is not the first. */
+    uint32_t request_max;   /* After a rejection; 0: no limit. */
+    bool behind;            /* An earlier one waits in the store: it must not be sent. */
     struct outcome outcome;
     char *texts; /* Owned: the response and headers of outcome.attempt. */
 };
@@ -64,6 +72,13 @@ void slots_move(struct slots *slots, struct slot *slot, enum slot_state state);
 /* Makes a request's slot ready again, under a new token. */
 void slots_send_again(struct slots *slots, struct slot *slot);
 void slots_release(struct slots *slots, struct slot *slot);
+/* Puts a slot behind the last one of a sequence, which it leaves when it is released. */
+void slots_link(struct slots *slots, struct slot *last, struct slot *slot);
+/* Returns the next slot of its sequence, or NULL. */
+static inline struct slot *slots_after(const struct slots *slots, const struct slot *slot)
+{
+    return slot->after == 0 ? NULL : &slots->array[slot->after - 1];
+}
 /* Returns the slot of a position, or NULL. */
 struct slot *slots_at(const struct slots *slots, uint64_t position);
 /* Returns the slot with this token, or NULL. */

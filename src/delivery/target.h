@@ -21,6 +21,11 @@ struct delivery_send {
     bool test;          /* Not a message: a user tries the target. Epoch 0. */
     /* Not a message: it finds out whether a connection can be made, and allows() then refuses it. */
     bool check;
+    /* Ordered messages that must go in one request, which arrives whole or not at all. They are
+     * handed over one after the other. If the target rejects the request, they come again in
+     * halves. */
+    bool follows;  /* This is not its first one. */
+    uint32_t rest; /* So many come after this one. */
 };
 
 /* Returns the time-out of its request. A check is brief, since thousands may wait for silent
@@ -42,7 +47,7 @@ enum target_end {
 /* Who is to blame for a failure, where the target knows it. */
 enum target_fault {
     FAULT_UNKNOWN,
-    FAULT_OF_MESSAGE, /* It can never be delivered: no further attempt. */
+    FAULT_OF_MESSAGE, /* It, or one of its request, can never be delivered: no further attempt. */
     FAULT_OF_TARGET,  /* Somebody must repair it: no message uses an attempt. */
 };
 

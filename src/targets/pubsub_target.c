@@ -45,7 +45,7 @@ struct batch {
     uint32_t timeout_ms;
     uint64_t started_ms; /* Wall clock. */
     bool allowed;        /* Its first byte may have gone out. */
-    bool keyed;          /* It takes no other message. */
+    bool ordered;        /* Its messages have an ordering key, or it is a check. */
     bool fresh;          /* Use a new connection. */
     bool renewed;        /* It goes out again with another token. */
 };
@@ -113,6 +113,7 @@ static struct batch *batch_take(struct pubsub_target *target, struct lane *lane)
     batch->lane = lane;
     batch->count = 0;
     batch->allowed = false;
+    batch->ordered = false;
     batch->fresh = false;
     batch->renewed = false;
     batch->body.length = 0;
@@ -331,7 +332,6 @@ static void split(struct batch *batch)
         uint32_t to = half == 0 ? batch->count / 2 : batch->count;
         part->epoch = batch->epoch;
         part->timeout_ms = batch->timeout_ms;
-        part->keyed = true;
         part->url.length = 0;
         encoder_bytes(&part->url, encoder_slice(&batch->url));
         for (uint32_t i = from; i < to; i++)
@@ -362,8 +362,8 @@ static void judge(struct batch *batch, struct target_result *result, struct atte
         result->fault = FAULT_OF_TARGET;
     if (fault != PUBSUB_INVALID)
         return;
-    if (batch->lane->blamed < BLAMED_IN_A_ROW) {
-        batch->lane->blamed++;
+    if (batch->count > 1 || batch->lane->blamed < BLAMED_IN_A_ROW) {
+        batch->lane->blamed += batch->count == 1;
         result->fault = FAULT_OF_MESSAGE;
         return;
     }
@@ -408,7 +408,7 @@ static void on_done(struct http_call *call)
     if (status == 401 && target->token != NULL && !batch->renewed &&
         google_token_refused(target->token, (const char *)batch->authorization.data))
         send_again(batch);
-    else if (status == 400 && batch->count > 1 &&
+    else if (status == 400 && batch->count > 1 && !batch->ordered &&
              pubsub_answer_read(status, encoder_slice(&batch->answer), &words) == PUBSUB_INVALID)
         split(batch);
     else
@@ -424,7 +424,7 @@ static bool fits(const struct batch *batch, const struct delivery_send *send, si
     enum { AROUND = 32 }; /* {"messages":[...]} */
     uint32_t most =
         send->options->chunk_size < PUBSUB_MESSAGES ? send->options->chunk_size : PUBSUB_MESSAGES;
-    return !batch->keyed && batch->epoch == send->epoch && batch->count < most &&
+    return !batch->ordered && batch->epoch == send->epoch && batch->count < most &&
            batch->body.length + length + AROUND <= PUBSUB_BODY_BYTES &&
            slice_equal(encoder_slice(&batch->name), send->options->target);
 }
@@ -433,13 +433,13 @@ static struct batch *find_batch(struct pubsub_target *target, const struct deliv
                                 size_t length)
 {
     struct lane *lane = lane_take(target, send);
-    bool keyed = send->check || pubsub_ordering_key(send).length > 0;
-    if (lane->filling != NULL && !keyed && fits(lane->filling, send, length))
+    bool ordered = send->check || pubsub_ordering_key(send).length > 0;
+    if (lane->filling != NULL && (ordered ? send->follows : fits(lane->filling, send, length)))
         return lane->filling;
     lane_close_batch(lane);
     struct batch *batch = batch_take(target, lane);
     batch->epoch = send->epoch;
-    batch->keyed = keyed;
+    batch->ordered = ordered;
     batch->timeout_ms = delivery_timeout_ms(send);
     batch->name.length = 0;
     encoder_bytes(&batch->name, send->options->target);
@@ -470,6 +470,9 @@ static void pubsub_target_send(struct delivery_target *interface, const struct d
     const char *reason = pubsub_message_refusal(send, target->scratch.length);
     if (reason != NULL) {
         refuse(target, send, reason);
+        /* The messages behind it must not join the request of another key. */
+        if (!send->follows && send->rest > 0)
+            lane_close_batch(lane_take(target, send));
     } else {
         struct batch *batch = find_batch(target, send, target->scratch.length);
         batch->fresh = batch->fresh || send->fresh;

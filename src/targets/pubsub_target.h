@@ -8,8 +8,8 @@
  * limits; a lone message goes at once. One bad message makes Google refuse the whole request: the
  * batch is halved until the bad one is alone.
  *
- * A publisher has at most max_in_flight requests under way. With an ordering each request has the
- * messages of one key, of which the pipeline sends one at a time.
+ * A publisher has at most max_in_flight requests under way. With an ordering the pipeline says
+ * which messages share a request, and does the halving itself.
  * Thread: the loop. */
 #ifndef POSTOFFICE_TARGETS_PUBSUB_TARGET_H
 #define POSTOFFICE_TARGETS_PUBSUB_TARGET_H

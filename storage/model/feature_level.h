@@ -18,7 +18,8 @@
  *     5      0.4.0    positions that join their topic's last run (storage/log_append.h);
  *                     when_full and dead_letter_seconds; removing what was discarded before
  *                     its turn; commands with a held clock (clock_leaps.h); more options of
- *                     publishers; a release of all scheduled messages that are due
+ *                     publishers; a release of all scheduled messages that are due; several
+ *                     open messages of one key or strict order
  *
  * During an upgrade, members of several versions run together. New commands, records and frames
  * must not be used before every member knows them. The level is replicated: it starts at 1, and the
@@ -57,6 +58,7 @@ enum {
     FEATURE_LEVEL_QUOTAS = 5,
     FEATURE_LEVEL_LEAPS = 5,
     FEATURE_LEVEL_DUE_FIRST = 5,
+    FEATURE_LEVEL_SEQUENCES = 5,
     FEATURE_LEVEL_KNOWN = 5, /* The newest that this program supports. */
     /* Lower formats were never released. */
     FEATURE_LEVEL_FORMAT_BASE = 5,

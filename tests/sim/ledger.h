@@ -29,6 +29,10 @@ struct track {
     bool parked;
     enum ordering order; /* The ordering under which it was opened. */
     uint64_t opened_index;
+    /* The entry that opened it in its turn, and the first position of the batch; 0: it has left its
+     * batch. */
+    uint64_t batch_index;
+    uint64_t batch_first;
     /* From the network. */
     bool undecided;          /* Sent, and its outcome is not in the log. */
     bool doubtful;           /* It was undecided when it was sent again or taken over. */
@@ -50,6 +54,7 @@ struct options_version {
     enum poison on_poison;
     enum guarantee guarantee;
     uint32_t max_in_flight;
+    uint32_t chunk_size; /* Messages in one request. */
     uint32_t max_attempts;
     uint32_t rate;
     uint64_t expire_ms; /* 0: never. */
@@ -133,6 +138,7 @@ struct ledger {
     struct draft (*drafts)[POSITIONS_MAX + 1]; /* [publisher][the grant's `from`] */
     struct ledger_replay replays[REPLAYS_MAX + 1];
     struct ledger_token tokens[TOKENS_MAX];
+    bool has_batches;       /* The feature level allows ordered ones. */
     uint64_t takeover_term; /* Of the last TAKEOVER. */
     uint64_t takeover_index;
     /* The term of a leader that drained and then transferred. The next takeover must find nothing

@@ -2,6 +2,7 @@
  * an outage may cost. */
 #include "ledger_internal.h"
 #include "storage/model/attempt.h"
+#include "storage/model/feature_level.h"
 
 enum { HOLDS_IN_A_ROW = 8 };
 
@@ -129,6 +130,7 @@ static void add_version(struct world *world, struct ledger_publisher *publisher,
         .on_poison = options->on_poison,
         .guarantee = options->guarantee,
         .max_in_flight = options->max_in_flight,
+        .chunk_size = options->type == PUBLISHER_PUBSUB ? options->chunk_size : 1,
         .max_attempts = options->max_attempts,
         .rate = options->rate_limit_per_second,
         .expire_ms = options->expire_after_seconds * 1000ul,
@@ -195,6 +197,13 @@ static void record_circuit(struct world *world, const struct command *command,
     world->result->totals.circuits += circuit.circuit.state == CIRCUIT_OPEN;
 }
 
+static void record_level(struct world *world, const struct command *command)
+{
+    struct command_level level;
+    if (command_level_decode(command->body, &level) == 0)
+        world->ledger->has_batches = level.level >= FEATURE_LEVEL_SEQUENCES;
+}
+
 /* ---- Decisions ---- */
 
 void ledger_send_again(struct world *world, uint32_t id, uint64_t position)
@@ -207,6 +216,7 @@ void ledger_send_again(struct world *world, uint32_t id, uint64_t position)
     struct track *track = track_of(world, id, position);
     track->reached = 0;
     track->delivered = false;
+    track->batch_first = 0;
     if (!told.ordered)
         track->order = ORDERING_NONE;
     world->result->totals.decided++;
@@ -255,6 +265,9 @@ void ledger_record_delivery(struct world *world, const struct command *command,
         break;
     case COMMAND_PUBLISHER_PAUSE:
         record_pause(world, command, entry->index);
+        break;
+    case COMMAND_LEVEL:
+        record_level(world, command);
         break;
     case COMMAND_CIRCUIT:
         record_circuit(world, command, entry);

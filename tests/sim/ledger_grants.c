@@ -62,7 +62,8 @@ static bool holds_up(struct world *world, uint32_t id, uint64_t before, uint64_t
            (told.state == MODEL_AMBIGUOUS && block);
 }
 
-static void check_order(struct world *world, uint32_t id, uint64_t position,
+/* `from`: the first position of the command. What that has opened may form a batch. */
+static void check_order(struct world *world, uint32_t id, uint64_t position, uint64_t from,
                         const struct options_version *then, const struct options_version *now)
 {
     bool block = then->on_poison == POISON_BLOCK && now->on_poison == POISON_BLOCK;
@@ -72,15 +73,22 @@ static void check_order(struct world *world, uint32_t id, uint64_t position,
         track->order = ORDERING_NONE;
     if (track->order == ORDERING_NONE)
         return;
-    for (uint64_t p = world->ledger->publishers[id].start; p < position; p++)
-        if (ledger_has(world->ledger, id, p) &&
-            holds_up(world, id, p, position, track->order, block)) {
+    uint32_t room = world->ledger->has_batches && !block ? then->chunk_size - 1 : 0;
+    track->batch_index = track->opened_index;
+    track->batch_first = position;
+    for (uint64_t p = world->ledger->publishers[id].start; p < position; p++) {
+        if (!ledger_has(world->ledger, id, p) ||
+            !holds_up(world, id, p, position, track->order, block))
+            continue;
+        if (p < from || !track_of(world, id, p)->open || room-- == 0) {
             oracle_violate(world,
                            "publisher %u: position %lu is opened before %lu, "
                            "which comes first in the order, is settled",
                            id, (unsigned long)position, (unsigned long)p);
             return;
         }
+        track->batch_first = track_of(world, id, p)->batch_first;
+    }
 }
 
 /* ---- Opening ---- */
@@ -106,7 +114,8 @@ static void open_track(struct world *world, uint32_t publisher_id, uint64_t posi
     track->parked = false;
     track->opened_index = index;
     trace(world, TRACE_GRANT, publisher_id, position, index, 0);
-    if (++publisher->open > newest(publisher)->max_in_flight && !expired)
+    if (++publisher->open > newest(publisher)->max_in_flight * newest(publisher)->chunk_size &&
+        !expired)
         oracle_violate(world, "publisher %u: %u positions are open", publisher_id, publisher->open);
 }
 
@@ -144,7 +153,7 @@ void ledger_proposed(struct ledger *ledger, const struct node *node, const struc
 }
 
 /* Checks a position that a grant has passed: whether the filter wants it, and what became of it. */
-static void check_walked(struct world *world, uint32_t id, uint64_t position,
+static void check_walked(struct world *world, uint32_t id, uint64_t position, uint64_t from,
                          const struct options_version *then, const struct entry *entry,
                          uint64_t time_ms)
 {
@@ -167,7 +176,7 @@ static void check_walked(struct world *world, uint32_t id, uint64_t position,
         then->expire_ms != 0 && model_due_ms(ledger->model, position) + then->expire_ms <= time_ms;
     open_track(world, id, position, entry->index, expired);
     if (!expired)
-        check_order(world, id, position, then, now);
+        check_order(world, id, position, from, then, now);
 }
 
 static const struct options_version *options_of_draft(struct world *world, uint32_t id,
@@ -190,7 +199,7 @@ void ledger_record_grant(struct world *world, const struct command *command,
     const struct options_version *then = options_of_draft(world, id, grant.from, entry);
     for (uint64_t p = grant.from; p <= grant.upto; p++)
         if (ledger_has(world->ledger, id, p))
-            check_walked(world, id, p, then, entry, command->time_ms);
+            check_walked(world, id, p, grant.from, then, entry, command->time_ms);
     for (uint32_t i = 0; i < grant.parked_count; i++)
         track_of(world, id, grant.parked[i])->parked = true;
     world->result->totals.parked += grant.parked_count;
@@ -209,7 +218,7 @@ void ledger_record_unpark(struct world *world, const struct command *command,
         if (!track_of(world, id, p)->parked || key_at(world, p) != key)
             continue;
         track_of(world, id, p)->parked = false;
-        check_walked(world, id, p, then, entry, command->time_ms);
+        check_walked(world, id, p, unpark.from, then, entry, command->time_ms);
     }
 }
 

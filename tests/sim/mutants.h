@@ -30,6 +30,9 @@
     X(STRICT_IGNORED, "strict-ignored", "a leader knows no strict order")                          \
     X(KEY_IGNORED, "key-ignored", "a leader knows no order by key")                                \
     X(UNPARK_EARLY, "unpark-early", "a parked message is opened while its key is in flight")       \
+    X(BATCH_APART, "batch-apart", "each message of an ordered batch is a request of its own")      \
+    X(FOLLOWER_OVERTAKES, "follower-overtakes",                                                    \
+      "the rest of a batch does not wait for the retry of its first message")                      \
     X(POISON_IGNORED, "poison-ignored", "a message that should block is given up")                 \
     X(AMBIGUOUS_RESENT, "ambiguous-resent",                                                        \
       "a message that may have arrived is sent again under at_most_once")                          \

@@ -138,6 +138,7 @@ static void port_read(void *context, const struct delivery_read *what)
     struct pipeline_read *mine = memory_new_zeroed(1, sizeof *mine);
     node->epoch = what->epoch;
     mine->what = *what;
+    mine->what.due.in_order &= mutant_now != MUTANT_FOLLOWER_OVERTAKES;
     mine->read.run = run_read;
     mine->read.done = read_done;
     mine->read.forget = forget_read;
@@ -152,6 +153,8 @@ static void port_send(void *context, const struct delivery_send *send)
     struct delivery_send wrong = *send;
     if (mutant_now == MUTANT_REPLAY_UNMARKED)
         wrong.replay_id = 0;
+    if (mutant_now == MUTANT_BATCH_APART)
+        wrong.rest = 0;
     receivers_send(context, &wrong);
 }
 

@@ -85,7 +85,7 @@ static bool begin_first(struct client *client)
     client->action = ACTION_PUBLISHER;
     client->publisher = ++clients->publishers_made;
     client->topic = 1 + client->publisher % OPERATOR_TOPICS;
-    clients->specs[client->publisher] = spec_draw(&world->dice);
+    clients->specs[client->publisher] = spec_draw(&world->dice, world->options.seed % 3 == 2);
     return true;
 }
 

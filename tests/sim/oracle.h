@@ -8,6 +8,8 @@
  *     incarnations of a node vote; no member is evicted (oracle_members.c)
  *   nothing is sent without a grant, beyond the window, by a leader that could
  *     have been replaced, or before its takeover; no duplicate is unmarked
+ *   of ordered messages that were opened together, none is sent before the
+ *     earlier ones are settled, except behind them in one request
  *   no request starts in a pause, for a deleted publisher, against Retry-After
  *     or beyond the rate; under at_most_once nothing reaches its receiver twice
  *     unless an operator asked for it; scheduled messages wait for their time
@@ -92,7 +94,9 @@ void oracle_begins(struct node *node, const struct delivery_send *send, uint64_t
 /* The receiver of such a request answers with Retry-After. */
 void oracle_held(struct node *node, const struct delivery_send *send, uint64_t sent_index,
                  uint64_t until_ms);
-/* A request is sent now. */
+/* A request with these messages, in this order, is sent now. */
+void oracle_batch(struct world *world, const struct delivery_send *sends, uint32_t count);
+/* One of its messages. */
 void oracle_sends(struct node *node, const struct delivery_send *send);
 /* Its receiver accepts it, now or later. */
 void oracle_reaches(struct world *world, uint32_t publisher_id, uint64_t position, bool marked);

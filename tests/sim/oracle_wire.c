@@ -123,6 +123,44 @@ static void check_repeats(struct node *node, uint32_t id, uint64_t position)
     track->repeated_term = node->leading_term;
 }
 
+/* Returns whether the ordering is still the one under which the message was opened. */
+static bool keeps_order(const struct ledger_publisher *publisher, const struct track *track)
+{
+    for (uint32_t i = 0; i < publisher->version_count; i++)
+        if (publisher->versions[i].index >= track->batch_index &&
+            publisher->versions[i].ordering != track->order)
+            return false;
+    return publisher->exists && track->batch_first != 0;
+}
+
+static void check_batch_order(struct world *world, const struct delivery_send *sends, uint32_t at)
+{
+    const struct ledger *ledger = world->ledger;
+    uint32_t id = sends[at].publisher_id;
+    uint64_t position = sends[at].shared->position;
+    const struct track *track = &ledger->tracks[id][position];
+    if (!keeps_order(&ledger->publishers[id], track))
+        return;
+    for (uint64_t p = track->batch_first; p < position; p++) {
+        if (ledger->tracks[id][p].batch_first != track->batch_first)
+            continue;
+        enum model_state state = ledger_delivery(ledger, id, p).state;
+        bool goes_first = false;
+        for (uint32_t i = 0; i < at; i++)
+            goes_first |= sends[i].shared->position == p;
+        if (!goes_first && (state == MODEL_OPEN || state == MODEL_WAITING))
+            oracle_violate(world, "publisher %u: position %lu overtakes %lu of its batch", id,
+                           (unsigned long)position, (unsigned long)p);
+    }
+}
+
+void oracle_batch(struct world *world, const struct delivery_send *sends, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        check_batch_order(world, sends, i);
+    world->result->totals.batched += count - 1;
+}
+
 void oracle_sends(struct node *node, const struct delivery_send *send)
 {
     struct world *world = node->world;

@@ -4,6 +4,7 @@
 #include "trace.h"
 #include "world.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum {
@@ -20,11 +21,12 @@ enum {
     POISON = 17, /* One message in this many. */
 };
 
-/* A request, as its sender sees it. It holds a reference to the message. */
+/* A request, as its sender sees it. It holds references to the messages. */
 struct request {
     struct event event;
-    struct delivery_send send;
-    uint64_t position;
+    struct delivery_send sends[CHUNK_MAX];
+    uint32_t count;
+    uint32_t publisher_id;
     uint64_t started_ms;
     struct attempt attempt;
     uint64_t retry_after_ms; /* Retry-After; 0: none. */
@@ -34,21 +36,27 @@ struct request {
 
 static void drop(struct event *event)
 {
-    shared_message_unref(((struct request *)event)->send.shared);
+    struct request *request = (struct request *)event;
+    for (uint32_t i = 0; i < request->count; i++)
+        shared_message_unref(request->sends[i].shared);
 }
 
 static void report(const struct request *request, enum target_end end, uint64_t hold_until_ms)
 {
     struct node *node = request->event.owner;
-    const struct target_result result = {
-        .epoch = request->send.epoch,
-        .publisher_id = request->send.publisher_id,
-        .token = request->send.token,
-        .end = end,
-        .attempt = &request->attempt,
-        .hold_until_ms = hold_until_ms,
-    };
-    leadership_report(node->leadership, &result, node_wall_ms(node));
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct target_result result = {
+            .epoch = request->sends[0].epoch,
+            .publisher_id = request->publisher_id,
+            .token = request->sends[i].token,
+            .follows = i > 0,
+            .rest = request->count - 1 - i,
+            .end = end,
+            .attempt = &request->attempt,
+            .hold_until_ms = hold_until_ms,
+        };
+        leadership_report(node->leadership, &result, node_wall_ms(node));
+    }
 }
 
 static void on_answer(struct event *event)
@@ -56,15 +64,15 @@ static void on_answer(struct event *event)
     struct request *request = (struct request *)event;
     struct node *node = event->owner;
     if (request->attempt.class != ATTEMPT_OK)
-        trace(node->world, TRACE_FAILED, request->send.publisher_id, request->position,
+        trace(node->world, TRACE_FAILED, request->publisher_id, request->sends[0].shared->position,
               request->attempt.class, 0);
     node->requests--;
     if (node->world->options.mutant == MUTANT_OLD_ANSWERS)
-        request->send.epoch = node->epoch;
+        request->sends[0].epoch = node->epoch;
     uint64_t hold_until_ms = 0;
     if (request->retry_after_ms > 0) {
         hold_until_ms = node_wall_ms(node) + request->retry_after_ms;
-        oracle_held(node, &request->send, request->index, hold_until_ms);
+        oracle_held(node, request->sends, request->index, hold_until_ms);
     }
     report(request, request->stale ? TARGET_STALE : TARGET_ATTEMPTED, hold_until_ms);
     event_drop(event);
@@ -97,14 +105,17 @@ static void on_taking(struct event *event)
 
 static void take(struct world *world, const struct request *request, uint64_t delay_ms)
 {
-    struct taking *taking = memory_new_zeroed(1, sizeof *taking);
-    oracle_reaches(world, request->send.publisher_id, request->position, request->send.doubt);
-    taking->event.run = on_taking;
-    taking->world = world;
-    taking->publisher_id = request->send.publisher_id;
-    taking->position = request->position;
-    taking->marked = request->send.doubt;
-    timeline_add(&world->timeline, &taking->event, world->timeline.now_ms + delay_ms);
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct delivery_send *send = &request->sends[i];
+        struct taking *taking = memory_new_zeroed(1, sizeof *taking);
+        oracle_reaches(world, send->publisher_id, send->shared->position, send->doubt);
+        taking->event.run = on_taking;
+        taking->world = world;
+        taking->publisher_id = request->publisher_id;
+        taking->position = send->shared->position;
+        taking->marked = send->doubt;
+        timeline_add(&world->timeline, &taking->event, world->timeline.now_ms + delay_ms);
+    }
 }
 
 /* Returns how long the receiver works on a request. */
@@ -113,10 +124,35 @@ static uint64_t pace(struct dice *dice, enum receiver_mode mode)
     return mode == RECEIVER_SLOW ? dice_between(dice, 20, 1400) : dice_between(dice, 1, 12);
 }
 
-/* Returns whether the receiver refuses this message, until it is repaired at the end. */
-static bool is_poison(const struct world *world, const struct request *request)
+/* Returns the position of a message that the receiver refuses, until it is repaired at the end; 0:
+ * the request has none. */
+static uint64_t poison_of(const struct world *world, const struct request *request)
 {
-    return !world->quiet && (request->position * 7 + request->send.publisher_id) % POISON == 0;
+    for (uint32_t i = 0; !world->quiet && i < request->count; i++) {
+        uint64_t position = request->sends[i].shared->position;
+        if ((position * 7 + request->publisher_id) % POISON == 0)
+            return position;
+    }
+    return 0;
+}
+
+static uint16_t status_of(uint64_t position)
+{
+    static const uint16_t statuses[] = {STATUS_REJECTED, STATUS_BROKEN, STATUS_AWAY};
+    return statuses[position % 3];
+}
+
+/* Rejects a batch for one of its messages, or returns false. The log learns nothing of this request,
+ * so it does not count as an attempt for the oracle either. */
+static bool reject_batch(struct request *request, uint64_t work_ms)
+{
+    struct world *world = ((struct node *)request->event.owner)->world;
+    uint64_t poison = poison_of(world, request);
+    if (request->count == 1 || poison == 0 || status_of(poison) != STATUS_REJECTED)
+        return false;
+    world->result->totals.split++;
+    answer(request, ATTEMPT_HTTP_4XX, STATUS_REJECTED, work_ms + 1);
+    return true;
 }
 
 /* Answers with an error, or returns false. */
@@ -129,7 +165,7 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
         answer(request, ATTEMPT_HTTP_5XX, STATUS_AWAY, work_ms + 1);
         return true;
     }
-    uint64_t *free_ms = &world->receivers.free_ms[request->send.publisher_id];
+    uint64_t *free_ms = &world->receivers.free_ms[request->publisher_id];
     if (mode == RECEIVER_LIMITED && world->timeline.now_ms < *free_ms) {
         answer(request, ATTEMPT_HTTP_4XX, STATUS_SLOWER, 1);
         return true;
@@ -140,10 +176,12 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
         answer(request, ATTEMPT_HTTP_4XX, STATUS_GONE, work_ms + 1);
         return true;
     }
-    if (!is_poison(world, request) && !(failing && dice_chance(dice, 500)))
+    uint64_t poison = poison_of(world, request);
+    if (poison == 0 && !(failing && dice_chance(dice, 500)))
         return false;
-    static const uint16_t statuses[] = {STATUS_REJECTED, STATUS_BROKEN, STATUS_AWAY};
-    uint16_t status = statuses[request->position % 3];
+    uint16_t status = status_of(poison != 0 ? poison : request->sends[0].shared->position);
+    if (request->count > 1 && status == STATUS_REJECTED)
+        status = STATUS_BROKEN;
     answer(request, status < 500 ? ATTEMPT_HTTP_4XX : ATTEMPT_HTTP_5XX, status, work_ms + 1);
     return true;
 }
@@ -153,7 +191,10 @@ static bool refuse(struct request *request, enum receiver_mode mode, uint64_t wo
 static bool meet_stale_connection(struct request *request, uint64_t work_ms)
 {
     struct world *world = ((struct node *)request->event.owner)->world;
-    if (world->quiet || request->send.fresh || !dice_chance(&world->dice, 20))
+    bool fresh = false;
+    for (uint32_t i = 0; i < request->count; i++)
+        fresh |= request->sends[i].fresh;
+    if (world->quiet || fresh || !dice_chance(&world->dice, 20))
         return false;
     if (dice_chance(&world->dice, 300))
         take(world, request, work_ms);
@@ -192,21 +233,27 @@ static void on_sending(struct event *event)
     struct node *node = event->owner;
     struct world *world = node->world;
     struct dice *dice = &world->dice;
-    enum receiver_mode mode = world->receivers.modes[request->send.publisher_id];
+    enum receiver_mode mode = world->receivers.modes[request->publisher_id];
     bool is_replaced = node->leading_term < world->oracle.elected_term;
     if (mode == RECEIVER_AWAY || (is_replaced && node_overslept(node))) {
         answer(request, ATTEMPT_CONNECT, 0, dice_between(dice, 1, 5));
         return;
     }
-    if (!may_go_out(node, &request->send)) {
+    for (uint32_t i = 0; i < request->count; i++) {
+        if (may_go_out(node, &request->sends[i]))
+            continue;
         node->requests--;
         report(request, TARGET_NOT_SENT, 0);
         event_drop(event);
         return;
     }
-    oracle_begins(node, &request->send, request->index);
-    oracle_sends(node, &request->send);
+    oracle_begins(node, request->sends, request->index);
+    oracle_batch(world, request->sends, request->count);
     uint64_t work = pace(dice, mode);
+    if (reject_batch(request, work))
+        return;
+    for (uint32_t i = 0; i < request->count; i++)
+        oracle_sends(node, &request->sends[i]);
     if (meet_stale_connection(request, work) || refuse(request, mode, work) ||
         take_half(request, work))
         return;
@@ -235,13 +282,20 @@ static uint64_t connecting_ms(struct world *world)
 
 void receivers_send(struct node *node, const struct delivery_send *send)
 {
-    struct request *request = memory_new_zeroed(1, sizeof *request);
+    struct receivers *receivers = &node->world->receivers;
+    struct request *request = receivers->filling;
+    if (request == NULL)
+        request = memory_new_zeroed(1, sizeof *request);
     oracle_dispatches(node, send->publisher_id);
+    assert(request->count < CHUNK_MAX);
+    request->sends[request->count++] = *send;
+    shared_message_ref(send->shared);
+    receivers->filling = send->rest > 0 ? request : NULL;
+    if (send->rest > 0)
+        return;
     request->event.run = on_sending;
     request->event.drop = drop;
-    request->send = *send;
-    shared_message_ref(send->shared);
-    request->position = send->shared->position;
+    request->publisher_id = send->publisher_id;
     request->started_ms = node_wall_ms(node);
     request->index = catalog_applied_index(node->catalog);
     node->requests++;

@@ -20,9 +20,10 @@ enum receiver_mode {
 struct receivers {
     enum receiver_mode modes[PUBLISHERS_MAX + 1];
     uint64_t free_ms[PUBLISHERS_MAX + 1]; /* When a limited one takes the next request. */
+    struct request *filling;              /* More messages of it follow; NULL: none. */
 };
 
-/* Takes a request from the node's leadership. */
+/* Takes a message of a request from the node's leadership. */
 void receivers_send(struct node *node, const struct delivery_send *send);
 
 #endif

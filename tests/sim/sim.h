@@ -73,7 +73,9 @@ struct sim_options {
     X(topics_deleted, "topics deleted")                                                            \
     X(released, "scheduled messages released")                                                     \
     X(unscheduled, "scheduled messages discarded")                                                 \
-    X(attempts, "requests to receivers")                                                           \
+    X(attempts, "messages sent to receivers")                                                      \
+    X(batched, "messages that followed another in its request")                                    \
+    X(split, "batches that were rejected")                                                         \
     X(marked, "requests marked as maybe duplicate")                                                \
     X(duplicates, "duplicates that were marked")                                                   \
     X(comparisons, "comparisons with the naive model")

@@ -86,13 +86,21 @@ static void draw_changing(struct dice *dice, struct publisher_spec *publisher_sp
         (uint8_t)(dice_chance(dice, 200) ? dice_between(dice, 2, 9) : 0);
     publisher_spec->ordering = (enum ordering)dice_below(dice, 3);
     publisher_spec->on_poison = (enum poison)dice_below(dice, 2);
+    /* Mostly the options under which ordered messages share a request. */
+    if (publisher_spec->chunk_size > 0 && dice_chance(dice, 750)) {
+        publisher_spec->rate = 0;
+        publisher_spec->ordering = dice_chance(dice, 500) ? ORDERING_KEY : ORDERING_STRICT;
+        publisher_spec->on_poison = POISON_DEAD_LETTER;
+    }
 }
 
-struct publisher_spec spec_draw(struct dice *dice)
+struct publisher_spec spec_draw(struct dice *dice, bool batches)
 {
     struct publisher_spec publisher_spec = {.max_in_flight = (uint8_t)dice_between(dice, 1, 6),
                                             .guarantee = dice_chance(dice, 350) ? AT_MOST_ONCE
                                                                                 : AT_LEAST_ONCE};
+    if (batches)
+        publisher_spec.chunk_size = (uint8_t)dice_between(dice, 2, CHUNK_MAX);
     draw_changing(dice, &publisher_spec);
     return publisher_spec;
 }
@@ -111,11 +119,11 @@ struct publisher_options spec_options(const struct publisher_spec *publisher_spe
     snprintf(target, 24, "http://%u-%u", publisher, publisher_spec->home);
     return (struct publisher_options){
         .target = slice_text(target),
-        .type = PUBLISHER_HTTP,
+        .type = publisher_spec->chunk_size > 0 ? PUBLISHER_PUBSUB : PUBLISHER_HTTP,
         .timeout_seconds = 1,
         .retry_seconds = 1,
         .retry_seconds_max = 2,
-        .chunk_size = 100,
+        .chunk_size = publisher_spec->chunk_size > 0 ? publisher_spec->chunk_size : 100,
         .max_in_flight = publisher_spec->max_in_flight,
         .max_attempts = publisher_spec->max_attempts,
         .guarantee = publisher_spec->guarantee,

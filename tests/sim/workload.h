@@ -6,7 +6,7 @@
 #include "dice.h"
 #include "storage/model/command.h"
 
-enum { KINDS = 3, MESSAGE_KEYS = 3, FILTERS = 6 };
+enum { KINDS = 3, MESSAGE_KEYS = 3, FILTERS = 6, CHUNK_MAX = 6 };
 
 /* A message, as its client made it. */
 struct message_spec {
@@ -27,13 +27,14 @@ struct publisher_spec {
     uint8_t max_attempts;
     uint8_t rate;
     uint8_t expire_seconds;
-    uint8_t home; /* Its target changes with this number. */
+    uint8_t chunk_size; /* 0: an HTTP publisher, which sends no batches. */
+    uint8_t home;       /* Its target changes with this number. */
     enum ordering ordering;
     enum poison on_poison;
     enum guarantee guarantee;
 };
-/* A change keeps the guarantee and the window. */
-struct publisher_spec spec_draw(struct dice *dice);
+/* A change keeps the guarantee, the window and the size of batches. */
+struct publisher_spec spec_draw(struct dice *dice, bool batches);
 struct publisher_spec spec_change(struct dice *dice, const struct publisher_spec *old);
 /* `target` must outlive what is returned. */
 struct publisher_options spec_options(const struct publisher_spec *publisher_spec,

@@ -240,6 +240,50 @@ static void test_what_is_withdrawn_keeps_its_place(void **state)
     story_end(&story);
 }
 
+/* Expects these retries, of which all but the first follow it. */
+static void expect_due(struct story *story, uint64_t now_ms, const uint64_t *positions,
+                       uint32_t count)
+{
+    struct error error = {0};
+    struct feed_item *items;
+    uint32_t found;
+    uint64_t next_ms;
+    expect_ok(query_due(story_look(story), 1,
+                        (struct due_range){.upto_ms = now_ms, .in_order = true}, 9, 999,
+                        story_arena(story), &items, &found, &next_ms, &error),
+              &error);
+    assert_int_equal(found, count);
+    for (uint32_t i = 0; i < count; i++) {
+        assert_int_equal(items[i].position, positions[i]);
+        assert_int_equal(items[i].follows, i > 0);
+    }
+}
+
+static void test_retries_of_a_batch_are_due_with_its_first(void **state)
+{
+    static const int no_keys[] = {-1, -1, -1, -1};
+    static const uint64_t all[] = {1, 2, 3, 4};
+    static const uint64_t waiting[] = {1, 3, 4};
+    (void)state;
+    for (int strict = 0; strict < 2; strict++) {
+        struct story story;
+        story_begin(&story, strict ? ORDERING_STRICT : ORDERING_KEY, POISON_DEAD_LETTER);
+        story_publish(&story, strict ? no_keys : same, 4);
+        assert_int_equal(story_grant(&story, 1, 4, all, 4, NULL, 0), 0);
+        story_outcome(&story, 1100, 4, DELIVERY_RETRYING);
+        story_outcome(&story, 1200, 3, DELIVERY_RETRYING);
+        story_outcome(&story, 1300, 2, DELIVERY_DEAD);
+        expect_due(&story, 9000, NULL, 0);
+        story_outcome(&story, 1400, 1, DELIVERY_RETRYING);
+        expect_due(&story, 2399, NULL, 0);
+        expect_due(&story, 2400, waiting, 3);
+        assert_int_equal(story_explain(&story, 4, 2400).blocking_id, 1);
+        assert_int_equal(story_decide(&story, COMMAND_DISCARD, 2500, 1).count, 1);
+        expect_due(&story, 2500, waiting + 1, 2);
+        story_end(&story);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +296,7 @@ int main(void)
         cmocka_unit_test(test_parked_ones_survive_a_change_of_order),
         cmocka_unit_test(test_strict_walks_parked_ones_in_order),
         cmocka_unit_test(test_what_is_withdrawn_keeps_its_place),
+        cmocka_unit_test(test_retries_of_a_batch_are_due_with_its_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,137 @@
+/* Ordered messages in batches, for targets that take a request whole or not at all.
+ *
+ * A *sequence* is messages of one key, or of a strict order, that one command has opened. Their
+ * slots are linked, and a key has one sequence at a time. Order holds by three rules:
+ *
+ *   - A request carries the first messages of a sequence. The others wait until their slots are free.
+ *   - When a message goes back to the store, those behind it follow, due at once.
+ *   - The store returns only the first waiting message of a key, with those behind it
+ *     (storage/sequence.h). So it is read again whenever a message of that key is settled.
+ *
+ * A rejected request is sent again in halves, until the message that is to blame is alone. */
+#include "pipeline_internal.h"
+
+#include "base/bounds.h"
+
+uint32_t sequence_max(const struct pipeline *pipeline)
+{
+    const struct publisher_options *options = &pipeline->options;
+    /* A rate limit spaces single messages. An ambiguous message that blocks would not hold those
+     * that were opened with it. */
+    if (!pipeline->restrictions->sequences || options->ordering == ORDERING_NONE ||
+        options->on_poison == POISON_BLOCK || pipeline->bucket.rate != 0)
+        return 1;
+    return controller_request_max(options);
+}
+
+bool sequence_may_wait(const struct pipeline *pipeline)
+{
+    return controller_sends_batches(&pipeline->options) &&
+           pipeline->options.ordering != ORDERING_NONE;
+}
+
+/* ---- Opening ---- */
+
+/* Returns the last slot of the key's sequence, among those that are in `state` by this command. */
+static struct slot *last_of(const struct pipeline *pipeline, enum slot_state state, uint32_t batch,
+                            uint64_t key, const struct slot *except)
+{
+    bool strict = pipeline->options.ordering == ORDERING_STRICT;
+    struct slot *slot;
+    uint32_t at = 0;
+    while ((slot = slots_next(&pipeline->slots, state, &at)) != NULL)
+        if (slot->after == 0 && slot->batch == batch && slot->ordered && slot != except &&
+            (strict || slot->key == key))
+            return slot;
+    return NULL;
+}
+
+bool sequence_has_room(const struct pipeline *pipeline, uint32_t batch, uint64_t key)
+{
+    uint32_t most = sequence_max(pipeline);
+    const struct slot *last = most > 1 ? last_of(pipeline, SLOT_PROPOSED, batch, key, NULL) : NULL;
+    return last != NULL && last->place + 1 < most;
+}
+
+void sequence_join(struct pipeline *pipeline, struct slot *slot)
+{
+    struct slot *last = last_of(pipeline, slot->state, slot->batch, slot->key, slot);
+    if (last != NULL)
+        slots_link(&pipeline->slots, last, slot);
+}
+
+bool sequence_takes_followers(const struct pipeline *pipeline, const struct prefetched *first)
+{
+    /* One that has used an attempt goes alone, so that it uses no more for the fault of another. */
+    return sequence_max(pipeline) > 1 && budget_used(first->attempts, first->budget_from) == 0;
+}
+
+/* ---- Sending ---- */
+
+struct slot *sequence_next_first(const struct pipeline *pipeline)
+{
+    struct slot *slot;
+    uint32_t at = 0;
+    do
+        slot = slots_next(&pipeline->slots, SLOT_READY, &at);
+    while (slot != NULL && (slot->before != 0 || slot->behind));
+    return slot;
+}
+
+/* The ordering may have changed since they were opened. */
+static bool shares_request(const struct pipeline *pipeline, const struct message *first,
+                           const struct slot *slot)
+{
+    return slot->state == SLOT_READY && !slot->shared->message.lost &&
+           (pipeline->options.ordering == ORDERING_STRICT ||
+            (first->key.length > 0 && slice_equal(first->key, slot->shared->message.key)));
+}
+
+uint32_t sequence_request(const struct pipeline *pipeline, const struct slot *first, uint32_t most)
+{
+    const struct slot *slot = slots_after(&pipeline->slots, first);
+    size_t bytes = first->shared->size;
+    uint32_t count = 1;
+    if (slot == NULL)
+        return 1;
+    if (most > sequence_max(pipeline))
+        most = sequence_max(pipeline);
+    if (first->request_max != 0 && most > first->request_max)
+        most = first->request_max;
+    while (count < most && slot != NULL &&
+           shares_request(pipeline, &first->shared->message, slot) &&
+           (bytes += slot->shared->size) <= BOUND_SEQUENCE_REQUEST_BYTES) {
+        count++;
+        slot = slots_after(&pipeline->slots, slot);
+    }
+    return count;
+}
+
+/* ---- Ends ---- */
+
+bool sequence_splits(struct slot *slot, const struct target_result *result)
+{
+    bool is_alone = !result->follows && result->rest == 0;
+    if (slot->request_count == 1 || is_alone || !controller_is_rejection(result))
+        return false;
+    slot->request_max = (slot->request_count + 1) / 2;
+    return true;
+}
+
+void sequence_break(struct pipeline *pipeline, const struct slot *slot)
+{
+    struct slot *next = slots_after(&pipeline->slots, slot);
+    for (; next != NULL && !next->behind; next = slots_after(&pipeline->slots, next))
+        next->behind = true;
+}
+
+void sequence_settled(struct pipeline *pipeline, const struct slot *slot, uint64_t now_ms)
+{
+    const struct order *order = &pipeline->order;
+    if (!slot->ordered || order->waits == 0 || !sequence_may_wait(pipeline))
+        return;
+    const struct order_key *entry = order_find(order, slot->key);
+    if (pipeline->options.ordering != ORDERING_KEY || slot->key == 0 ||
+        (entry != NULL && entry->waits > 0))
+        pipeline_due_at(pipeline, now_ms);
+}
