@@ -66,21 +66,11 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     proposer_end(dispatcher->parts.proposer, on_proposal, dispatcher, token);
 }
 
-static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
-                          const struct command_result *result)
-{
-    (void)context;
-    (void)token;
-    (void)code;
-    (void)index;
-    (void)result;
-}
-
 static void port_propose_joined(void *context, struct slice command)
 {
     struct proposer *proposer = ((struct dispatcher *)context)->parts.proposer;
     encoder_bytes(proposer_begin_joined(proposer), command);
-    proposer_end(proposer, ignore_result, NULL, 0);
+    proposer_end(proposer, NULL, NULL, 0);
 }
 
 /* ---- Reads ---- */

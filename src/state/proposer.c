@@ -175,6 +175,16 @@ static void limit_time(struct proposer *proposer, uint64_t wall_ms)
         command_flag(&proposer->open->bytes, proposer->begun, COMMAND_HELD);
 }
 
+static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
+                          const struct command_result *result)
+{
+    (void)context;
+    (void)token;
+    (void)code;
+    (void)index;
+    (void)result;
+}
+
 void proposer_end(struct proposer *proposer, proposal_done done, void *context, uint64_t token)
 {
     struct batch *batch = proposer->open;
@@ -188,18 +198,8 @@ void proposer_end(struct proposer *proposer, proposal_done done, void *context, 
     }
     batch->proposals =
         memory_grow(batch->proposals, &batch->capacity, batch->count, sizeof *batch->proposals);
-    batch->proposals[batch->count++] =
-        (struct proposal){.done = done, .context = context, .token = token};
-}
-
-static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
-                          const struct command_result *result)
-{
-    (void)context;
-    (void)token;
-    (void)code;
-    (void)index;
-    (void)result;
+    batch->proposals[batch->count++] = (struct proposal){
+        .done = done != NULL ? done : ignore_result, .context = context, .token = token};
 }
 
 void proposer_add(struct proposer *proposer, struct slice commands, proposal_done done,
@@ -213,7 +213,7 @@ void proposer_add(struct proposer *proposer, struct slice commands, proposal_don
         (void)rc;
         encoder_bytes(proposer_begin(proposer),
                       slice_of(commands.data, commands.length - rest.length));
-        proposer_end(proposer, rest.length == 0 ? done : ignore_result, context, token);
+        proposer_end(proposer, rest.length == 0 ? done : NULL, context, token);
         commands = rest;
     }
 }
@@ -333,7 +333,7 @@ bool proposer_watch_clock(struct proposer *proposer, const struct clock_reading 
     if (was_ahead && !proposer->clock.ahead && proposer->marks_holds) {
         struct encoder *out = proposer_begin(proposer);
         command_end(out, command_begin(out, COMMAND_CLOCK, reading->wall_ms));
-        proposer_end(proposer, ignore_result, NULL, 0);
+        proposer_end(proposer, NULL, NULL, 0);
     }
     return proposer->clock.ahead;
 }

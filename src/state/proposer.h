@@ -50,7 +50,7 @@ struct encoder *proposer_begin(struct proposer *proposer);
 struct encoder *proposer_begin_joined(struct proposer *proposer);
 /* Adds the author to the appended command, for the audit log. */
 void proposer_sign(struct proposer *proposer, const struct author *author);
-/* Completes the proposal. done() is called later, exactly once, with `context` and `token`. */
+/* Completes the proposal. done() is called later, exactly once, with `context` and `token`; NULL: the result does not matter. */
 void proposer_end(struct proposer *proposer, proposal_done done, void *context, uint64_t token);
 
 /* Proposes one or more encoded commands. Only the last one's result is reported. */

@@ -78,21 +78,11 @@ static void port_propose(void *context, struct slice command, uint64_t token)
     proposer_end(node->proposer, on_proposal, node, token);
 }
 
-static void ignore_result(void *context, uint64_t token, int code, uint64_t index,
-                          const struct command_result *result)
-{
-    (void)context;
-    (void)token;
-    (void)code;
-    (void)index;
-    (void)result;
-}
-
 static void port_propose_joined(void *context, struct slice command)
 {
     struct node *node = context;
     encoder_bytes(proposer_begin_joined(node->proposer), command);
-    proposer_end(node->proposer, ignore_result, NULL, 0);
+    proposer_end(node->proposer, NULL, NULL, 0);
 }
 
 /* ---- Reads ---- */
