@@ -24,8 +24,8 @@ enum {
 };
 
 static const double CLOSE = 1.1; /* Rates within this factor are not bisected. */
-static const double LOW_SHARE = 0.85;
-static const double CREEP = 0.01;
+static const double LOW_SHARE = 0.91;
+static const double CREEP = 0.005;
 
 static uint64_t since(uint64_t then_ms, uint64_t now_ms)
 {
