@@ -362,8 +362,9 @@ static void judge(struct batch *batch, struct target_result *result, struct atte
         result->fault = FAULT_OF_TARGET;
     if (fault != PUBSUB_INVALID)
         return;
-    if (batch->count > 1 || batch->lane->blamed < BLAMED_IN_A_ROW) {
-        batch->lane->blamed += batch->count == 1;
+    bool is_halved = batch->ordered && batch->count > 1; /* By the pipeline. */
+    if (is_halved || batch->lane->blamed < BLAMED_IN_A_ROW) {
+        batch->lane->blamed += !is_halved;
         result->fault = FAULT_OF_MESSAGE;
         return;
     }

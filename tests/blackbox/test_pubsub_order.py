@@ -65,7 +65,7 @@ def assert_once(google, ordering, payloads):
 
 
 def answer_with(google, replies):
-    """Gives these replies to the requests of these numbers. Behind a gateway's 504 or a request that
+    """Gives these replies to the requests of these numbers. Behind a 504 or a request that
     hangs, Pub/Sub has taken the messages."""
     numbers = iter(range(10**6))
 
