@@ -103,7 +103,7 @@ static void name_file(struct request *request)
     encoder_close(&text);
 }
 
-static void begin(struct request *request)
+static void begin(struct request *request, bool incomplete)
 {
     struct problem problem = {0};
     const struct backend *backend = request_backend(request);
@@ -113,7 +113,7 @@ static void begin(struct request *request)
         .request = request,
         .began_ms = uv_now(request->server->loop),
     };
-    int rc = backend->backup_open(backend->context, on_ready, stream, &stream->backup);
+    int rc = backend->backup_open(backend->context, incomplete, on_ready, stream, &stream->backup);
     if (rc != 0) {
         problem_from_code(&problem, rc, NULL,
                           rc == ERR_UNAVAILABLE
@@ -137,6 +137,7 @@ void backup_get(struct request *request)
 {
     struct problem problem = {0};
     const struct backend *backend = request_backend(request);
+    bool incomplete = request_query_flag(request, "incomplete", &problem);
     if (backend->id_spaces(backend->context)->count == 0)
         problem_from_code(&problem, ERR_UNAVAILABLE, NULL, "This node has no state yet.");
     if (request_failed(request, &problem))
@@ -144,5 +145,5 @@ void backup_get(struct request *request)
     if (request->head)
         request_send(request, 200, "application/octet-stream");
     else
-        begin(request);
+        begin(request, incomplete);
 }

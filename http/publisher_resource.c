@@ -118,13 +118,9 @@ void publisher_delete(struct request *request)
     if (!request_small_id(request, &id))
         return;
     struct slice if_match = entity_tag_condition(request, &problem);
-    struct slice text = {0};
-    bool given = query_string_get(&request->query, "if_settled", &text);
-    bool if_settled = given && slice_is(text, "true");
+    bool if_settled = request_query_flag(request, "if_settled", &problem);
     if (if_settled)
         cluster_check_level(request, "if_settled", FEATURE_LEVEL_SETTLED, &problem);
-    else if (given && !slice_is(text, "false"))
-        problem_parameter(&problem, "if_settled", "is invalid: true or false is expected");
     if (!request_failed(request, &problem))
         backend->publisher_delete(backend->context, request_wait(request, on_deleted), id,
                                   if_settled, if_match);

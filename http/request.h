@@ -140,6 +140,9 @@ bool request_small_id(struct request *request, uint32_t *ret_id);
 bool request_query_id(const struct request *request, const char *name, uint32_t *ret_id,
                       struct problem *problem);
 
+/* Reads a query parameter that is true or false; false if it is not given. */
+bool request_query_flag(const struct request *request, const char *name, struct problem *problem);
+
 /* Reads the page of a list. The backend is asked for one more element, which shows whether a next
  * page exists. Returns false if the request has been answered. */
 bool request_page(struct request *request, char kind, struct backend_page *ret_page);

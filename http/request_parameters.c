@@ -55,6 +55,16 @@ bool request_query_id(const struct request *request, const char *name, uint32_t 
     return true;
 }
 
+bool request_query_flag(const struct request *request, const char *name, struct problem *problem)
+{
+    struct slice text;
+    if (!query_string_get(&request->query, name, &text) || slice_is(text, "false"))
+        return false;
+    if (!slice_is(text, "true"))
+        problem_parameter(problem, name, "is invalid: true or false is expected");
+    return slice_is(text, "true");
+}
+
 bool request_page(struct request *request, char kind, struct backend_page *ret_page)
 {
     struct problem problem = {0};

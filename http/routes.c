@@ -83,7 +83,7 @@ const struct route http_routes[] = {
      SCOPE_CLUSTER},
     {"POST", "/api/cluster/transfer", cluster_hand_over, "", true, true, RIGHT_OPERATE,
      SCOPE_CLUSTER},
-    {"GET", "/api/backup", backup_get, "", false, false, RIGHT_ADMIN, SCOPE_CLUSTER},
+    {"GET", "/api/backup", backup_get, "incomplete", false, false, RIGHT_ADMIN, SCOPE_CLUSTER},
     {"GET", "/api/tokens", token_list, "limit,cursor,consistency", false, true, RIGHT_ADMIN,
      SCOPE_CLUSTER},
     {"POST", "/api/tokens", token_create, "", true, true, RIGHT_ADMIN, SCOPE_CLUSTER},

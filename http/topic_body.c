@@ -2,11 +2,7 @@
 #include "base/bounds.h"
 #include "http/request_body.h"
 
-enum {
-    DAY_SECONDS = 24 * 3600,
-    RETENTION_SECONDS_MAX = 36500 * UINT64_C(1) * DAY_SECONDS,
-    ORIGIN_MAX = BOUND_TARGET,
-};
+enum { ORIGIN_MAX = BOUND_TARGET };
 static const uint64_t backlog_bytes_max = UINT64_C(1) << 50;
 
 /* Returns whether the text is printable ASCII without spaces, as in a URL. */
@@ -65,7 +61,7 @@ static uint32_t read_options(struct body_fields *fields, struct topic_options *o
     }
     if (body_fields_value(fields, "retention_seconds") != NULL) {
         given |= TOPIC_GIVES_RETENTION;
-        body_fields_integer_u64(fields, "retention_seconds", 1, RETENTION_SECONDS_MAX,
+        body_fields_integer_u64(fields, "retention_seconds", 1, TOPIC_RETENTION_SECONDS_MAX,
                                 &options->retention_seconds);
     }
     if (body_fields_value(fields, "max_backlog_bytes") != NULL) {

@@ -160,11 +160,7 @@ void topic_delete(struct request *request)
 {
     const struct backend *backend = request_backend(request);
     struct problem problem = {0};
-    struct slice text = {0};
-    bool given = query_string_get(&request->query, "force", &text);
-    bool force = given && slice_is(text, "true");
-    if (given && !force && !slice_is(text, "false"))
-        problem_parameter(&problem, "force", "is invalid: true or false is expected");
+    bool force = request_query_flag(request, "force", &problem);
     struct slice if_match = entity_tag_condition(request, &problem);
     if (!request_failed(request, &problem))
         backend->topic_delete(backend->context, request_wait(request, on_deleted),

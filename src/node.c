@@ -97,7 +97,6 @@ static void init_handles(struct node *node)
         node->signals[i].data = node;
         uv_signal_start(&node->signals[i], on_signal, process_signals[i]);
     }
-    thread_take_signals();
     uv_prepare_start(&node->turn, on_turn);
 }
 
@@ -151,7 +150,7 @@ static int check_definitions(const struct node *node, struct error *error)
 static int start(struct node *node, struct error *error)
 {
     /* First, because without handlers even SIGHUP would end the process. Signals during the start
-     * are handled once the loop runs. */
+     * stay pending until the loop runs, also if the start ends in a restart. */
     init_handles(node);
     node_watch_files(node);
     int rc = settings_check_paths(node->settings, error);
@@ -172,8 +171,10 @@ static int start(struct node *node, struct error *error)
         rc = check_definitions(node, error);
     if (rc == 0)
         rc = map_fault_watch(on_map_fault, node, error);
-    if (rc == 0)
-        rc = node_open_store(node, error);
+    if (rc != 0)
+        return rc;
+    rc = node_open_store(node, error);
+    node->again = rc != 0 && node_repair_unopened(node, error);
     if (rc != 0)
         return rc;
     wait_for_names(node);
@@ -197,7 +198,7 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     raise_descriptor_limit();
     uv_loop_init(&node->loop);
     int rc = start(node, error);
-    *ret_again = rc != 0 && node_give_up_state(node, error);
+    *ret_again = rc != 0 && (node->again || node_give_up_state(node, error));
     if (rc != 0 && !*ret_again)
         node_undo_first_start(node);
     if (rc != 0)
@@ -207,6 +208,7 @@ int node_run(const struct settings *settings, bool *ret_again, struct error *err
     /* The API listens. There may be no leader yet: the first member of a cluster must count as
      * started before the others can be. */
     notify(NOTIFY_READY);
+    thread_take_signals();
     uv_run(&node->loop, UV_RUN_DEFAULT);
     uv_loop_close(&node->loop);
     node_free_parts(node);

@@ -1,7 +1,8 @@
 /* Handles damage to this node's state that is found while it runs, by whichever read. A leader hands
  * over, and the node asks to be removed (rebuild.h), also after a restart. It continues until the
  * others can do without it (membership.h): damaged records are refused when they are read, and the
- * rest is needed. If apply needs such a record, the node only votes and keeps the log. */
+ * rest is needed. If apply needs such a record, the node only votes and keeps the log.
+ * A single node repairs itself instead (node_repair.c). */
 #include "node_internal.h"
 #include "process_restart.h"
 
@@ -28,15 +29,15 @@ static uint32_t find_voters(const struct node *node, uint32_t voters[PEERS_MAX])
     return count;
 }
 
-/* Saves the damage in DIR/damage. A single node has nobody to ask, and skips that. */
-static void write_down(const struct node *node)
+bool node_note_damage(const struct node *node, const char *reason)
 {
     struct address_file file = {0};
     struct error error = {0};
-    snprintf(file.reason, sizeof file.reason, "%s", node->damage);
-    if (node_has_others(node) &&
-        address_file_write(&node->dir, ADDRESS_FILE_DAMAGE, &file, &error) != 0)
-        LOG_WARN("store", "the damage cannot be recorded", FIELD_TEXT("error", error.text));
+    snprintf(file.reason, sizeof file.reason, "%s", reason);
+    if (address_file_write(&node->dir, ADDRESS_FILE_DAMAGE, &file, &error) == 0)
+        return true;
+    LOG_WARN("store", "the damage cannot be recorded", FIELD_TEXT("error", error.text));
+    return false;
 }
 
 void node_damaged(struct node *node, const char *reason)
@@ -44,13 +45,13 @@ void node_damaged(struct node *node, const char *reason)
     if (node->damage[0] != '\0')
         return;
     snprintf(node->damage, sizeof node->damage, "%s", reason);
-    write_down(node);
+    (void)node_note_damage(node, reason);
     LOG_ERROR(
         "store",
         node_has_others(node)
             ? "this node's state is damaged; it is rebuilt once a majority of the voters is up "
               "without it"
-            : "this node's state is damaged; it goes on with the rest: make a backup, and restore "
+            : "this node's state is damaged; it goes on with the rest, and its next start repairs "
               "it",
         FIELD_TEXT("reason", reason));
 }
@@ -183,5 +184,7 @@ void node_heal(struct node *node)
     } else if (!alone) {
         give_way(node);
         ask_to_leave(node);
+    } else if (node->stopping_since_ms == 0) {
+        node_repair_soon(node);
     }
 }

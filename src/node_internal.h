@@ -61,11 +61,13 @@ struct node {
     struct indexer *indexer;
     struct backups *backups;
     struct scrubber *scrubber;
-    char damage[256];     /* What is wrong with the state; empty: nothing. */
-    uint64_t gave_way_ms; /* Because of that, as the leader; 0: never. */
-    uint64_t unapplied;   /* This entry has met damage: apply stops before it. 0: none. */
-    bool lacks_space;     /* For a copy of the state, so that it stays in spite of that. */
-    bool disputed;        /* The state is another one than that of other members. */
+    char damage[256]; /* What is wrong with the state; empty: nothing. */
+    enum { REPAIR_UNTRIED, REPAIR_DONE, REPAIR_IMPOSSIBLE } repair; /* By this process. */
+    uint64_t lost_records; /* That repair has deleted them. */
+    uint64_t gave_way_ms;  /* Because of that, as the leader; 0: never. */
+    uint64_t unapplied;    /* This entry has met damage: apply stops before it. 0: none. */
+    bool lacks_space;      /* For a copy of the state, so that it stays in spite of that. */
+    bool disputed;         /* The state is another one than that of other members. */
     struct cluster *cluster;
     struct catalog *catalog;
     struct token_book *tokens;
@@ -147,6 +149,8 @@ bool node_on_invited(void *node, const char *address);
 
 /* This node's state is damaged: it is rebuilt as soon as it may be away. */
 void node_damaged(struct node *node, const char *reason);
+/* Writes DIR/damage. Returns false if it cannot. */
+bool node_note_damage(const struct node *node, const char *reason);
 /* Call it once a second. */
 void node_heal(struct node *node);
 /* Restarts the process without applying the entry that has met damage, or any later one. Returns if
@@ -154,6 +158,15 @@ void node_heal(struct node *node);
 void node_stop_applying(struct node *node, const struct error *reason);
 /* Reads what an earlier process has found. */
 void node_find_damage(struct node *node);
+
+/* node_repair.c */
+
+/* Repairs the damage that an earlier process has found. Before the store is opened. */
+void node_repair(struct node *node);
+/* The store cannot be opened. Returns whether the process has to restart for a repair. */
+bool node_repair_unopened(struct node *node, const struct error *reason);
+/* Restarts the process if the store's damage cannot wait for the next start. */
+void node_repair_soon(struct node *node);
 
 /* node_stop.c: begins the shutdown, at whose end the loop has no more handles. */
 void node_stop(struct node *node, int signal_number);

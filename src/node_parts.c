@@ -353,7 +353,7 @@ static void make_background_parts(struct node *node, struct watermarks watermark
                                           .unapplied = node->unapplied,
                                           .handed_index = &node->handed_index};
     node->backups = backups_new(&backups);
-    node->scrubber = scrubber_start(node->store);
+    node->scrubber = scrubber_start(node->store, node->lost_records);
     const struct snapshot_sender_parts snapshot_sender = {.loop = &node->loop,
                                                           .store = node->store,
                                                           .writer = node->writer,

@@ -62,6 +62,7 @@ int node_find_state(struct node *node, struct error *error)
     add_settings(node->settings, &node->known);
     if (node->lost && (has_old_state(node) || install_set_aside_was_interrupted(&node->dir)))
         return install_set_aside(&node->dir, error);
+    node_repair(node);
     node_find_damage(node);
     return 0;
 }

@@ -39,10 +39,10 @@ typedef int (*copy_write)(void *context, struct slice bytes, struct error *error
 int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_write write,
               void *context, struct error *error);
 
-/* The same for a backup. It also reads every message, which a receiver cannot do in a stream. If no
- * other member has the state, damaged records are made anew (salvage.h) or left out. */
-int copy_send_backup(struct view *view, uint64_t created_ms, copy_write write, void *context,
-                     struct error *error);
+/* The same for a backup. It also reads every message, which a receiver cannot do in a stream. With
+ * `incomplete`, and if no other member has the state, damaged messages are left out. */
+int copy_send_backup(struct view *view, uint64_t created_ms, bool incomplete, copy_write write,
+                     void *context, struct error *error);
 
 /* The end of a copy that was made of a damaged store. */
 struct copy_salvage {

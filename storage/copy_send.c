@@ -1,7 +1,6 @@
 /* Moving the cursor verifies each record, so that a damaged one never leaves this node. */
 #include "storage/copy_format.h"
 #include "storage/row_check.h"
-#include "storage/salvage.h"
 #include "storage/state_hash.h"
 #include "storage/verify.h"
 #include "storage/view.h"
@@ -22,35 +21,17 @@ static int estimate(struct view *view, uint64_t *ret_bytes, struct error *error)
 struct sending {
     struct copy_writer writer;
     bool decodes;  /* Records that cannot be decoded are counted. */
-    bool salvages; /* Damaged ones are made anew or left out. */
+    bool salvages; /* Damaged messages are left out. */
     struct copy_salvage sent;
 };
 
-/* Sends a damaged record as the others describe it, or leaves it out. */
-static int send_salvaged(struct sending *sending, struct view *view, const struct cursor *cursor,
-                         struct error *error)
-{
-    struct encoder value = {0};
-    int rc = 0;
-    if (salvage_record(view, cursor, &value)) {
-        struct state_hash term =
-            state_hash_term((uint8_t)cursor->database, cursor->key, encoder_slice(&value));
-        state_hash_add(&sending->sent.hash, term);
-        encoder_u64(&value, term.low);
-        rc = copy_writer_add(&sending->writer, cursor->database, cursor->key, encoder_slice(&value),
-                             error);
-    }
-    encoder_close(&value);
-    return rc;
-}
-
-static int send_record(struct sending *sending, struct view *view, const struct cursor *cursor,
-                       struct error *error)
+static int send_record(struct sending *sending, const struct cursor *cursor, struct error *error)
 {
     if (cursor->damaged) {
         sending->sent.unreadable++;
-        return sending->salvages ? send_salvaged(sending, view, cursor, error)
-                                 : cursor_check(cursor, error);
+        return sending->salvages && damage_is_in_message(cursor->database)
+                   ? 0
+                   : cursor_check(cursor, error);
     }
     if (sending->decodes && row_check(cursor, &(uint64_t){0}, NULL) != 0)
         sending->sent.unreadable++;
@@ -66,7 +47,7 @@ static int send_database(struct sending *sending, struct view *view, enum databa
     struct cursor cursor = {0};
     int rc = cursor_open_lenient(&view->transaction, database, slice_of(NULL, 0), &cursor, error);
     while (rc == 0) {
-        rc = send_record(sending, view, &cursor, error);
+        rc = send_record(sending, &cursor, error);
         if (rc == 0)
             rc = cursor_next(&cursor, error);
     }
@@ -122,10 +103,11 @@ int copy_send(struct view *view, uint64_t created_ms, struct slice origin, copy_
     return send_all(&sending, view, created_ms, origin, write, context, error);
 }
 
-int copy_send_backup(struct view *view, uint64_t created_ms, copy_write write, void *context,
-                     struct error *error)
+int copy_send_backup(struct view *view, uint64_t created_ms, bool incomplete, copy_write write,
+                     void *context, struct error *error)
 {
     struct sending sending = {.decodes = true,
-                              .salvages = atomic_load(&view->transaction.damage->last_copy)};
+                              .salvages =
+                                  incomplete && atomic_load(&view->transaction.damage->last_copy)};
     return send_all(&sending, view, created_ms, slice_of(NULL, 0), write, context, error);
 }

@@ -10,6 +10,7 @@
 #define POSTOFFICE_STORAGE_DAMAGE_H
 
 #include "base/error.h"
+#include "storage/schema.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -19,8 +20,21 @@ struct damage {
     atomic_bool claimed; /* A thread has begun to write `first`. */
     atomic_bool found;   /* It has finished. */
     struct error first;
+    atomic_bool urgent;    /* Some of it is repairable, and not in a message. */
     atomic_bool last_copy; /* No other member has this state. */
 };
+
+/* A damaged message costs only itself, and those that arrived with it. */
+static inline bool damage_is_in_message(enum database database)
+{
+    return database == DATABASE_MESSAGE || database == DATABASE_CHUNK;
+}
+
+/* Returns whether a store can do without any record of this database (repair.h). */
+static inline bool damage_is_repairable(enum database database)
+{
+    return database != DATABASE_META && database != DATABASE_GLOBAL;
+}
 
 /* Keeps the first note. */
 void damage_note(struct damage *damage, const struct error *error);

@@ -132,13 +132,17 @@ void index_close(struct index *index)
     free(index);
 }
 
-void index_distrust(const struct index *index)
+void index_distrust_directory(const char *directory)
 {
     char path[PATH_MAX];
-    if (index == NULL)
-        return;
-    snprintf(path, sizeof path, "%s/state", index->directory);
+    snprintf(path, sizeof path, "%s/state", directory);
     unlink(path);
+}
+
+void index_distrust(const struct index *index)
+{
+    if (index != NULL)
+        index_distrust_directory(index->directory);
 }
 
 void index_damaged(struct index *index)

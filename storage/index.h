@@ -41,6 +41,7 @@ void index_close(struct index *index);
  * failure: unsynced writes may be lost although the machine keeps running. NULL is fine. Thread:
  * any. */
 void index_distrust(const struct index *index);
+void index_distrust_directory(const char *directory); /* Of one that is not open. */
 
 /* Indexes the next batch of messages after `upto`, or discards an unusable index. *ret_more says
  * that work is left. An error leaves the index as it was; after ERR_CORRUPT it is rebuilt. */

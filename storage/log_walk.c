@@ -1,5 +1,7 @@
 /* A run holds the positions from its key on, and does not know where the next run begins. So a
- * position is in the last run that begins at or before it, unless that run ends earlier. */
+ * position is in the last run that begins at or before it, unless that run ends earlier.
+ *
+ * Any damaged run fails the walk, because its key may only seem to be another topic's. */
 #include "storage/log_walk.h"
 
 /* Decodes the run under the cursor. */
@@ -8,12 +10,8 @@ static int enter_run(struct log_walk *walk, struct error *error)
     uint32_t topic_id;
     uint64_t first;
     int rc = key_read_position(walk->cursor.key, &topic_id, &first);
-    /* The damage may be in the key, so a member does not take the run for another topic's. */
-    bool in_doubt = walk->cursor.damaged && !damage_is_final(walk->cursor.transaction->damage);
-    if (rc == 0 && topic_id != walk->topic_id && !in_doubt)
+    if (rc == 0 && topic_id != walk->topic_id)
         return ERR_END;
-    if (walk->cursor.damaged)
-        return cursor_check(&walk->cursor, error);
     if (rc == 0)
         rc = log_run_decode(first, walk->cursor.content, &walk->run);
     if (rc != 0)
@@ -48,7 +46,6 @@ int log_walk_open(struct transaction *transaction, uint32_t topic_id, uint64_t f
 {
     *walk = (struct log_walk){.topic_id = topic_id, .from = from};
     int rc = cursor_open(transaction, DATABASE_LOG, &walk->cursor, error);
-    walk->cursor.lenient = true; /* The walk also meets runs of other topics. */
     return rc == 0 ? log_walk_skip(walk, from, error) : rc;
 }
 

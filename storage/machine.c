@@ -206,6 +206,14 @@ static int load_progress(struct store *store, const struct cursor *at)
     return publisher == NULL ? ERR_CORRUPT : progress_decode(at->content, &publisher->progress);
 }
 
+/* A token whose key is damaged could be missed by a list, and the API be open without it. */
+static int load_nothing(struct store *store, const struct cursor *at)
+{
+    (void)store;
+    (void)at;
+    return 0;
+}
+
 static int load_each(struct store *store, enum database database,
                      int (*load)(struct store *store, const struct cursor *at), struct error *error)
 {
@@ -248,5 +256,7 @@ int machine_load(struct store *store, struct error *error)
         rc = load_each(store, DATABASE_PUBLISHER, load_publisher, error);
     if (rc == 0)
         rc = load_each(store, DATABASE_PROGRESS, load_progress, error);
+    if (rc == 0)
+        rc = load_each(store, DATABASE_TOKEN, load_nothing, error);
     return rc == 0 ? check_and_count(store, error) : rc;
 }

@@ -137,6 +137,9 @@ struct store {
     uint64_t proposed_ms;
 };
 
+/* Opens the files, and reads nothing. Call store_close() also on failure. */
+int machine_open(const char *directory, const struct store_options *options,
+                 struct store **ret_store, struct error *error);
 /* Loads the state from the open transaction. */
 int machine_load(struct store *store, struct error *error);
 void machine_close(struct store *store);

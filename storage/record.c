@@ -73,6 +73,8 @@ static bool verify(struct transaction *transaction, enum database database, stru
     struct error found = {0};
     checksum_error(&found, database, key);
     damage_note(transaction->damage, &found);
+    if (damage_is_repairable(database) && !damage_is_in_message(database))
+        atomic_store(&transaction->damage->urgent, true);
     return false;
 }
 

@@ -139,6 +139,21 @@ static void key_bytes(struct key *key, struct slice bytes)
     memcpy(key_extend(key, bytes.length), bytes.data, bytes.length);
 }
 
+struct key key_of_slice(struct slice bytes)
+{
+    struct key key = {0};
+    if (bytes.length > 0)
+        key_bytes(&key, bytes);
+    return key;
+}
+
+bool key_is_after(struct slice key, struct slice other)
+{
+    size_t common = key.length < other.length ? key.length : other.length;
+    int order = common == 0 ? 0 : memcmp(key.data, other.data, common);
+    return order > 0 || (order == 0 && key.length > other.length);
+}
+
 /* Uses the client's key itself and not its hash, so that two keys never collide. */
 struct key key_of_idempotency(const struct idempotency *request)
 {

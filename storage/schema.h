@@ -160,6 +160,11 @@ void key_u8(struct key *key, uint8_t value);
 void key_u32(struct key *key, uint32_t value);
 void key_u64(struct key *key, uint64_t value);
 
+/* Copies a key, which must be shorter than KEY_SIZE_MAX. */
+struct key key_of_slice(struct slice bytes);
+/* Compares in LMDB's order. */
+bool key_is_after(struct slice key, struct slice other);
+
 struct key key_of_u32(uint32_t id);
 struct key key_of_u64(uint64_t id);
 /* Returns the key of a run's chunk. Chunk 0 has the run's own key. */

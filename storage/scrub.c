@@ -7,9 +7,7 @@
 /* Moves to the smallest key after this one. */
 static void move_past(struct scrub *scrub, struct slice key)
 {
-    scrub->from.length = 0;
-    memcpy(scrub->from.bytes, key.data, key.length);
-    scrub->from.length = key.length;
+    scrub->from = key_of_slice(key);
     key_u8(&scrub->from, 0);
 }
 
@@ -21,17 +19,8 @@ static int find_last(struct cursor *cursor, struct scrub *scrub, struct error *e
     /* A damaged record has a key, too. */
     if (rc != 0 && rc != ERR_CORRUPT)
         return rc;
-    if (cursor->key.length > 0)
-        memcpy(scrub->last.bytes, cursor->key.data, cursor->key.length);
-    scrub->last.length = cursor->key.length;
+    scrub->last = key_of_slice(cursor->key);
     return 0;
-}
-
-static bool is_after(struct slice key, struct slice last)
-{
-    size_t common = key.length < last.length ? key.length : last.length;
-    int order = memcmp(key.data, last.data, common);
-    return order > 0 || (order == 0 && key.length > last.length);
 }
 
 static int scrub_database(struct transaction *transaction, struct scrub *scrub, uint64_t until,
@@ -44,7 +33,7 @@ static int scrub_database(struct transaction *transaction, struct scrub *scrub, 
     if (rc == 0)
         rc = cursor_seek(&cursor, key_slice(&scrub->from), error);
     while (rc == 0) {
-        if (is_after(cursor.key, key_slice(&scrub->last))) {
+        if (key_is_after(cursor.key, key_slice(&scrub->last))) {
             rc = ERR_END;
             break;
         }

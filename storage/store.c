@@ -65,8 +65,8 @@ static int load(struct store *store, struct error *error)
     return rc;
 }
 
-int store_open(const char *directory, const struct store_options *options, struct store **ret_store,
-               struct error *error)
+int machine_open(const char *directory, const struct store_options *options,
+                 struct store **ret_store, struct error *error)
 {
     struct store *store = memory_new_zeroed(1, sizeof *store);
     term_feed_open(&store->term_feed);
@@ -77,6 +77,15 @@ int store_open(const char *directory, const struct store_options *options, struc
                                               .end = DATABASE_COUNT};
     int rc = environment_open(directory, &environment, &store->environment, error);
     committer_open(&store->committer, store->environment);
+    *ret_store = store;
+    return rc;
+}
+
+int store_open(const char *directory, const struct store_options *options, struct store **ret_store,
+               struct error *error)
+{
+    struct store *store;
+    int rc = machine_open(directory, options, &store, error);
     if (rc == 0) {
         rc = load(store, error);
         if (rc == ERR_NOT_FOUND)
@@ -96,6 +105,20 @@ int store_open(const char *directory, const struct store_options *options, struc
     tally_commit(store);
     *ret_store = store;
     return 0;
+}
+
+int store_read_applied_index(const char *directory, const struct store_options *options,
+                             uint64_t *ret_index, struct error *error)
+{
+    struct store *store;
+    int rc = machine_open(directory, options, &store, error);
+    if (rc == 0)
+        rc = transaction_begin(store->environment, false, &store->transaction, error);
+    if (rc == 0)
+        rc = meta_get_applied(store, error);
+    *ret_index = store->applied_index;
+    store_close(store);
+    return rc;
 }
 
 void store_close(struct store *store)
@@ -382,6 +405,11 @@ uint64_t store_backlog(struct store *store)
 bool store_damage(struct store *store, struct error *ret_first)
 {
     return damage_found(environment_damage(store->environment), ret_first);
+}
+
+bool store_damage_is_urgent(struct store *store)
+{
+    return atomic_load(&environment_damage(store->environment)->urgent);
 }
 
 void store_set_last_copy(struct store *store, bool last)

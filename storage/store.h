@@ -31,6 +31,9 @@ struct store_options {
  * Errors: ERR_IO, ERR_NO_SPACE, ERR_CORRUPT, ERR_VERSION. */
 int store_open(const char *directory, const struct store_options *options, struct store **ret_store,
                struct error *error);
+/* Reads only that, so that it works with most stores that are too damaged to be opened. */
+int store_read_applied_index(const char *directory, const struct store_options *options,
+                             uint64_t *ret_index, struct error *error);
 /* Aborts an open transaction. NULL is fine. */
 void store_close(struct store *store);
 
@@ -109,6 +112,8 @@ uint64_t store_backlog(struct store *store);
 /* Returns whether any read has met damage since the store was opened (damage.h). `ret_first` may be
  * NULL. Any thread. */
 bool store_damage(struct store *store, struct error *ret_first);
+/* Returns whether that damage may hold up other messages until it is repaired. Any thread. */
+bool store_damage_is_urgent(struct store *store);
 /* Says whether no other member has this state. Any thread. */
 void store_set_last_copy(struct store *store, bool last);
 

@@ -13,6 +13,7 @@ import http.client
 import json
 import os
 import statistics
+import sys
 import threading
 import time
 from pathlib import Path
@@ -55,8 +56,10 @@ class Sender:
             began = time.monotonic()
             self.connection.request(*self.request)
             answer = self.connection.getresponse()
-            answer.read()
-            self.failed += answer.status != 201 and answer.status != 200
+            body = answer.read()
+            if answer.status not in (200, 201):
+                self.failed += 1
+                print(f"{time.strftime('%T')} {answer.status} {body[:200]!r}", file=sys.stderr)
             self.took_ms.append((time.monotonic() - began) * 1000)
             due = max(due + self.every_seconds, time.monotonic() - 1)
             self.ended.wait(max(0, due - time.monotonic()))

@@ -34,6 +34,7 @@ struct backup {
     LIST_ENTRY(backup) link;
     void (*ready)(void *reader); /* NULL: the reader has gone. */
     void *reader;
+    bool incomplete;
     bool hungry; /* The reader waits for ready(). */
     pthread_t thread;
     struct writer_waiter waiter; /* For a commit of all that was answered. */
@@ -131,7 +132,8 @@ static void *backup_main(void *argument)
     wait_for_commit(backup);
     int rc = view_begin(backup->owner->parts.store, &view, &error);
     if (rc == 0)
-        rc = copy_send_backup(view, clock_wall_ms(), write_part, backup, &error);
+        rc =
+            copy_send_backup(view, clock_wall_ms(), backup->incomplete, write_part, backup, &error);
     view_end(view);
     if (rc == 0 && backup->filling.length > 0)
         rc = hand_on(backup, &error);
@@ -188,7 +190,7 @@ struct backups *backups_new(const struct backups_parts *parts)
     return backups;
 }
 
-int backup_open(struct backups *backups, void (*ready)(void *reader), void *reader,
+int backup_open(struct backups *backups, bool incomplete, void (*ready)(void *reader), void *reader,
                 struct backup **ret_backup)
 {
     pthread_condattr_t attributes;
@@ -199,6 +201,7 @@ int backup_open(struct backups *backups, void (*ready)(void *reader), void *read
         return ERR_UNAVAILABLE;
     struct backup *backup = memory_new_zeroed(1, sizeof *backup);
     backup->owner = backups;
+    backup->incomplete = incomplete;
     backup->ready = ready;
     backup->reader = reader;
     struct writer_statistics now = writer_statistics(backups->parts.writer);

@@ -66,7 +66,10 @@ static int run(struct invocation *invocation)
     if (rc == 0)
         rc = atomic_file_open(path, &download.file, error);
     if (rc == 0)
-        answer = client_stream(client, "/api/backup", take, &download);
+        answer = client_stream(client,
+                               flag_given(invocation, "incomplete") ? "/api/backup?incomplete=true"
+                                                                    : "/api/backup",
+                               take, &download);
     progress_meter_clear(&download.meter);
     int status = STATUS_FAILED;
     if (error->code != 0)
@@ -85,6 +88,13 @@ static int run(struct invocation *invocation)
     return status;
 }
 
+static const struct flag flags[] = {
+    {.name = "incomplete",
+     .kind = FLAG_SWITCH,
+     .help = "leave out the damaged messages of a single node instead of failing"},
+    {.name = NULL},
+};
+
 const struct subcommand command_backup = {
     .name = "backup",
     .summary = "copy the state of a running node to a file",
@@ -92,6 +102,7 @@ const struct subcommand command_backup = {
               "secrets and credentials, and only its owner may read it. `postoffice restore' makes "
               "a cluster from it.",
     .arguments = "FILE",
+    .flags = flags,
     .example = "postoffice backup postoffice.backup\n"
                "postoffice backup - | zstd > postoffice.backup.zst",
     .uses_api = true,

@@ -2,7 +2,7 @@
 #ifndef POSTOFFICE_OFFLINE_OFFLINE_STORE_H
 #define POSTOFFICE_OFFLINE_OFFLINE_STORE_H
 
-#include "storage/store.h"
+#include "storage/repair.h"
 
 /* Returns the map size for this much data, with room for changes. It costs only address space, and
  * the node later chooses its own. */
@@ -12,5 +12,9 @@ int offline_store_open(const char *directory, struct store **ret_store, struct e
 /* The same, with room for entries of so many bytes. */
 int offline_store_open_for(const char *directory, uint64_t more_bytes, struct store **ret_store,
                            struct error *error);
+/* As store_read_applied_index() and store_repair(). */
+int offline_store_applied_index(const char *directory, uint64_t *ret_index, struct error *error);
+int offline_store_repair(const char *directory, struct repair_report *ret_report,
+                         struct error *error);
 
 #endif

@@ -3,6 +3,7 @@
 #include "raft/disk.h"
 
 #include <fcntl.h>
+#include <raft.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -25,6 +26,33 @@ void old_log_close(struct old_log *old)
     log_recovery_close(&old->found);
     if (old->directory >= 0)
         close(old->directory);
+}
+
+static const struct buffer *newest_configuration(const struct log_found *found)
+{
+    for (size_t i = found->count; i-- > 0;)
+        if (found->entries[i].type == ENTRY_CHANGE)
+            return found->entries[i].buffer;
+    return found->base.configuration;
+}
+
+bool old_log_members(const struct old_log *old, struct raft_configuration *ret)
+{
+    const struct buffer *bytes = newest_configuration(&old->found.found);
+    if (bytes == NULL)
+        return false;
+    const struct raft_buffer buffer = {.base = (void *)bytes->data, .len = bytes->length};
+    return raft_configuration_decode(&buffer, ret) == 0;
+}
+
+unsigned old_log_count_members(const struct old_log *old)
+{
+    struct raft_configuration configuration;
+    if (!old_log_members(old, &configuration))
+        return 0;
+    unsigned count = configuration.n;
+    raft_configuration_close(&configuration);
+    return count;
 }
 
 static struct log_read *read_entries(const struct old_log *old, uint64_t first, uint64_t last)

@@ -17,6 +17,11 @@ int old_log_open(const struct data_dir *dir, uint64_t log_id, uint64_t applied_i
                  struct old_log *old, struct error *ret_fault);
 void old_log_close(struct old_log *old);
 
+/* Decodes the newest configuration, which the caller closes. Returns false if there is none. */
+struct raft_configuration;
+bool old_log_members(const struct old_log *old, struct raft_configuration *ret);
+unsigned old_log_count_members(const struct old_log *old); /* 0: unknown. */
+
 /* Applies the entries after the store's, up to *last_index. If one is unreadable, this sets
  * *ret_fault and lowers *last_index. Commits whenever `commit_bytes` have gathered, but not at the
  * end. Errors: those of store_apply(). */

@@ -23,15 +23,6 @@ enum { COMMIT_BYTES = 64 * 1024 * 1024 };
 
 /* ---- The old members ---- */
 
-/* Returns the newest configuration in the log. */
-static const struct buffer *newest_configuration(const struct log_found *found)
-{
-    for (size_t i = found->count; i-- > 0;)
-        if (found->entries[i].type == ENTRY_CHANGE)
-            return found->entries[i].buffer;
-    return found->base.configuration;
-}
-
 static void note_member(struct recover_plan *plan, const struct raft_server *server)
 {
     uint32_t node_id = handshake_node(server->id);
@@ -48,11 +39,8 @@ static void note_member(struct recover_plan *plan, const struct raft_server *ser
 /* Reads the members and this node's address from the log, if it has a configuration. */
 static void note_members(struct recover_plan *plan, const struct old_log *old)
 {
-    const struct buffer *bytes = newest_configuration(&old->found.found);
     struct raft_configuration configuration;
-    const struct raft_buffer buffer = {.base = bytes == NULL ? NULL : (void *)bytes->data,
-                                       .len = bytes == NULL ? 0 : bytes->length};
-    if (bytes == NULL || raft_configuration_decode(&buffer, &configuration) != 0)
+    if (!old_log_members(old, &configuration))
         return;
     for (unsigned i = 0; i < configuration.n; i++)
         note_member(plan, &configuration.servers[i]);
@@ -71,6 +59,12 @@ static int read_applied_index(struct recover_plan *plan, struct error *error)
     int rc = offline_store_open(plan->dir.store, &store, error);
     plan->applied_index = rc == 0 ? store_applied_index(store) : 0;
     store_close(store);
+    /* The new cluster's store may be repaired, but not this member's. */
+    if (rc == ERR_CORRUPT &&
+        offline_store_applied_index(plan->dir.store, &plan->applied_index, NULL) == 0) {
+        *error = (struct error){0};
+        return 0;
+    }
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
@@ -220,7 +214,16 @@ static int check_space(const struct recover_plan *plan, struct error *error)
 static bool is_unchanged(const struct recover_plan *plan)
 {
     struct recover_plan now = *plan;
-    return read_applied_index(&now, NULL) == 0 && now.applied_index <= plan->last_index;
+    return read_applied_index(&now, &(struct error){0}) == 0 &&
+           now.applied_index <= plan->last_index;
+}
+
+/* Returns whether it has found damage, and repaired it. */
+static bool repair(const struct recover_plan *plan)
+{
+    struct repair_report report;
+    return offline_store_repair(plan->dir.store, &report, NULL) == 0 &&
+           report.corrected + report.deleted > 0;
 }
 
 int recover_force_new_cluster(struct recover_plan *plan, const char *address, struct error *error)
@@ -233,7 +236,12 @@ int recover_force_new_cluster(struct recover_plan *plan, const char *address, st
     if (rc != 0)
         return rc;
     rc = change_store(plan, &applied_index, error);
-    if (rc != 0 && !resumes && is_unchanged(plan))
+    bool repaired = rc == ERR_CORRUPT && repair(plan);
+    if (repaired) {
+        *error = (struct error){0};
+        rc = change_store(plan, &applied_index, error);
+    }
+    if (rc != 0 && !resumes && !repaired && is_unchanged(plan))
         (void)install_end_work(&plan->dir, NULL);
     if (rc == 0)
         rc = change_log(plan, address, applied_index, error);

@@ -4,7 +4,7 @@
  *
  * Nobody knows any more which of the last entries were committed, so all entries of this node are
  * kept. A state in DIR/set-aside is put back. If the log or the vote file is damaged, the store
- * counts. After a crash or a full disk the same command must be run again, and until then the node
+ * counts; a damaged store is repaired. After a crash or a full disk the same command must be run again, and until then the node
  * refuses to start. Thread: main; it blocks on the disk. */
 #ifndef POSTOFFICE_OFFLINE_RECOVER_H
 #define POSTOFFICE_OFFLINE_RECOVER_H

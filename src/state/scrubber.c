@@ -103,11 +103,12 @@ static void *scrubber_main(void *argument)
 
 /* ---- The loop ---- */
 
-struct scrubber *scrubber_start(struct store *store)
+struct scrubber *scrubber_start(struct store *store, uint64_t errors)
 {
     struct scrubber *scrubber = memory_new_zeroed(1, sizeof *scrubber);
     pthread_condattr_t attributes;
     scrubber->store = store;
+    scrubber->errors = errors;
     pthread_condattr_init(&attributes);
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_mutex_init(&scrubber->mutex, NULL);

@@ -9,8 +9,9 @@
 
 struct scrubber;
 
-/* Starts the thread. The store notes the damage that it meets (store_damage()). */
-struct scrubber *scrubber_start(struct store *store);
+/* Starts the thread. The store notes the damage that it meets (store_damage()). `errors` were
+ * found before. */
+struct scrubber *scrubber_start(struct store *store, uint64_t errors);
 
 struct scrub_figures {
     uint64_t bytes; /* Read since the start. */

@@ -26,6 +26,8 @@ enum when_full {
 extern const char
     *const when_full_words[]; /* The API's names of the first three; ends with NULL. */
 
+static const uint64_t TOPIC_RETENTION_SECONDS_MAX = UINT64_C(36500) * 24 * 3600;
+
 struct topic_options {
     struct slice name;
     struct slice origin_host;

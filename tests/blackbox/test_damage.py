@@ -2,13 +2,12 @@
 stays while it is needed, and a single node goes on with the rest."""
 
 import json
-import re
-from datetime import datetime, timedelta, timezone
+from http.client import HTTPException
 
 import pytest
 
 from node import run_program, wait_until
-from receiver import Reply, fail
+from receiver import Reply
 from test_rules import metric
 from test_scrub import scrubbed
 
@@ -53,23 +52,6 @@ def publish_runs(node):
         node.publish_many(range(100))
     assert len(listed(node)) == 300
     return range(1, 301)
-
-
-def pause(node, publisher):
-    assert node.post(f"/api/publishers/{publisher}/pause").status == 200
-    wait_until(lambda: node.publisher_state(publisher)["in_flight"] == 0, "nothing is open")
-
-
-def restored_from(node, new_node, tmp_path):
-    file, directory = str(tmp_path / "backup"), tmp_path / "restored"
-    made = run_program("backup", file, f"--url={node.url}")
-    assert made.returncode == 0 and "damaged store" in made.stderr, made
-    node.kill()
-    restored = run_program("restore", file, f"--data-dir={directory}", "--deliver")
-    assert restored.returncode == 0, restored
-    checked = run_program("check", f"--data-dir={directory}")
-    assert checked.returncode == 0, checked
-    return new_node(directory=directory)
 
 
 def keep_for(node, seconds, topic="orders"):
@@ -144,7 +126,7 @@ def test_the_rest_is_backed_up_and_restored(node, new_node, receiver, tmp_path, 
     before, _, after = (node.publish(each)["id"] for each in (1, payload, 3))
     damage(node)
     file, directory = str(tmp_path / "backup"), tmp_path / "restored"
-    made = run_program("backup", file, f"--url={node.url}")
+    made = run_program("backup", file, "--incomplete", f"--url={node.url}")
     assert made.returncode == 0 and "damaged store" in made.stderr, made
     checked = run_program("check", file, "--json")
     assert (checked.returncode, json.loads(checked.stdout)["sound"]) == (1, False)
@@ -156,96 +138,23 @@ def test_the_rest_is_backed_up_and_restored(node, new_node, receiver, tmp_path, 
     assert DAMAGED not in copy.log()
 
 
-def test_a_backup_has_the_messages_of_a_damaged_run_of_positions(
-    node, new_node, receiver, tmp_path
-):
+def test_only_a_whole_backup_succeeds_unasked(node, tmp_path):
+    """A script would replace its last good one. The next start repairs the store."""
     node.topic()
-    node.topic("other")
-    soon = datetime.now(timezone.utc) + timedelta(seconds=1)
-    scheduled = node.post(
-        "/api/messages", {"topic": "orders", "payload": 0, "schedule_at": soon.isoformat()}
-    ).json()["id"]
-    wait_until(lambda: listed(node, "state=scheduled") == [], "it is released")
-    ids = [scheduled]
-    for number in range(5):
-        ids.append(node.publish(number)["id"])
-        node.publish(number, "other")
-    listed(node)
-    flip(node, stored_key(1, scheduled + 1), 14)
-    copy = restored_from(node, new_node, tmp_path)
-    copy.wait_backlog(copy.publisher(receiver.url)["id"])
-    assert sorted(receiver.counts()) == ids
-
-
-@pytest.mark.parametrize("ordering", ["none", "key", "strict"])
-def test_a_backup_has_the_retry_of_a_damaged_row(node, new_node, new_receiver, tmp_path, ordering):
-    """And what waits behind it follows."""
-    healed = []
-    receiver = new_receiver(lambda request: Reply(200 if healed or request.message_id > 1 else 500))
-    node.topic("first")  # So that no topic's row has the key of the publisher's.
-    node.topic()
-    publisher = node.publisher(receiver.url, ordering=ordering, max_attempts=1000)["id"]
-    node.publish_keyed(1, "a")
-    node.wait_state(1, "retrying")
-    node.publish_keyed(2, "a")
-    pause(node, publisher)
-    flip(node, stored_key(publisher, 1), 16)
-    copy = restored_from(node, new_node, tmp_path)
-    healed.append(True)
-    assert copy.post(f"/api/publishers/{publisher}/resume").status == 200
-    for each in (1, 2):
-        copy.wait_state(each, "delivered")
-    copy.wait_backlog(publisher)
-
-
-def test_a_damaged_retry_holds_up_no_other(node, new_receiver):
-    healed = []
-    receiver = new_receiver(lambda request: Reply(200 if healed or request.message_id > 2 else 500))
-    node.topic("first")
-    node.topic()
-    publisher = node.publisher(receiver.url, max_attempts=1000)["id"]
-    for payload in (1, 2):
-        node.wait_state(node.publish(payload)["id"], "retrying")
-    pause(node, publisher)
-    flip(node, stored_key(publisher, 1), 16)
-    healed.append(True)
-    assert node.post(f"/api/publishers/{publisher}/resume").status == 200
-    node.wait_state(2, "delivered")
-    node.wait_state(node.publish(3)["id"], "delivered")
-
-
-@pytest.mark.parametrize("action", ["retry", "discard"])
-def test_a_damaged_dead_letter_stops_nothing(node, new_receiver, action):
-    make_dead_letter(node, new_receiver)
+    node.publish(NEEDLE)
+    file = tmp_path / "backup"
+    assert run_program("backup", str(file), f"--url={node.url}").returncode == 0
+    whole = file.read_bytes()
     damage(node)
-    assert node.post(f"/api/messages/1/{action}").status in (409, 500)
-    changed = node.request("PATCH", "/api/publishers/1", {"dead_letter_seconds": 1})
-    assert changed.status == 200
-    node.wait_state(2, "discarded")
-    node.publish("and on")
-    assert UNAPPLIED not in node.log()
-
-
-def test_a_node_that_cannot_apply_is_backed_up(node, new_node, new_receiver, tmp_path):
-    """With all that it has acknowledged, also in its last moment."""
-    node.topic()
-    node.publisher(new_receiver(fail()).url, ordering="key", max_attempts=1000)
-    node.wait_state(node.publish_keyed(1, "a"), "retrying")
-    pause(node, 1)
-    # Only the row of the blocked key has a hash after the publisher's id.
-    store = (node.directory / "store" / "data.mdb").read_bytes()
-    flip(node, re.search(rb"\0\0\x0c\0\0\0\0\x01(?!\0\0).{8}", store, re.DOTALL)[0], 16)
-    last = node.publish("last")["id"]
-    with pytest.raises(ConnectionError):
-        node.post("/api/messages/1/discard")
-    wait_until(lambda: UNAPPLIED in node.log(), "it is told")
-    file, directory = str(tmp_path / "backup"), tmp_path / "restored"
-    wait_until(
-        lambda: run_program("backup", file, f"--url={node.url}").returncode == 0,
-        "it is backed up",
-    )
-    assert run_program("restore", file, f"--data-dir={directory}").returncode == 0
-    assert new_node(directory=directory).message(last)["payload"] == "last"
+    assert run_program("backup", str(file), f"--url={node.url}").returncode == 1
+    assert file.read_bytes() == whole
+    with pytest.raises((HTTPException, ConnectionError)):
+        node.get("/api/backup")
+    wait_until(lambda: DAMAGED in node.log(), "it is told")
+    assert node.stop() == 0
+    assert node.start().message(1)["payload"] == NEEDLE
+    made = run_program("backup", str(file), f"--url={node.url}")
+    assert (made.returncode, made.stderr) == (0, ""), made
 
 
 # ---- Members ----

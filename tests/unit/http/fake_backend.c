@@ -735,10 +735,11 @@ struct backup {
 };
 static struct backup the_backup;
 
-static int on_backup_open(void *context, void (*ready)(void *reader), void *reader,
+static int on_backup_open(void *context, bool incomplete, void (*ready)(void *reader), void *reader,
                           struct backup **ret_backup)
 {
     struct fake_backend *fake = context;
+    (void)incomplete;
     if (the_backup.fake != NULL)
         return ERR_BUSY;
     NOTE(fake, "backup begins\n");

@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -121,6 +122,42 @@ void fixture_flip(const struct fixture *fixture, struct slice bytes, size_t offs
 }
 
 /* ---- Commands ---- */
+
+bool fixture_damage(const struct fixture *fixture, enum database database, uint64_t number,
+                    enum fixture_harm harm)
+{
+    MDB_env *env;
+    MDB_txn *txn;
+    MDB_dbi dbi;
+    MDB_cursor *cursor;
+    MDB_val key;
+    MDB_val value;
+    assert_int_equal(mdb_env_create(&env), 0);
+    mdb_env_set_maxdbs(env, DATABASE_COUNT);
+    assert_int_equal(mdb_env_open(env, fixture->directory, MDB_NOSYNC, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
+    assert_int_equal(mdb_dbi_open(txn, database_name(database), 0, &dbi), 0);
+    assert_int_equal(mdb_cursor_open(txn, dbi, &cursor), 0);
+    for (uint64_t i = 0; i <= number; i++) {
+        if (mdb_cursor_get(cursor, &key, &value, MDB_NEXT) != 0) {
+            mdb_txn_abort(txn);
+            mdb_env_close(env);
+            return false;
+        }
+    }
+    uint8_t *copy = memory_new(value.mv_size);
+    memcpy(copy, value.mv_data, value.mv_size);
+    copy[value.mv_size / 2] ^= (uint8_t)harm;
+    value.mv_data = copy;
+    assert_int_equal(harm == FIXTURE_REMOVAL ? mdb_cursor_del(cursor, 0)
+                                             : mdb_cursor_put(cursor, &key, &value, MDB_CURRENT),
+                     0);
+    mdb_cursor_close(cursor);
+    assert_int_equal(mdb_txn_commit(txn), 0);
+    mdb_env_close(env);
+    free(copy);
+    return true;
+}
 
 struct slice fixture_key_text(int index)
 {

@@ -14,6 +14,7 @@
 #include "storage/model/command.h"
 #include "storage/model/idempotency.h"
 #include "storage/query.h"
+#include "storage/schema.h"
 #include "storage/search.h"
 #include "storage/state_hash.h"
 #include "storage/store.h"
@@ -56,6 +57,16 @@ void fixture_data_path(const struct fixture *fixture, char path[100]);
 /* Flips one bit in the byte at `offset` behind each occurrence of `bytes` in the data file: old
  * pages may hold it too. */
 void fixture_flip(const struct fixture *fixture, struct slice bytes, size_t offset);
+
+enum fixture_harm {
+    FIXTURE_ONE_BIT = 4,
+    FIXTURE_ONE_BYTE = 0xff,
+    FIXTURE_REMOVAL = 0, /* No checksum shows it. */
+};
+/* Harms the value of the record with this number in a closed store. Returns false if there is
+ * none. */
+bool fixture_damage(const struct fixture *fixture, enum database database, uint64_t number,
+                    enum fixture_harm harm);
 
 /* The keys of messages that tests use: "k0" and so on; and their hashes. */
 struct slice fixture_key_text(int index);

@@ -6,7 +6,6 @@
 #include "storage/scrub.h"
 
 #include <fcntl.h>
-#include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -200,41 +199,6 @@ static void test_a_file_of_garbage_is_refused(void **state)
 
 /* ---- Every database ---- */
 
-/* Flips one bit in the value of the database's record with this number. Returns false if there is
- * none. */
-static bool flip_record(const char *directory, enum database database, unsigned number)
-{
-    MDB_env *env;
-    MDB_txn *txn;
-    MDB_dbi dbi;
-    MDB_cursor *cursor;
-    MDB_val key;
-    MDB_val value;
-    assert_int_equal(mdb_env_create(&env), 0);
-    mdb_env_set_maxdbs(env, DATABASE_COUNT);
-    assert_int_equal(mdb_env_open(env, directory, 0, 0600), 0);
-    assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
-    assert_int_equal(mdb_dbi_open(txn, database_name(database), 0, &dbi), 0);
-    assert_int_equal(mdb_cursor_open(txn, dbi, &cursor), 0);
-    for (unsigned i = 0; i <= number; i++) {
-        if (mdb_cursor_get(cursor, &key, &value, MDB_NEXT) != 0) {
-            mdb_txn_abort(txn);
-            mdb_env_close(env);
-            return false;
-        }
-    }
-    uint8_t *copy = memory_new(value.mv_size);
-    memcpy(copy, value.mv_data, value.mv_size);
-    copy[value.mv_size / 2] ^= 4;
-    value.mv_data = copy;
-    assert_int_equal(mdb_cursor_put(cursor, &key, &value, MDB_CURRENT), 0);
-    mdb_cursor_close(cursor);
-    assert_int_equal(mdb_txn_commit(txn), 0);
-    mdb_env_close(env);
-    free(copy);
-    return true;
-}
-
 /* Makes a closed store with something in every database. */
 static void fill_all(struct story *story)
 {
@@ -258,7 +222,7 @@ static void test_every_database_is_verified(void **state)
         struct error error = {0};
         char words[40];
         fill_all(&story);
-        assert_true(flip_record(story.fixture.directory, (enum database)i, 0));
+        assert_true(fixture_damage(&story.fixture, (enum database)i, 0, FIXTURE_ONE_BIT));
         int rc = try_open(&story.fixture, &error);
         if (rc == 0) {
             struct view *view;
@@ -319,7 +283,7 @@ static int try_copy(struct story *story, bool backup, uint64_t *ret_unreadable)
     struct copy_loader *loader;
     struct view *view = story_look(story);
     expect_ok(copy_loader_new(NULL, 0, &loader, &error), &error);
-    int rc = backup ? copy_send_backup(view, 1, write_to_loader, loader, &error)
+    int rc = backup ? copy_send_backup(view, 1, true, write_to_loader, loader, &error)
                     : copy_send(view, 1, slice_of(NULL, 0), write_to_loader, loader, &error);
     if (rc == 0)
         rc = copy_loader_finish(loader, &error);
@@ -332,7 +296,8 @@ static int try_copy(struct story *story, bool backup, uint64_t *ret_unreadable)
 static bool is_needed_to_open(enum database database)
 {
     return database == DATABASE_META || database == DATABASE_GLOBAL || database == DATABASE_TOPIC ||
-           database == DATABASE_PUBLISHER || database == DATABASE_PROGRESS;
+           database == DATABASE_PUBLISHER || database == DATABASE_PROGRESS ||
+           database == DATABASE_TOKEN;
 }
 
 /* Calls the function for each record in turn, with an open store in which that one is damaged. */
@@ -344,7 +309,7 @@ static void with_each_damaged(void (*check)(struct story *story))
             struct story story;
             struct error error = {0};
             fill_all(&story);
-            exists = flip_record(story.fixture.directory, (enum database)i, number);
+            exists = fixture_damage(&story.fixture, (enum database)i, number, FIXTURE_ONE_BIT);
             expect_ok(try_open(&story.fixture, &error), &error);
             if (exists)
                 check(&story);
@@ -369,13 +334,17 @@ static void check_backups(struct story *story)
     assert_true(store_damage(story->fixture.store, NULL));
     store_set_last_copy(story->fixture.store, true);
     assert_int_equal(try_copy(story, false, &unreadable), ERR_CORRUPT);
+    if (store_damage_is_urgent(story->fixture.store)) {
+        assert_int_equal(try_copy(story, true, &unreadable), ERR_CORRUPT);
+        return;
+    }
     assert_int_equal(try_copy(story, true, &unreadable), 0);
     assert_true(unreadable > 0);
     remove_all(story);
     assert_int_equal(try_copy(story, true, &unreadable), 0);
 }
 
-static void test_only_the_last_copy_is_backed_up_without_a_damaged_record(void **state)
+static void test_only_the_last_copy_is_backed_up_without_a_damaged_message(void **state)
 {
     (void)state;
     with_each_damaged(check_backups);
@@ -460,7 +429,7 @@ int main(void)
         cmocka_unit_test(test_a_file_of_garbage_is_refused),
         cmocka_unit_test(test_every_database_is_verified),
         cmocka_unit_test(test_deleting_a_damaged_record_never_stops_apply),
-        cmocka_unit_test(test_only_the_last_copy_is_backed_up_without_a_damaged_record),
+        cmocka_unit_test(test_only_the_last_copy_is_backed_up_without_a_damaged_message),
         cmocka_unit_test(test_a_record_that_cannot_be_decoded_is_found),
         cmocka_unit_test(test_the_state_of_all_is_frozen),
     };

@@ -19,38 +19,12 @@ static void expect_whole(struct fixture *fixture)
     view_end(view);
 }
 
-/* The next step of a purge; false: none is open. */
-static bool purge(struct trial *trial)
-{
-    struct error error = {0};
-    struct arena *arena = &trial->first.arena;
-    struct view *view;
-    uint32_t *publishers;
-    uint32_t *topics;
-    uint32_t publisher_count;
-    uint32_t topic_count;
-    expect_ok(view_begin(trial->first.store, &view, &error), &error);
-    expect_ok(query_purges(view, 1, arena, &publishers, &publisher_count, &error), &error);
-    expect_ok(query_topic_purges(view, 1, arena, &topics, &topic_count, &error), &error);
-    view_end(view);
-    if (publisher_count > 0)
-        command_purge_encode(&trial->entry, trial->now_ms, publishers[0], 500);
-    else if (topic_count > 0)
-        command_topic_purge_encode(&trial->entry, trial->now_ms, topics[0], 500);
-    else
-        return false;
-    assert_int_equal(fixture_apply_one(&trial->first, &trial->entry).code, 0);
-    fixture_commit(&trial->first);
-    return true;
-}
-
 static void expect_nothing_left(struct trial *trial)
 {
     struct error error = {0};
     struct view *view;
     char words[200];
-    while (purge(trial))
-        arena_close(&trial->first.arena);
+    trial_purge(trial);
     expect_ok(view_begin(trial->first.store, &view, &error), &error);
     if (!naive_nothing_left(trial->naive, view, words, sizeof words))
         fail_msg("%s", words);

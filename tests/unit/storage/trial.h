@@ -42,5 +42,7 @@ void trial_close(struct trial *trial);
 /* The next entry. False: the naive model and the store differ, in these words; `deep` compares
  * more. */
 bool trial_step(struct trial *trial, bool deep, char *words, size_t words_size);
+/* Ends all purges in the first store. No step may follow. */
+void trial_purge(struct trial *trial);
 
 #endif

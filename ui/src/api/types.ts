@@ -3887,7 +3887,13 @@ export interface operations {
     };
     getBackup: {
         parameters: {
-            query?: never;
+            query?: {
+                /**
+                 * @description true: a single node leaves damaged messages out. Otherwise damage cuts the download.
+                 * @example true
+                 */
+                incomplete?: "true" | "false";
+            };
             header?: never;
             path?: never;
             cookie?: never;

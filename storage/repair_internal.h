@@ -1,0 +1,31 @@
+/* repair_internal.h - shared by the steps of store_repair(). No step changes a sound store. */
+#ifndef POSTOFFICE_STORAGE_REPAIR_INTERNAL_H
+#define POSTOFFICE_STORAGE_REPAIR_INTERNAL_H
+
+#include "storage/apply.h"
+#include "storage/repair.h"
+
+struct repair {
+    struct store *store;
+    struct transaction *transaction;
+    struct error *error;
+    uint64_t corrected;
+    uint64_t deleted[DATABASE_COUNT];
+    void *step; /* What the current step keeps. */
+};
+
+/* Calls `visit` with a copy of each record, so it may write. */
+typedef int repair_visit(struct repair *repair, struct slice key, struct slice content);
+int repair_each(struct repair *repair, enum database database, repair_visit *visit);
+bool repair_has(struct repair *repair, enum database database, struct key key);
+/* Writes the record, unless the key exists. */
+int repair_add(struct repair *repair, enum database database, struct key key, struct slice content);
+
+/* Before machine_load(): topics, publishers and tokens. A lost progress gets a `next` of 0. */
+int repair_owners(struct repair *repair);
+/* After it: the indexes of messages, and the counters of topics. */
+int repair_messages(struct repair *repair);
+/* Last: the indexes of deliveries, and the counters of publishers. */
+int repair_deliveries(struct repair *repair);
+
+#endif

@@ -1,0 +1,204 @@
+"""A single node repairs its damaged store from the records that are left."""
+
+import os
+import threading
+from datetime import datetime, timedelta, timezone
+from http.client import HTTPException
+
+import pytest
+
+from node import run_program, wait_until
+from receiver import Reply
+from store_file import damage
+from test_rules import metric
+from test_scrub import scrubbed
+
+REPAIRED = "the store was repaired"
+DATABASES = ["log", "topic", "pub", "hot", "exc", "bkey"]
+if os.environ.get("POSTOFFICE_SLOW"):
+    DATABASES += ["topic_name", "topic_pub", "pub_triple", "out", "exs", "rdue", "bfirst", "kidx"]
+    DATABASES += ["sdue", "sid", "spos", "idem", "idem_time", "done", "audit", "fail", "hist"]
+
+
+def wait_repaired(node):
+    wait_until(lambda: REPAIRED in node.log(), "it is repaired")
+    wait_until(node.ready, "it is back")
+
+
+def start_damaged(node):
+    node.start(wait=False)
+    wait_repaired(node)
+
+
+def expect_sound(node):
+    assert node.stop() == 0
+    checked = run_program("check", f"--data-dir={node.directory}")
+    assert checked.returncode == 0, checked
+
+
+def schedule(node, **delay):
+    at = datetime.now(timezone.utc) + timedelta(**delay)
+    body = {"topic": "orders", "payload": 0, "schedule_at": at.isoformat()}
+    return node.post("/api/messages", body).json()["id"]
+
+
+def pause(node):
+    assert node.post("/api/publishers/1/pause").status == 200
+    wait_until(lambda: node.publisher_state(1)["in_flight"] == 0, "nothing is open")
+
+
+@pytest.mark.parametrize("database", DATABASES)
+def test_no_message_is_lost_with_another_record(node, new_receiver, database):
+    """Message 1 waits for its retry, and holds up two more of its key."""
+    healed = threading.Event()
+    receiver = new_receiver(
+        lambda request: Reply(200 if healed.is_set() or request.message_id > 1 else 500)
+    )
+    node.topic()
+    node.publisher(receiver.url, ordering="key", max_attempts=1000)
+    node.wait_state(node.publish_keyed(1, "a"), "retrying")
+    behind = [node.publish_keyed(each, "a") for each in (2, 3)]
+    delivered = node.publish(4, headers={"idempotency-key": "once"})["id"]
+    released = schedule(node, seconds=0.5)
+    later = schedule(node, days=1)
+    for each in (delivered, released):
+        node.wait_state(each, "delivered")
+    pause(node)
+    pending = node.publish_keyed(5, "a")
+    assert node.stop() == 0
+
+    damage(node, database)
+    start_damaged(node)
+    assert metric(node, "postoffice_scrub_errors_total") == 1
+    if database == "pub":
+        again = {"target": receiver.url, "ordering": "key"}
+        assert node.request("PATCH", "/api/publishers/1", again).status == 200
+    before = len(receiver.arrived())
+    healed.set()
+    assert node.post("/api/publishers/1/resume").status == 200
+    new = node.publish_keyed(6, "a")
+    node.wait_backlog(1)
+    assert [each.message_id for each in receiver.arrived()[before:]] == [1, *behind, pending, new]
+    assert node.message(later)["state"] == "scheduled"
+    assert node.post("/api/topics", {"name": "orders", "origin_host": "a.example"}).status >= 400
+    expect_sound(node)
+
+
+@pytest.mark.parametrize("bits", [1, 0xFF], ids=["bit", "byte"])
+def test_a_run_with_another_topic_in_its_key_is_not_skipped(node, receiver, bits):
+    node.topic()
+    for _ in range(3):
+        node.publish_many(range(100))
+    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    node.get("/api/messages?limit=1")
+    damage(node, "log", 1, key_byte=3, bits=bits)
+    node.publisher(receiver.url)
+    receiver.wait_messages(range(1, 301))
+    assert REPAIRED in node.log()
+    assert set(receiver.counts().values()) == {1}
+
+
+def test_an_entry_that_met_damage_is_applied_after_the_repair(node, new_receiver):
+    node.topic()
+    node.publisher(new_receiver(lambda _: Reply(500)).url, ordering="key", max_attempts=1000)
+    node.wait_state(node.publish_keyed(1, "a"), "retrying")
+    pause(node)
+    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    node.get("/api/messages?limit=1")
+    damage(node, "bkey")
+    last = node.publish("last")["id"]
+    with pytest.raises((ConnectionError, HTTPException)):
+        node.post("/api/messages/1/discard")
+    wait_repaired(node)
+    node.wait_state(1, "discarded")
+    assert node.message(last)["payload"] == "last"
+    node.publish("and on")
+    expect_sound(node)
+
+
+@pytest.mark.parametrize("ordering", ["none", "strict"])
+def test_a_publisher_without_its_progress_is_paused(node, new_receiver, ordering):
+    """What was open comes again with the mark, and nothing that was settled or not wanted."""
+    answer = threading.Event()
+    receiver = new_receiver(
+        lambda request: Reply(200 if request.message_id < 3 or answer.wait(30) else 500)
+    )
+    node.topic()
+    node.publisher(receiver.url, ordering=ordering, filter={"attributes": {"kind": "a"}})
+    node.wait_state(node.publish(1, attributes={"kind": "a"})["id"], "delivered")
+    for kind in "baa":
+        node.publish(0, attributes={"kind": kind})
+    receiver.wait_messages([1, 3])
+    node.get("/api/messages?limit=1")
+    assert node.stop() == 0
+    answer.set()
+    damage(node, "hot")
+    start_damaged(node)
+    state = node.publisher_state(1)
+    assert (state["state_reason"], state["backlog"]) == ("damaged", 2)
+    before = len(receiver.arrived())
+    assert node.post("/api/publishers/1/resume").status == 200
+    node.wait_backlog(1)
+    again = {each.message_id: each for each in receiver.arrived()[before:]}
+    assert sorted(again) == [3, 4]
+    assert "postoffice-maybe-duplicate" in again[3].headers
+
+
+def test_a_topic_without_its_options_keeps_its_messages(new_node):
+    node = new_node("--retention=1")
+    node.topic(retention_seconds=3600)
+    kept = node.publish("kept")["id"]
+    assert node.stop() == 0
+    damage(node, "topic")
+    start_damaged(node)
+    node.topic("other")
+    expires = node.publish("expires", "other")["id"]
+    wait_until(lambda: node.get(f"/api/messages/{expires}").status == 404, "retention has run")
+    assert node.message(kept)["payload"] == "kept"
+
+
+@pytest.mark.parametrize("where", [{}, {"key_byte": 3, "bits": 1}], ids=["value", "id"])
+def test_a_damaged_token_does_not_open_the_api(node, where):
+    token = node.post("/api/tokens", {"name": "only", "role": "admin"}).json()["data"]["token"]
+    assert node.stop() == 0
+    damage(node, "token", **where)
+    node.start()
+    assert node.get("/api/topics").status == 401
+    assert REPAIRED in node.log()
+    node.token = token
+    assert node.get("/api/topics").status == (200 if where else 401)
+
+
+def test_one_wrong_bit_in_the_identity_is_corrected(node):
+    node.topic()
+    assert node.stop() == 0
+    damage(node, "global", bits=1)
+    start_damaged(node)
+    node.publish("and on")
+    expect_sound(node)
+
+
+def test_a_node_without_its_identity_says_what_to_do(node):
+    assert node.stop() == 0
+    damage(node, "global")
+    assert node.start(wait=False).wait_exit() == 1
+    assert "the store cannot be repaired: restore a backup" in node.log()
+
+
+def test_a_member_is_repaired_only_by_recover(cluster, receiver):
+    leader = cluster.wait_leader()
+    leader.topic()
+    kept = leader.publish("kept")["id"]
+    cluster.wait_agreement()
+    last, other = cluster.followers()
+    assert last.stop() == 0
+    for each in (leader, other):
+        each.kill()
+    damage(last, "topic")
+    last.start(wait=False)
+    wait_until(lambda: "rebuilt from the other members" in last.log(), "it waits for the others")
+    assert last.stop() == 0 and REPAIRED not in last.log()
+    recovered = run_program("recover", "--force-new-cluster", f"--data-dir={last.directory}")
+    assert recovered.returncode == 0, recovered
+    last.start().publisher(receiver.url)
+    receiver.wait_messages([kept])
