@@ -17,8 +17,9 @@ AHEAD_SECONDS = 600
 
 
 def library():
-    """libfaketime, which lies to a process about the time of day."""
-    found = sorted(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"))
+    """libfaketime, which lies to a process about the time of day. Its other variant has
+    no lock, and now and then tells one of several threads the truth."""
+    found = sorted(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
     return found[0] if found else None
 
 
