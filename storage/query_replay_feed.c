@@ -103,6 +103,9 @@ static int look(struct feed *feed, struct log_pair pair, struct error *error)
     if (rc != 0)
         return rc;
     feed->bytes += item->message.payload.length + item->message.attributes.length;
+    /* Apply writes the attempts again. */
+    for (uint32_t i = 0; i < delivery.history_count; i++)
+        feed->bytes += delivery.history[i].response.length + delivery.history[i].headers.length;
     feed->count++;
     return 0;
 }

@@ -6,7 +6,9 @@
 
 enum {
     PURGE_ROWS = 1000,
-    REPLAY_MESSAGES = 512,
+    REPLAY_MESSAGES = 512, /* Of one command. */
+    /* Each step waits for two syncs, and a full disk waits for the discard. */
+    DISCARD_MESSAGES = 8 * REPLAY_MESSAGES,
 };
 
 /* ---- Records of deleted topics and publishers ---- */
@@ -42,12 +44,20 @@ static int encode_replay(struct maintenance_step *step, const struct replay *rep
     struct filter_error fault;
     uint64_t *positions = arena_take(arena, count * sizeof *positions);
     struct command_replay_step replayed = {
-        .replay_id = replay->id, .from = replay->cursor, .upto = upto, .positions = positions};
+        .replay_id = replay->id, .from = replay->cursor, .positions = positions};
     if (replay->filter.length > 0 && filter_compile(replay->filter, &filter, &fault) != 0)
         return error_set(error, ERR_CORRUPT, "the filter of replay %u: %s", replay->id, fault.text);
-    for (uint32_t i = 0; i < count; i++)
+    for (uint32_t i = 0; i < count; i++) {
+        if (replayed.count == REPLAY_MESSAGES) {
+            replayed.upto = items[i].position - 1;
+            command_replay_step_encode(&step->commands, step->now_ms, &replayed);
+            replayed.from = items[i].position;
+            replayed.count = 0;
+        }
         if (filter_match(filter, items[i].message.attributes, items[i].message.payload))
             positions[replayed.count++] = items[i].position;
+    }
+    replayed.upto = upto;
     filter_unref(filter);
     command_replay_step_encode(&step->commands, step->now_ms, &replayed);
     return 0;
@@ -67,7 +77,8 @@ int maintenance_find_replay(struct maintenance_step *step, struct view *view, st
     if (rc != 0 || count == 0)
         return rc;
     step->replay_id = replay->id;
-    rc = query_replay_feed(view, replay, replay->cursor, REPLAY_MESSAGES, BOUND_FEED_BYTES, arena,
-                           &items, &count, &upto, error);
+    uint32_t most = replay->request.action == REPLAY_DISCARD ? DISCARD_MESSAGES : REPLAY_MESSAGES;
+    rc = query_replay_feed(view, replay, replay->cursor, most, BOUND_FEED_BYTES, arena, &items,
+                           &count, &upto, error);
     return rc == 0 ? encode_replay(step, replay, items, count, upto, arena, error) : rc;
 }
