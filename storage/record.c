@@ -61,6 +61,12 @@ static int checksum_error(struct error *error, enum database database, struct sl
     return name_record(error, ERR_CORRUPT, database, key, "the checksum does not match");
 }
 
+static void note_urgency(struct transaction *transaction, enum database database)
+{
+    if (damage_is_repairable(database) && !damage_is_in_message(database))
+        atomic_store(&transaction->damage->urgent, true);
+}
+
 /* Splits a value into content and check. Returns whether they match, and notes the damage if not. */
 static bool verify(struct transaction *transaction, enum database database, struct slice key,
                    MDB_val value, struct slice *ret_content, struct state_hash *ret_term)
@@ -73,8 +79,7 @@ static bool verify(struct transaction *transaction, enum database database, stru
     struct error found = {0};
     checksum_error(&found, database, key);
     damage_note(transaction->damage, &found);
-    if (damage_is_repairable(database) && !damage_is_in_message(database))
-        atomic_store(&transaction->damage->urgent, true);
+    note_urgency(transaction, database);
     return false;
 }
 
@@ -321,10 +326,8 @@ int record_delete(struct transaction *transaction, enum database database, struc
     return rc == 0 ? 0 : lmdb_error(transaction, error, rc, database, key);
 }
 
-/* The records are not read, so the database must be outside the state hash. */
 int record_clear(struct transaction *transaction, enum database database, struct error *error)
 {
-    assert(!database_replicated(database));
     int rc = open_for_reads(transaction, error);
     if (rc != 0)
         return rc;
@@ -397,15 +400,25 @@ int cursor_check(const struct cursor *cursor, struct error *error)
     return cursor->damaged ? checksum_error(error, cursor->database, cursor->key) : 0;
 }
 
+static bool is_in_page(MDB_val key, MDB_val value)
+{
+    return value.mv_data == (uint8_t *)key.mv_data + key.mv_size;
+}
+
 /* Verifies the record at which LMDB's cursor has arrived. */
 static int settle(struct cursor *cursor, int rc, MDB_val key, MDB_val value, struct error *error)
 {
+    enum { PAGE_BYTES_MAX = 32 * 1024 };
     cursor->damaged = false;
+    /* Callers copy the keys of damaged records, too. */
+    cursor->broken = rc == 0 && (key.mv_size >= KEY_SIZE_MAX ||
+                                 (is_in_page(key, value) && value.mv_size > PAGE_BYTES_MAX));
     if (rc == MDB_NOTFOUND)
         return ERR_END;
-    /* Callers copy the keys of damaged records, too. */
-    if (rc == 0 && key.mv_size >= KEY_SIZE_MAX)
+    if (cursor->broken) {
+        note_urgency(cursor->transaction, cursor->database);
         rc = MDB_CORRUPTED;
+    }
     if (rc != 0)
         return lmdb_error(cursor->transaction, error, rc, cursor->database, slice_of(NULL, 0));
     cursor->key = slice_of_val(key);
@@ -475,6 +488,29 @@ int cursor_next(struct cursor *cursor, struct error *error)
 int cursor_previous(struct cursor *cursor, struct error *error)
 {
     return move(cursor, MDB_PREV, error);
+}
+
+/* A page has the offsets of its records from byte 16 up to the one that byte 12 names, and the
+ * records leave no gaps. One whose value has pages of its own holds their number instead. */
+bool cursor_fits_page(const struct cursor *cursor)
+{
+    MDB_stat stat;
+    struct slice value = cursor_value(cursor);
+    uint16_t lower;
+    uint16_t offset;
+    mdb_env_stat(mdb_txn_env(cursor->transaction->txn), &stat);
+    size_t at = (uintptr_t)cursor->key.data % stat.ms_psize;
+    const uint8_t *page = cursor->key.data - at;
+    size_t end = at + cursor->key.length +
+                 (is_in_page(val_of(cursor->key), val_of(value)) ? value.length : sizeof(size_t));
+    end += end % 2;
+    memcpy(&lower, page + 12, sizeof lower);
+    for (size_t i = 16; i < lower && i < stat.ms_psize; i += sizeof offset) {
+        memcpy(&offset, page + i, sizeof offset);
+        if (offset == end)
+            return true;
+    }
+    return end == stat.ms_psize;
 }
 
 int cursor_delete(struct cursor *cursor, struct error *error)

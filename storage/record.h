@@ -61,7 +61,7 @@ int record_replace(struct transaction *transaction, enum database database, stru
 int record_delete(struct transaction *transaction, enum database database, struct slice key,
                   struct error *error);
 
-/* Deletes all records of the database. */
+/* Deletes all records of the database without reading them, so the state hash stays as it is. */
 int record_clear(struct transaction *transaction, enum database database, struct error *error);
 
 /* Finds the number of records, without a scan. */
@@ -99,6 +99,7 @@ struct cursor {
     struct slice content;
     struct state_hash term;
     bool damaged; /* Neither its key nor its content can be trusted. */
+    bool broken;  /* The move has failed at a record with impossible lengths; the next may work. */
     bool lenient; /* Moves arrive at a damaged record without an error. */
 };
 
@@ -119,6 +120,9 @@ int cursor_open_lenient(struct transaction *transaction, enum database database,
 int cursor_check(const struct cursor *cursor, struct error *error);
 int cursor_next(struct cursor *cursor, struct error *error);
 int cursor_previous(struct cursor *cursor, struct error *error);
+/* Returns whether the lengths of a damaged record are right, in a read transaction. LMDB would
+ * otherwise ruin the page when it deletes the record. */
+bool cursor_fits_page(const struct cursor *cursor);
 /* Deletes the current record; cursor_next() then moves to the one after it. */
 int cursor_delete(struct cursor *cursor, struct error *error);
 

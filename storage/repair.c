@@ -59,8 +59,6 @@ int repair_add(struct repair *repair, enum database database, struct key key, st
  * key, the content and the checksum. */
 static bool correct(enum database database, uint8_t *bytes, size_t key_length, size_t length)
 {
-    if (length < key_length + RECORD_CHECK_SIZE || length > CORRECTED_BYTES_MAX)
-        return false;
     struct slice key = slice_of(bytes, key_length);
     struct slice content = slice_of(bytes + key_length, length - key_length - RECORD_CHECK_SIZE);
     for (size_t bit = 0; bit < length * 8; bit++) {
@@ -73,109 +71,134 @@ static bool correct(enum database database, uint8_t *bytes, size_t key_length, s
     return false;
 }
 
-struct sweep {
-    uint64_t taken; /* Records that were taken out. */
-    uint64_t left;
-    struct state_hash hash; /* Of those that were left. */
-    /* Those to put back, each as lengths of key and value u32, key, value. */
-    struct encoder kept;
-    uint64_t kept_count;
+struct survey {
+    uint64_t sound;
+    uint64_t faults;        /* Records that are damaged or out of order. */
+    bool misfits;           /* One has wrong lengths. */
+    struct state_hash hash; /* Of the sound ones. */
 };
 
-static int take_out(struct repair *repair, struct sweep *sweep, struct cursor *cursor)
-{
-    struct encoder *kept = &sweep->kept;
-    size_t begun = kept->length;
-    encoder_u32(kept, (uint32_t)cursor->key.length);
-    encoder_u32(kept, (uint32_t)cursor_value(cursor).length);
-    size_t at = kept->length;
-    encoder_bytes(kept, cursor->key);
-    encoder_bytes(kept, cursor_value(cursor));
-    sweep->taken++;
-    if (!cursor->damaged ||
-        correct(cursor->database, kept->data + at, cursor->key.length, kept->length - at)) {
-        repair->corrected += cursor->damaged;
-        sweep->kept_count++;
-    } else {
-        repair->deleted[cursor->database]++;
-        kept->length = begun;
-    }
-    return cursor_delete(cursor, repair->error);
-}
-
-/* A damaged key may have misled later writes, so records that are out of order are taken out, too. */
-static int sweep_once(struct repair *repair, enum database database, struct sweep *sweep)
+/* A damaged key may have misled later writes, so the order is checked, too. */
+static int survey(struct repair *repair, struct transaction *transaction, enum database database,
+                  struct survey *ret)
 {
     struct cursor cursor = {0};
-    struct key last = {0};
-    int rc = cursor_open_lenient(repair->transaction, database, slice_of(NULL, 0), &cursor,
-                                 repair->error);
-    while (rc == 0) {
-        if (cursor.damaged || !key_is_after(cursor.key, key_slice(&last))) {
-            rc = take_out(repair, sweep, &cursor);
-        } else {
-            last = key_of_slice(cursor.key);
-            state_hash_add(&sweep->hash, cursor.term);
-            sweep->left++;
+    struct slice last = {0};
+    *ret = (struct survey){0};
+    int rc = cursor_open_lenient(transaction, database, slice_of(NULL, 0), &cursor, repair->error);
+    for (; rc == 0 || cursor.broken; rc = cursor_next(&cursor, repair->error)) {
+        if (cursor.broken || cursor.damaged) {
+            ret->faults++;
+            ret->misfits |=
+                cursor.broken || transaction == repair->transaction || !cursor_fits_page(&cursor);
+            continue;
         }
-        if (rc == 0)
-            rc = cursor_next(&cursor, repair->error);
+        ret->faults += !key_is_after(cursor.key, last);
+        ret->sound++;
+        state_hash_add(&ret->hash, cursor.term);
+        last = cursor.key;
     }
     cursor_close(&cursor);
     return rc == ERR_END ? 0 : rc;
 }
 
-static int put_back(struct repair *repair, enum database database, const struct sweep *sweep)
+static int delete_damaged(struct repair *repair, enum database database)
 {
-    struct decoder in = decoder_of(encoder_slice(&sweep->kept));
-    int rc = 0;
-    for (uint64_t i = 0; rc == 0 && i < sweep->kept_count; i++) {
-        uint32_t key_length = decoder_u32(&in);
-        uint32_t value_length = decoder_u32(&in);
-        struct slice key = decoder_bytes(&in, key_length);
-        struct slice value = decoder_bytes(&in, value_length);
-        value.length -= RECORD_CHECK_SIZE;
-        rc = record_put(repair->transaction, database, key, value, repair->error);
-    }
-    return rc;
+    struct cursor cursor = {0};
+    int rc = cursor_open_lenient(repair->transaction, database, slice_of(NULL, 0), &cursor,
+                                 repair->error);
+    while (rc == 0 && (!cursor.damaged || (rc = cursor_delete(&cursor, repair->error)) == 0))
+        rc = cursor_next(&cursor, repair->error);
+    cursor_close(&cursor);
+    return rc == ERR_END ? 0 : rc;
 }
 
-/* Adds the database's records to *hash. LMDB trusts the lengths in its pages, so a second sweep
- * verifies that deleting has harmed no other record. */
-static int sweep_database(struct repair *repair, enum database database, struct state_hash *hash)
+static int put_corrected(struct repair *repair, const struct cursor *cursor)
 {
-    struct sweep first = {0};
-    struct sweep second = {0};
-    int rc = sweep_once(repair, database, &first);
-    if (rc == 0)
-        rc = put_back(repair, database, &first);
-    if (rc == 0 && first.taken > 0)
-        rc = sweep_once(repair, database, &second);
-    if (rc == 0 && first.taken > 0 && (second.taken > 0 || second.left < first.left))
-        rc = error_set(repair->error, ERR_CORRUPT, "database %s has a damaged page",
-                       database_name(database));
+    struct encoder *bytes = machine_scratch(repair->store);
+    size_t key_length = cursor->key.length;
+    bool small = !cursor->broken && cursor->content.length <= CORRECTED_BYTES_MAX;
+    if (small) {
+        encoder_bytes(bytes, cursor->key);
+        encoder_bytes(bytes, cursor_value(cursor));
+    }
+    if (!small || !correct(cursor->database, bytes->data, key_length, bytes->length)) {
+        repair->deleted[cursor->database]++;
+        return 0;
+    }
+    repair->corrected++;
+    return record_put(repair->transaction, cursor->database, slice_of(bytes->data, key_length),
+                      slice_of(bytes->data + key_length, cursor->content.length), repair->error);
+}
+
+/* Writes the damaged records that can be corrected, and with `all` the sound ones. */
+static int put_back(struct repair *repair, struct transaction *before, enum database database,
+                    bool all)
+{
+    struct cursor cursor = {0};
+    int put = 0;
+    int rc = cursor_open_lenient(before, database, slice_of(NULL, 0), &cursor, repair->error);
+    for (; put == 0 && (rc == 0 || cursor.broken); rc = cursor_next(&cursor, repair->error)) {
+        if (cursor.broken || cursor.damaged)
+            put = put_corrected(repair, &cursor);
+        else if (all)
+            put = record_put(repair->transaction, database, cursor.key, cursor.content,
+                             repair->error);
+    }
+    cursor_close(&cursor);
+    return put != 0 ? put : rc == ERR_END ? 0 : rc;
+}
+
+static int page_error(struct repair *repair, enum database database)
+{
+    return error_set(repair->error, ERR_CORRUPT, "database %s has a damaged page",
+                     database_name(database));
+}
+
+/* LMDB trusts the lengths in a page that it changes, so a database with damage is written anew.
+ * Only those of the messages are too large for that. Adds the records to *hash. */
+static int sweep_database(struct repair *repair, struct transaction *before, enum database database,
+                          struct state_hash *hash)
+{
+    bool anew = !damage_is_in_message(database);
+    struct survey found;
+    int rc = survey(repair, before, database, &found);
+    if (rc == 0 && found.misfits && !anew)
+        return page_error(repair, database);
+    if (rc == 0 && found.faults > 0) {
+        uint64_t sound = found.sound;
+        rc = anew ? record_clear(repair->transaction, database, repair->error)
+                  : delete_damaged(repair, database);
+        if (rc == 0)
+            rc = put_back(repair, before, database, anew);
+        if (rc == 0)
+            rc = survey(repair, repair->transaction, database, &found);
+        if (rc == 0 && (found.faults > 0 || (!anew && found.sound < sound)))
+            rc = page_error(repair, database);
+    }
     if (database_replicated(database))
-        state_hash_add(hash, first.taken > 0 ? second.hash : first.hash);
-    encoder_close(&first.kept);
-    encoder_close(&second.kept);
+        state_hash_add(hash, found.hash);
     return rc;
 }
 
 static int sweep_all(struct repair *repair)
 {
     struct state_hash hash = {0};
-    for (int i = 0; i < DATABASE_COUNT; i++) {
-        int rc = sweep_database(repair, (enum database)i, &hash);
-        if (rc != 0)
-            return rc;
-        if (!damage_is_repairable((enum database)i) && repair->deleted[i] > 0)
-            return error_set(repair->error, ERR_CORRUPT,
-                             "database %s: the checksum does not match, and no other record tells "
-                             "what it held",
-                             database_name((enum database)i));
+    struct transaction before;
+    int rc = transaction_begin(repair->store->environment, false, &before, repair->error);
+    for (int i = 0; rc == 0 && i < DATABASE_COUNT; i++) {
+        rc = sweep_database(repair, &before, (enum database)i, &hash);
+        if (rc == 0 && !damage_is_repairable((enum database)i) && repair->deleted[i] > 0)
+            rc = error_set(repair->error, ERR_CORRUPT,
+                           "database %s: the checksum does not match, and no other record tells "
+                           "what it held",
+                           database_name((enum database)i));
     }
+    transaction_abort(&before);
     repair->transaction->hash = hash;
-    return 0;
+    if (rc == 0) /* Broken records have left their errors. */
+        *repair->error = (struct error){0};
+    return rc;
 }
 
 /* ---- Idempotency keys ---- */

@@ -34,7 +34,8 @@ def records(content, database):
 
 
 def damage(node, database, number=0, *, bits=0xFF, key_byte=None):
-    """Changes a byte of a record: in the middle of its value, or this one of its key."""
+    """Changes a byte of a record: in the middle of its value, or this one of its key.
+    Before the key stand the lengths of the value (-8 to -5) and of the key (-2, -1)."""
     with (node.directory / "store" / "data.mdb").open("r+b") as file:
         content = file.read()
         key, value, length = records(content, database)[number]

@@ -138,6 +138,20 @@ def test_the_rest_is_backed_up_and_restored(node, new_node, receiver, tmp_path, 
     assert DAMAGED not in copy.log()
 
 
+@each_payload
+def test_the_next_start_deletes_a_damaged_message(node, receiver, payload):
+    node.topic()
+    before, _, after = (node.publish(each)["id"] for each in (1, payload, 3))
+    flip(node, NEEDLE.encode(), 0, 0xFF)
+    publisher = node.publisher(receiver.url)["id"]
+    wait_until(lambda: DAMAGED in node.log(), "it is told")
+    assert node.stop() == 0
+    node.start().wait_backlog(publisher)
+    assert "corrected=0 deleted=1" in node.log()
+    assert (listed(node), node.publisher_state(publisher)["dead"]) == ([before, after], 1)
+    assert node.get("/api/backup").status == 200
+
+
 def test_only_a_whole_backup_succeeds_unasked(node, tmp_path):
     """A script would replace its last good one. The next start repairs the store."""
     node.topic()

@@ -69,7 +69,8 @@ def test_no_message_is_lost_with_another_record(node, new_receiver, database):
 
     damage(node, database)
     start_damaged(node)
-    assert metric(node, "postoffice_scrub_errors_total") == 1
+    # Apply may delete a row of the history before the repair does.
+    assert metric(node, "postoffice_scrub_errors_total") == 1 or database == "hist"
     if database == "pub":
         again = {"target": receiver.url, "ordering": "key"}
         assert node.request("PATCH", "/api/publishers/1", again).status == 200
@@ -96,6 +97,32 @@ def test_a_run_with_another_topic_in_its_key_is_not_skipped(node, receiver, bits
     receiver.wait_messages(range(1, 301))
     assert REPAIRED in node.log()
     assert set(receiver.counts().values()) == {1}
+
+
+@pytest.mark.parametrize("key_byte", [-7, -5, -2, -1])
+def test_a_wrong_length_harms_no_other_record(node, receiver, key_byte):
+    node.topic()
+    for _ in range(5):
+        node.publish_many(range(100))
+    assert node.stop() == 0
+    damage(node, "log", 2, key_byte=key_byte, bits=4)
+    start_damaged(node)
+    node.publisher(receiver.url)
+    receiver.wait_messages(range(1, 501))
+    expect_sound(node)
+
+
+def test_a_page_of_messages_with_a_wrong_length_is_left_alone(node):
+    node.topic()
+    for number in range(5):
+        node.publish(number)
+    assert node.stop() == 0
+    damage(node, "msg", 2, key_byte=-8, bits=4)
+    node.start()
+    wait_until(lambda: "state is damaged" in node.log(), "it is found")
+    assert node.stop() == 0
+    assert node.start().message(5)["payload"] == 4
+    assert "database msg has a damaged page" in node.log()
 
 
 def test_an_entry_that_met_damage_is_applied_after_the_repair(node, new_receiver):
