@@ -71,7 +71,7 @@ static struct delivery_row row_in_doubt(const struct repair *repair,
     return (struct delivery_row){.state = state,
                                  .doubt = true,
                                  .ordered = ordered,
-                                 .key = ordered ? key : 0,
+                                 .key = ordered && publisher->ordering == ORDERING_KEY ? key : 0,
                                  .since_ms = repair->store->global.clock_ms};
 }
 
@@ -250,9 +250,15 @@ static bool is_wanted(struct repair *repair, const struct filter *filter, uint64
     return wanted;
 }
 
+/* How a publisher selects and sends. */
+struct habits {
+    struct filter *filter;
+    bool batches; /* Several messages of one key, or of a strict order, can be open. */
+};
+
 /* Passes a position. Sets *ret_doubt if it may have been open. */
 static int examine(struct repair *repair, struct publisher_state *publisher,
-                   const struct filter *filter, struct log_pair pair, bool *ret_doubt)
+                   const struct habits *habits, struct log_pair pair, bool *ret_doubt)
 {
     struct progress *progress = &publisher->progress;
     struct delivery_row row;
@@ -268,9 +274,11 @@ static int examine(struct repair *repair, struct publisher_state *publisher,
     if (outcome_find(repair->transaction, publisher->id, pair.position, &(struct settled){0},
                      NULL) == 0)
         return 0;
-    bool wanted = is_wanted(repair, filter, pair.id, &key);
+    bool wanted = is_wanted(repair, habits->filter, pair.id, &key);
     if (publisher->ordering == ORDERING_KEY && key != 0)
         (void)blocked_get(repair->transaction, publisher->id, key, &blocked, NULL);
+    if (habits->batches)
+        blocked.waits = 0;
     if (blocked_holds(&blocked, publisher->on_poison))
         return order_park(repair->store, publisher, key, pair.position, repair->error);
     progress->filtered += !wanted;
@@ -300,19 +308,29 @@ static int pause_publisher(struct repair *repair, uint32_t id, struct publisher_
                       encoder_slice(&repair->store->scratch), repair->error);
 }
 
+static uint32_t open_max(const struct publisher_state *publisher, const struct habits *habits)
+{
+    if (publisher->ordering != ORDERING_STRICT)
+        return BOUND_OPEN_POSITIONS;
+    return order_holds_strict(publisher) &&
+                   (!habits->batches || publisher->on_poison == POISON_BLOCK)
+               ? 0
+           : habits->batches ? BOUND_OPEN_POSITIONS
+                             : 1;
+}
+
 /* Examines all that the publisher is known to have reached, and as many more as can be open. */
 static int begin_again(struct repair *repair, struct publisher_state *publisher, uint64_t reached)
 {
     const struct topic_row *topic = &machine_topic(repair->store, publisher->topic_id)->row;
     struct progress *progress = &publisher->progress;
-    struct publisher_row row;
-    struct filter *filter = NULL;
+    struct publisher_row row = {0};
     struct log_pair pair;
-    uint32_t more = publisher->ordering == ORDERING_STRICT ? !order_holds_strict(publisher)
-                                                           : BOUND_OPEN_POSITIONS;
     int rc = publisher_row_get(repair->store, publisher->id, &row, repair->error);
+    struct habits habits = {.batches = row.options.type == PUBLISHER_PUBSUB};
+    uint32_t more = open_max(publisher, &habits);
     if (rc == 0 && row.options.filter.length > 0)
-        (void)filter_compile(row.options.filter, &filter, &(struct filter_error){0});
+        (void)filter_compile(row.options.filter, &habits.filter, &(struct filter_error){0});
     progress->start = topic->first_position != 0 ? topic->first_position : topic->last_position + 1;
     progress->next = progress->start;
     progress->start_count = topic->gone;
@@ -321,10 +339,10 @@ static int begin_again(struct repair *repair, struct publisher_state *publisher,
     while (rc == 0 && (rc = pair_from(repair, publisher->topic_id, progress->next, &pair)) == 0 &&
            (pair.position <= reached || more > 0)) {
         bool doubt;
-        rc = examine(repair, publisher, filter, pair, &doubt);
+        rc = examine(repair, publisher, &habits, pair, &doubt);
         more -= doubt && pair.position > reached;
     }
-    filter_unref(filter);
+    filter_unref(habits.filter);
     return rc == 0 || rc == ERR_END ? pause_publisher(repair, publisher->id, &row) : rc;
 }
 

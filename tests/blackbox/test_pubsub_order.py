@@ -8,6 +8,7 @@ import pytest
 from google import PubSub, error
 from node import wait_until
 from receiver import Reply
+from store_file import damage
 
 KEYS = {"strict": 1, "key": 3}
 orderings = pytest.mark.parametrize("ordering", KEYS)
@@ -182,3 +183,18 @@ def test_at_most_once_repeats_no_batch(node, google, reply):
     node.wait_backlog(one)
     assert_once(google, "strict", list(range(60)))
     assert node.publisher_state(one)["ambiguous"] == 20
+
+
+@orderings
+def test_a_batch_is_marked_after_its_progress_was_damaged(node, google, ordering):
+    answer_with(google, {0: Reply(hang=True)})
+    payloads = list(range(5))
+    one = deliver(node, ordering, payloads)
+    wait_until(lambda: len(google.messages) == 5 * KEYS[ordering], "all were sent")
+    assert node.stop() == 0
+    damage(node, "hot")
+    del google.messages[:]
+    assert node.start().post(f"/api/publishers/{one}/resume").status == 200
+    node.wait_backlog(one)
+    assert google.messages and all(is_marked(each) for each in google.messages)
+    assert [payload_of(each) for each in google.messages][:5] == payloads
