@@ -23,7 +23,7 @@ static bool is_sound(struct slice text, size_t padding)
 bool base64_decode(struct slice text, uint8_t *to, size_t *ret_length)
 {
     size_t given = text.length;
-    uint8_t quartet[4] = "====";
+    uint8_t quartet[4] = {'=', '=', '=', '='};
     uint8_t bytes[3];
     while (text.length > 0 && text.data[text.length - 1] == '=')
         text.length--;

@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 /* A key with a passphrase would make OpenSSL ask for it on the terminal. */
 static int no_passphrase(char *buffer, int size, int writing, void *context)
@@ -66,4 +67,20 @@ uint64_t certificate_expires_s(const struct ssl_ctx_st *tls)
     X509_STORE_CTX_free(check);
     ERR_clear_error();
     return earliest;
+}
+
+const char *certificate_authorities_file(const char *usual)
+{
+    static const char *const others[] = {
+        "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Arch */
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, Red Hat */
+        "/etc/ssl/ca-bundle.pem",                            /* SUSE */
+    };
+    if (usual == NULL || access(usual, R_OK) == 0)
+        return usual;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        if (access(others[i], R_OK) == 0)
+            return others[i];
+    }
+    return usual;
 }

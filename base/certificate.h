@@ -19,6 +19,10 @@ int certificate_use(struct ssl_ctx_st *tls, const char *certificate_file, const 
  * in seconds since the epoch. NULL: 0. */
 uint64_t certificate_expires_s(const struct ssl_ctx_st *tls);
 
+/* Returns the file of this system's authorities: `usual`, which libcurl was built with, or where
+ * another distribution has them if that does not exist. */
+const char *certificate_authorities_file(const char *usual);
+
 /* Sets the words for the first thing that went wrong in OpenSSL, which is the cause, and empties
  * its queue: "DOING FILE: reason". Returns ERR_INVALID. */
 int certificate_error(struct error *error, const char *doing, const char *file);

@@ -36,7 +36,7 @@ int node_load_tokens(struct node *node, struct error *error)
 int node_check_authorities(const struct settings *settings, struct error *error)
 {
     if (settings->target_ca == NULL || access(settings->target_ca, R_OK) == 0)
-        return 0;
+        return ca_store_check_library(error);
     return error_system(error, errno, "--target-ca (or SSL_CERT_FILE): %s", settings->target_ca);
 }
 

@@ -104,8 +104,9 @@ static int directory_make(const char *path, struct error *error)
 {
     if (mkdir(path, DIRECTORY_MODE) != 0 && errno != EEXIST)
         return error_system(error, errno, "make directory %s", path);
-    char *parent = memory_new(strlen(path) + 4);
-    sprintf(parent, "%s/..", path);
+    size_t size = strlen(path) + sizeof "/..";
+    char *parent = memory_new(size);
+    snprintf(parent, size, "%s/..", path);
     int rc = directory_sync(parent, error);
     free(parent);
     return rc;
@@ -115,8 +116,9 @@ static int directory_make(const char *path, struct error *error)
  * process was killed in between, the file is emptied, because LMDB would refuse it. */
 static int data_file_prepare(const char *directory, struct error *error)
 {
-    char *path = memory_new(strlen(directory) + sizeof "/data.mdb");
-    sprintf(path, "%s/data.mdb", directory);
+    size_t size = strlen(directory) + sizeof "/data.mdb";
+    char *path = memory_new(size);
+    snprintf(path, size, "%s/data.mdb", directory);
     int file = open(path, O_RDWR | O_CLOEXEC);
     struct stat stat;
     int rc = 0;

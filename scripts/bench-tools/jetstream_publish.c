@@ -146,18 +146,19 @@ static size_t add_omitted(size_t requests, uint32_t usual_us)
 
 int main(int argc, char **argv)
 {
-    if (argc != 5 || atol(argv[2]) > CONNECTIONS_MAX)
+    if (argc != 5 || strtol(argv[2], NULL, 10) > CONNECTIONS_MAX)
         return 2;
-    int connections = (int)atol(argv[2]);
+    int connections = (int)strtol(argv[2], NULL, 10);
     int epoll = epoll_create1(0);
     times_us = malloc(TIMES_MAX * sizeof *times_us);
     if (epoll < 0 || times_us == NULL)
         die("start");
     int64_t began_us = now_us();
-    int64_t until_us = began_us + atol(argv[3]) * INT64_C(1000000);
+    int64_t until_us = began_us + strtol(argv[3], NULL, 10) * INT64_C(1000000);
     for (int i = 0; i < connections; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = &clients[i]};
-        begin(&clients[i], i, (uint16_t)atol(argv[1]), (size_t)atol(argv[4]));
+        begin(&clients[i], i, (uint16_t)strtol(argv[1], NULL, 10),
+              (size_t)strtol(argv[4], NULL, 10));
         if (epoll_ctl(epoll, EPOLL_CTL_ADD, clients[i].fd, &event) != 0)
             die("epoll_ctl");
     }

@@ -242,10 +242,10 @@ int main(int count, char **arguments)
         mallopt(M_MMAP_THRESHOLD, 64 << 20);
         mallopt(M_TRIM_THRESHOLD, 256 << 20);
     }
-    uint32_t messages = count > 2 ? (uint32_t)atoi(arguments[2]) : 200000;
-    uint32_t per_entry = count > 3 ? (uint32_t)atoi(arguments[3]) : 64;
-    uint32_t bytes = count > 4 ? (uint32_t)atoi(arguments[4]) : 1024;
-    uint32_t topics = count > 5 ? (uint32_t)atoi(arguments[5]) : 1;
+    uint32_t messages = count > 2 ? (uint32_t)strtoul(arguments[2], NULL, 10) : 200000;
+    uint32_t per_entry = count > 3 ? (uint32_t)strtoul(arguments[3], NULL, 10) : 64;
+    uint32_t bytes = count > 4 ? (uint32_t)strtoul(arguments[4], NULL, 10) : 1024;
+    uint32_t topics = count > 5 ? (uint32_t)strtoul(arguments[5], NULL, 10) : 1;
     must(store_open(arguments[1], &options, &bench.store, &error), &error);
     setup(&bench, topics);
     commit(&bench);

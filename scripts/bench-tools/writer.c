@@ -86,7 +86,7 @@ static int by_size(const void *a, const void *b)
 int main(int argc, char **argv)
 {
     const struct store_options options = {.map_bytes = UINT64_C(16) << 30};
-    uint32_t entries = argc > 2 ? (uint32_t)atoi(argv[2]) : 2000;
+    uint32_t entries = argc > 2 ? (uint32_t)strtoul(argv[2], NULL, 10) : 2000;
     struct bench bench = {.took_us = memory_new_zeroed(entries + 1, sizeof(uint32_t))};
     struct error error = {0};
     struct store *store;

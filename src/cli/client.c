@@ -1,5 +1,6 @@
 #include "client.h"
 
+#include "base/certificate.h"
 #include "base/endpoint.h"
 #include "base/memory.h"
 #include "base/setting_text.h"
@@ -145,8 +146,9 @@ struct client *client_new(const struct invocation *invocation)
     struct endpoint node;
     if (endpoint_of_url(slice_text(client->url), &node) && endpoint_is_loopback(&node))
         curl_easy_setopt(easy, CURLOPT_PROXY, "");
-    if (ca_file != NULL)
-        curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file);
+    if (ca_file == NULL)
+        ca_file = certificate_authorities_file(curl_version_info(CURLVERSION_NOW)->cainfo);
+    curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_answer);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, client);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, client->error_text);

@@ -1,5 +1,6 @@
 #include "src/rebuild/join_url.h"
 
+#include "base/certificate.h"
 #include "base/codec.h"
 #include "base/endpoint.h"
 
@@ -63,6 +64,8 @@ static CURLcode add_authorities(CURL *easy, void *tls, void *context)
 static void set_way(CURL *easy, const struct join_url *join)
 {
     struct endpoint member;
+    curl_easy_setopt(easy, CURLOPT_CAINFO,
+                     certificate_authorities_file(curl_version_info(CURLVERSION_NOW)->cainfo));
     curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, add_authorities);
     curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, join);

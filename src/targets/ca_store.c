@@ -1,5 +1,6 @@
 #include "ca_store.h"
 
+#include "base/certificate.h"
 #include "base/error.h"
 #include "base/logger.h"
 #include "base/memory.h"
@@ -37,7 +38,7 @@ struct reading {
 
 const char *ca_store_system_file(void)
 {
-    return curl_version_info(CURLVERSION_NOW)->cainfo;
+    return certificate_authorities_file(curl_version_info(CURLVERSION_NOW)->cainfo);
 }
 
 /* libcurl was built with the places where this system has them: a file, a directory or both. A
@@ -159,6 +160,17 @@ void ca_store_install(struct ca_store *store, CURL *easy)
 }
 
 /* ---- Life ---- */
+
+int ca_store_check_library(struct error *error)
+{
+    const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    if (library != NULL && strncmp(library, "OpenSSL/", strlen("OpenSSL/")) == 0)
+        return 0;
+    return error_set(error, ERR_INVALID,
+                     "cannot verify the certificates of targets: libcurl is built with %s, and "
+                     "one with OpenSSL is needed",
+                     library == NULL ? "no TLS" : library);
+}
 
 struct ca_store *ca_store_new(const char *file)
 {

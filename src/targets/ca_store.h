@@ -8,6 +8,8 @@
 #ifndef POSTOFFICE_TARGETS_CA_STORE_H
 #define POSTOFFICE_TARGETS_CA_STORE_H
 
+#include "base/error.h"
+
 #include <curl/curl.h>
 #include <openssl/types.h>
 #include <uv.h>
@@ -18,6 +20,9 @@ struct ca_store;
  * the loop has no more work. The files are first read for the first connection. */
 struct ca_store *ca_store_new(const char *file);
 void ca_store_free(struct ca_store *store); /* NULL is fine. */
+
+/* Errors: ERR_INVALID if libcurl cannot take authorities from OpenSSL. */
+int ca_store_check_library(struct error *error);
 
 /* Reads the files again, for new connections. On an error the store stays as it was. */
 void ca_store_reload(struct ca_store *store, uv_loop_t *loop);

@@ -117,7 +117,9 @@ static const char *reason_of(int status)
         return "there is no such name";
     case ARES_ETIMEOUT:
         return "no name server answered in time";
-    case ARES_ECONNREFUSED: /* Also for servers that answer SERVFAIL. */
+    case ARES_ECONNREFUSED: /* Old versions of c-ares say this for the next two as well. */
+    case ARES_ESERVFAIL:
+    case ARES_EREFUSED:
         return "the name servers failed, refused to answer or are not there";
     default:
         return ares_strerror(status);
@@ -165,19 +167,19 @@ static int count_dots(const char *host)
  * `ndots` dots is tried without a domain first, others last. */
 static bool next_name(struct dns_search *search, char name[2 * NAME_SIZE])
 {
-    const struct ares_options *settings = &search->client->settings;
+    const struct search_list *list = &search->client->search_list;
     const char *host = search->host;
     size_t length = strlen(host);
     bool absolute = length > 0 && host[length - 1] == '.';
-    bool plain_first = absolute || count_dots(host) >= settings->ndots;
-    if (!search->tried_plain && (plain_first || search->next_domain >= settings->ndomains)) {
+    bool plain_first = absolute || count_dots(host) >= list->ndots;
+    if (!search->tried_plain && (plain_first || search->next_domain >= list->count)) {
         search->tried_plain = true;
         snprintf(name, 2 * NAME_SIZE, "%s", host);
         return true;
     }
-    if (absolute || search->next_domain >= settings->ndomains)
+    if (absolute || search->next_domain >= list->count)
         return false;
-    snprintf(name, 2 * NAME_SIZE, "%s.%s", host, settings->domains[search->next_domain++]);
+    snprintf(name, 2 * NAME_SIZE, "%s.%s", host, list->domains[search->next_domain++]);
     return true;
 }
 
@@ -230,7 +232,7 @@ static void continue_search(struct dns_search *search, unsigned family)
     if (other_pending && status != ARES_ENOTFOUND)
         return;
     if (status == ARES_ETIMEOUT) /* Other names would take as long. */
-        search->next_domain = search->client->settings.ndomains;
+        search->next_domain = search->client->search_list.count;
     ignore_queries(search);
     query_next(search);
 }
@@ -317,7 +319,11 @@ bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket, vo
 {
     static char files[] = "f";
     static char servers[] = "b";
-    int mask;
+    int mask = ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS | ARES_OPT_DOMAINS |
+               ARES_OPT_SOCK_STATE_CB;
+#ifdef ARES_OPT_QUERY_CACHE
+    mask |= ARES_OPT_QUERY_CACHE; /* None: name_cache.h decides how long an answer holds. */
+#endif
     struct ares_options hosts = {.lookups = files};
     struct ares_options dns = {.timeout = FIRST_TIMEOUT_MS,
                                .tries = ROUNDS,
@@ -327,16 +333,11 @@ bool dns_client_open(struct dns_client *client, ares_sock_state_cb on_socket, vo
                                .sock_state_cb_data = context};
     if (ares_init_options(&client->hosts, &hosts, ARES_OPT_LOOKUPS) != ARES_SUCCESS)
         return false;
-    if (ares_init_options(&client->dns, &dns,
-                          ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_LOOKUPS |
-                              ARES_OPT_DOMAINS | ARES_OPT_SOCK_STATE_CB) != ARES_SUCCESS) {
+    if (ares_init_options(&client->dns, &dns, mask) != ARES_SUCCESS) {
         ares_destroy(client->hosts);
         return false;
     }
-    /* Takes the search list from c-ares, which has parsed resolv.conf. */
-    client->settings = (struct ares_options){.ndots = 1};
-    if (ares_save_options(client->hosts, &client->settings, &mask) != ARES_SUCCESS)
-        client->settings = (struct ares_options){.ndots = 1};
+    search_list_read(&client->search_list);
     client->open = true;
     return true;
 }
@@ -348,6 +349,5 @@ void dns_client_close(struct dns_client *client)
     client->open = false;
     ares_destroy(client->dns); /* Ends all queries with ARES_EDESTRUCTION. */
     ares_destroy(client->hosts);
-    ares_destroy_options(&client->settings);
     timer_heap_close(&client->deadlines);
 }

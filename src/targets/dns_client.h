@@ -19,6 +19,7 @@
 
 #include "base/timer_heap.h"
 #include "name_cache.h"
+#include "search_list.h"
 
 #include <ares.h>
 
@@ -41,11 +42,11 @@ typedef void (*dns_done)(void *context, const struct dns_answer *answer);
 /* Zeroed at first. */
 struct dns_client {
     bool open;
-    ares_channel hosts;           /* Reads /etc/hosts only. */
-    ares_channel dns;             /* Does not use the search list. */
-    struct ares_options settings; /* The search list and ndots. */
-    struct timer_heap deadlines;  /* Of queries with one of two answers. */
-    uint32_t pending;             /* Queries without an answer. */
+    ares_channel hosts; /* Reads /etc/hosts only. */
+    ares_channel dns;   /* Does not use the search list. */
+    struct search_list search_list;
+    struct timer_heap deadlines; /* Of queries with one of two answers. */
+    uint32_t pending;            /* Queries without an answer. */
 };
 
 /* Reads /etc/resolv.conf. Returns false on failure. */

@@ -21,13 +21,14 @@ static void report_unresolved(struct http_call *call, const char *what, const ch
     http_exchange_fail(&call->exchange, ATTEMPT_DNS, text);
 }
 
-/* Returns the dots that a name gets for libcurl. When the name moves to other addresses, it gets
- * one more: otherwise libcurl would go on using connections to the old ones, which under steady
- * traffic are never idle for long enough to be closed. */
-static const char *dots_of(const struct name_addresses *addresses)
+/* Returns the label that a name gets in front for libcurl. When the name moves to other addresses,
+ * it gets another: otherwise libcurl would go on using connections to the old ones, which under
+ * steady traffic are never idle for long enough to be closed. Only the connection has this name. */
+static const char *label_of(const struct name_addresses *addresses)
 {
-    static const char dots[] = "...............";
-    return dots + sizeof dots - 1 - addresses->moves % sizeof dots;
+    static const char labels[][3] = {"",   "a.", "b.", "c.", "d.", "e.", "f.", "g.",
+                                     "h.", "i.", "j.", "k.", "l.", "m.", "n.", "o."};
+    return labels[addresses->moves % (sizeof labels / sizeof *labels)];
 }
 
 /* Hands the addresses to libcurl, so that it looks nothing up. */
@@ -35,8 +36,8 @@ static void set_addresses(struct http_call *call, const struct endpoint *endpoin
                           const struct name_addresses *addresses)
 {
     size_t length =
-        (size_t)snprintf(call->resolve_text, sizeof call->resolve_text, "+%s%s:%u:", endpoint->host,
-                         dots_of(addresses), endpoint->port);
+        (size_t)snprintf(call->resolve_text, sizeof call->resolve_text,
+                         "+%s%s:%u:", label_of(addresses), endpoint->host, endpoint->port);
     const union name_address *order[NAME_ADDRESSES];
     name_addresses_order(addresses, order);
     call->resolved = endpoint->host;
@@ -72,8 +73,8 @@ static void begin_direct(struct http_call *call, const struct name_addresses *ad
     if (http_exchange_begin_kept(&call->exchange))
         return;
     set_addresses(call, &call->endpoint, addresses);
-    snprintf(call->connect_to_text, sizeof call->connect_to_text, "::%s%s:", call->endpoint.host,
-             dots_of(addresses));
+    snprintf(call->connect_to_text, sizeof call->connect_to_text, "::%s%s:", label_of(addresses),
+             call->endpoint.host);
     call->connect_to = (struct curl_slist){.data = call->connect_to_text};
     call->exchange.connect_to = &call->connect_to;
     http_exchange_begin(&call->exchange);
@@ -110,8 +111,8 @@ static void begin_proxied(struct http_call *call, const struct name_addresses *a
     bool v6 = strchr(proxy->host, ':') != NULL;
     if (addresses != NULL)
         set_addresses(call, proxy, addresses);
-    snprintf(call->proxy_text, sizeof call->proxy_text, v6 ? "http://[%s]%s:%u" : "http://%s%s:%u",
-             proxy->host, addresses == NULL ? "" : dots_of(addresses), proxy->port);
+    snprintf(call->proxy_text, sizeof call->proxy_text, v6 ? "http://[%s%s]:%u" : "http://%s%s:%u",
+             addresses == NULL ? "" : label_of(addresses), proxy->host, proxy->port);
     call->exchange.proxy = call->proxy_text;
     http_exchange_begin(&call->exchange);
 }

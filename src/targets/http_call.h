@@ -21,9 +21,9 @@
 #include <arpa/inet.h>
 
 enum {
-    HTTP_CALL_CONNECT_TO_SIZE = NAME_SIZE + 20, /* "::HOST...:" */
-    HTTP_CALL_PROXY_SIZE = NAME_SIZE + 32,      /* "http://HOST...:PORT" */
-    /* "+HOST...:PORT:ADDRESS,..." */
+    HTTP_CALL_CONNECT_TO_SIZE = NAME_SIZE + 20, /* "::a.HOST:" */
+    HTTP_CALL_PROXY_SIZE = NAME_SIZE + 32,      /* "http://a.HOST:PORT" */
+    /* "+a.HOST:PORT:ADDRESS,..." */
     HTTP_CALL_RESOLVE_SIZE = HTTP_CALL_CONNECT_TO_SIZE + 8 + NAME_ADDRESSES * INET6_ADDRSTRLEN,
 };
 

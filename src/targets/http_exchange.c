@@ -241,9 +241,9 @@ static void set_whole_url(struct http_exchange *exchange)
         exchange->parsed = curl_url();
         rc = curl_url_set(exchange->parsed, CURLUPART_URL, exchange->url, 0);
     }
-    curl_easy_setopt(easy, CURLOPT_URL, exchange->url);
     /* If libcurl cannot parse it, sending fails with an error message. */
     curl_easy_setopt(easy, CURLOPT_CURLU, rc == CURLUE_OK ? exchange->parsed : NULL);
+    curl_easy_setopt(easy, CURLOPT_URL, exchange->url);
 }
 
 /* Makes libcurl connect to the host without TLS, which comes later. */
@@ -253,8 +253,8 @@ static void set_connect_url(const struct http_exchange *exchange)
     char url[ENDPOINT_HOST + 32];
     snprintf(url, sizeof url, "http://%s:%u/", exchange->goal.endpoint->host,
              exchange->goal.endpoint->port);
-    curl_easy_setopt(easy, CURLOPT_URL, url); /* Copies it. */
-    curl_easy_setopt(easy, CURLOPT_CURLU, NULL);
+    curl_easy_setopt(easy, CURLOPT_CURLU, NULL); /* First: since 8.12 it clears the URL. */
+    curl_easy_setopt(easy, CURLOPT_URL, url);    /* Copies it. */
 }
 
 static void set_url(struct http_exchange *exchange)

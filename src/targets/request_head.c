@@ -41,6 +41,7 @@ static bool is_plain_path(struct slice path)
 
 bool request_head_takes(struct slice url, struct slice *ret_path)
 {
+    bool secure = url.length > 4 && (url.data[4] | 0x20) == 's';
     if (endpoint_take_scheme(&url) == 0)
         return false;
     size_t length = endpoint_authority_length(url);
@@ -49,6 +50,9 @@ bool request_head_takes(struct slice url, struct slice *ret_path)
         return false;
     (void)endpoint_split(&host);
     *ret_path = slice_of(url.data + length, url.length - length);
+    /* To OpenSSL a certificate's wildcard stands for no underscore; to libcurl it does. */
+    if (secure && memchr(host.data, '_', host.length) != NULL)
+        return false;
     return is_plain_host(host) && is_plain_path(*ret_path);
 }
 

@@ -41,6 +41,7 @@ class Authority:
             "-nodes", "-keyout", place / "authority.key", "-out", self.file,
             "-subj", "/CN=authority", "-days", "36500", "-config", place / "configuration",
             "-addext", "basicConstraints=critical,CA:true",
+            "-addext", "keyUsage=critical,keyCertSign",
         )  # fmt: skip
 
     def issue(self, name, *, expired=False, end="20491231000000Z"):

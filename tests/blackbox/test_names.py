@@ -8,6 +8,7 @@ import pytest
 from name_server import NameServer, why_not
 from node import free_port, wait_until
 from receiver import hang, ok
+from test_https_targets import Secure
 
 HANGING = 200
 
@@ -175,6 +176,21 @@ def test_a_search_domain_that_fails_hides_no_name(request, new_receiver):
     assert node.publisher_state(publisher)["last_error"] is None
     assert set(server.asked) == {"hook.example.test.bad.test", "hook.example.test.other.test",
                                  "hook.example.test"}
+
+
+def test_a_wildcard_covers_a_name_with_an_underscore(server, authority, request):
+    receiver = Secure(authority.server("*.apps.test"))
+    request.addfinalizer(receiver.close)
+    server.addresses = {"my_shop.apps.test": ["127.0.0.1"]}
+    node = server.make(f"--target-ca={authority.file}")
+    request.addfinalizer(node.remove)
+    request.addfinalizer(node.close)
+    node.start()
+    node.topic()
+    one = node.publisher(receiver.url.replace("localhost", "my_shop.apps.test"))["id"]
+    node.publish(1)
+    node.wait_backlog(one)
+    assert len(receiver.requests) == 1
 
 
 def test_addresses_of_one_kind_are_enough(node, server, receiver, new_receiver):

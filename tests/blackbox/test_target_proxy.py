@@ -180,10 +180,8 @@ def server():
 
 
 def test_a_proxy_that_moves(server, proxy, receiver, request):
-    """Its name leads to another address: connections to the old one, which are
-    still good, are used no more."""
-    second = ForwardProxy(host="127.0.0.2", port=proxy.port).up()
-    request.addfinalizer(second.down)
+    """Its name leads to other addresses, as that of a load balancer does: connections to the
+    old ones, which are still good, are used no more."""
     server.addresses = {"proxy.test": [proxy.host]}
     server.ttl = 1
     node = server.make(
@@ -196,14 +194,17 @@ def test_a_proxy_that_moves(server, proxy, receiver, request):
     one = node.publisher(receiver.url)["id"]
     node.publish(1)
     node.wait_backlog(one)
-    server.addresses = {"proxy.test": [second.host]}
+    for host in ("127.0.0.2", "127.0.0.3", "127.0.0.4"):
+        other = ForwardProxy(host=host, port=proxy.port).up()
+        request.addfinalizer(other.down)
+        server.addresses = {"proxy.test": [host]}
 
-    def moved():
-        node.publish(2)
-        node.wait_backlog(one)
-        return second.seen
+        def moved():
+            node.publish(2)
+            node.wait_backlog(one)
+            return other.seen
 
-    wait_until(moved, "the second one is used")
+        wait_until(moved, f"the one at {host} is used")
 
 
 def test_names(server, proxy, new_receiver, request):

@@ -147,7 +147,7 @@ static void check_endpoint(struct slice url)
         curl_url_get(parsed, CURLUPART_HOST, &host, 0) == 0 &&
         curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == 0) {
         FUZZ_CHECK(endpoint_of_header(slice_text(host), 0, &seen));
-        FUZZ_CHECK((int)endpoint.port == atoi(port));
+        FUZZ_CHECK((int)endpoint.port == (int)strtol(port, NULL, 10));
         if (endpoint_address(&seen, &wanted))
             FUZZ_CHECK(endpoint_address(&endpoint, &address) &&
                        ip_address_equal(&address, &wanted));

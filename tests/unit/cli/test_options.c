@@ -113,7 +113,7 @@ static void test_options_have_flags(void **state)
 /* Returns whether the form's field, which ends at the next one, contains the quoted text. */
 static bool field_has(const char *field, const char *text)
 {
-    char quoted[128];
+    char quoted[1024];
     snprintf(quoted, sizeof quoted, "'%s'", text);
     const char *found = strstr(field, quoted);
     return found != NULL && found < strstr(field, "\n    },");

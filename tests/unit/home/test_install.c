@@ -54,7 +54,7 @@ static int open_directory(void **state)
 {
     struct error error = {0};
     (void)state;
-    strcpy(root + strlen(root) - 6, "XXXXXX");
+    memset(root + strlen(root) - 6, 'X', 6);
     assert_non_null(mkdtemp(root));
     assert_int_equal(data_dir_open(root, &dir, &error), 0);
     write_text(dir.store, "old");

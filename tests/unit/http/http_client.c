@@ -157,7 +157,7 @@ char *client_exchange(struct house *house, int client, const char *text)
 
 int answer_status(const char *answer)
 {
-    return answer == NULL ? -1 : atoi(answer + sizeof "HTTP/1.1 " - 1);
+    return answer == NULL ? -1 : (int)strtol(answer + sizeof "HTTP/1.1 " - 1, NULL, 10);
 }
 
 const char *answer_body(const char *answer)

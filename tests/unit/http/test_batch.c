@@ -129,9 +129,10 @@ static void test_large_line(void **state)
     (void)state;
     static char body[128 * 1024];
     size_t wide = 64 * 1024;
-    char *end = stpcpy(body, "{\"topic\":\"a\",\"attributes\":{},\"payload\":\"");
+    char *end =
+        body + snprintf(body, sizeof body, "{\"topic\":\"a\",\"attributes\":{},\"payload\":\"");
     memset(end, 'x', wide);
-    strcpy(end + wide, "\"}\n" LINE("a"));
+    snprintf(end + wide, wide / 2, "%s", "\"}\n" LINE("a"));
     send_batch(NDJSON, body, 200);
     expect_lines("413 42 ");
 }
@@ -170,9 +171,9 @@ static void test_too_many_lines(void **state)
     char *body = malloc(3 * (BOUND_BATCH_LINES + 1) + 1);
     char *end = body;
     for (int i = 0; i < BOUND_BATCH_LINES; i++)
-        end = stpcpy(end, "1\n\n");
+        end += snprintf(end, 4, "1\n\n");
     send_batch(NDJSON, body, 200);
-    stpcpy(end, "1");
+    snprintf(end, 2, "1");
     send_batch(NDJSON, body, 413);
     free(body);
     expect_log("");

@@ -437,7 +437,7 @@ static int others(void)
     char *answer = client_exchange(&house, client, "GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n");
     const char *found = strstr(answer, name);
     assert_non_null(found);
-    int count = atoi(found + sizeof name - 1) - 1;
+    int count = (int)strtol(found + sizeof name - 1, NULL, 10) - 1;
     free(answer);
     close(client);
     return count;

@@ -237,7 +237,7 @@ static void test_a_malformed_request_is_refused(void **state)
     for (size_t length = 0; length < bytes.length; length++)
         assert_false(join_request_decode(slice_of(bytes.data, length), &found));
     encoder_close(&good);
-    strcpy(request.address, "no port");
+    snprintf(request.address, sizeof request.address, "no port");
     join_request_encode(&good, &request);
     assert_false(join_request_decode(encoder_slice(&good), &found));
     encoder_close(&good);

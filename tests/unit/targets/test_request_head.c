@@ -30,6 +30,7 @@ static void test_urls_for_libcurl(void **state)
 {
     static const char *const urls[] = {
         "ftp://example.com/",
+        "https://my_shop.example.com/",
         "http://user:password@example.com/",
         "http://example.com/a/../b",
         "http://example.com/./b",

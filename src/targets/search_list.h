@@ -1,0 +1,32 @@
+/* search_list.h - the domains that complete a short host name, as resolv.conf(5) has them.
+ *
+ * c-ares reads them, too, but since 1.22 it does not hand them out. Thread: any. */
+#ifndef POSTOFFICE_TARGETS_SEARCH_LIST_H
+#define POSTOFFICE_TARGETS_SEARCH_LIST_H
+
+#include "name_cache.h"
+
+#include "base/slice.h"
+
+enum { SEARCH_DOMAINS = 32 }; /* As many as Kubernetes allows. */
+
+struct search_list {
+    char domains[SEARCH_DOMAINS][NAME_SIZE];
+    int count;
+    int ndots; /* A name with so many dots is first tried as it is. */
+};
+
+/* What a list is made of. Empty: it is absent. */
+struct search_sources {
+    struct slice file;         /* The text of resolv.conf. */
+    struct slice local_domain; /* The variable LOCALDOMAIN. */
+    struct slice options;      /* The variable RES_OPTIONS. */
+    struct slice host_name;    /* This machine's: its domain is the default. */
+};
+
+void search_list_parse(struct search_list *list, const struct search_sources *sources);
+
+/* Reads this machine's. A file that cannot be read counts as empty. */
+void search_list_read(struct search_list *list);
+
+#endif
