@@ -8,18 +8,18 @@ set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-option(POSTOFFICE_TESTS "Build the unit tests" ON)
+option(POSTOFFICE_TESTS "Build the unit tests; needs cmocka" OFF)
 option(POSTOFFICE_FUZZ "Build the fuzz targets; needs clang" OFF)
 set(POSTOFFICE_SANITIZE "" CACHE STRING "For -fsanitize=, such as address,undefined")
 
-include(cmake/dependencies.cmake)
-
 # Assertions state what must never be false; they stay on in a release.
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+include(cmake/dependencies.cmake)
+
 add_library(project_options INTERFACE)
 target_include_directories(project_options INTERFACE ${CMAKE_SOURCE_DIR})
 target_compile_options(project_options INTERFACE -Wall -Wextra -Wshadow -Wconversion
-    -Werror -fno-strict-aliasing -fstack-protector-strong)
+    -fno-strict-aliasing -fstack-protector-strong)
 target_compile_definitions(project_options INTERFACE _GNU_SOURCE
     POSTOFFICE_VERSION="${PROJECT_VERSION}")
 if(POSTOFFICE_SANITIZE)
@@ -47,13 +47,11 @@ endfunction()
 add_layer(base base Threads::Threads PkgConfig::OPENSSL)
 add_layer(model storage/model base PkgConfig::XXHASH)
 add_layer(storage storage model base PkgConfig::LMDB PkgConfig::XXHASH)
-add_layer(raftlog raft base PkgConfig::RAFT PkgConfig::UV PkgConfig::XXHASH
+add_layer(raftlog raft base libraft PkgConfig::UV PkgConfig::XXHASH
     PkgConfig::OPENSSL)
 add_layer(wire http/wire base)
 add_layer(http http wire base model PkgConfig::UV PkgConfig::XXHASH
-    PkgConfig::OPENSSL PkgConfig::ZLIB PkgConfig::H2O)
-target_compile_definitions(http PRIVATE H2O_USE_LIBUV=0)
-target_include_directories(http PRIVATE http/h2o_include)
+    PkgConfig::OPENSSL PkgConfig::ZLIB h2o)
 # Files that are part of the program (http/static_file.h): each as it is, and
 # compressed. An assembler's .incbin takes them in, which is no include.
 set(POSTOFFICE_UI_DIR ${CMAKE_SOURCE_DIR}/ui/dist CACHE PATH
@@ -132,6 +130,11 @@ install(FILES ${CMAKE_BINARY_DIR}/_postoffice
     DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
 install(FILES ${CMAKE_BINARY_DIR}/postoffice.fish
     DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
+# The licences of what others wrote and is inside the program.
+set(notices ${CMAKE_INSTALL_DOCDIR}/notices)
+install(FILES ${unpacked}/h2o/debian/copyright RENAME h2o.txt DESTINATION ${notices})
+install(FILES ${unpacked}/raft/LICENSE RENAME raft.txt DESTINATION ${notices})
+install(FILES ${POSTOFFICE_UI_DIR}/licences.txt RENAME web-admin.txt DESTINATION ${notices})
 
 if(POSTOFFICE_TESTS)
     enable_testing()

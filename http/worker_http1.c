@@ -1,8 +1,8 @@
 /* HTTP/1.1 with h2o.
  *
- * h2o's parsers take requests whose end is in doubt, and refuse others without a reason. It calls
- * them through the dynamic linker, so the two functions of the same names here take their place:
- * each head is read once, by head.h, and chunks by chunked.h. */
+ * h2o's parsers take requests whose end is in doubt, and refuse others without a reason. They are
+ * compiled under other names (cmake/sources.cmake), and two functions here take their place: each
+ * head is read once, by head.h, and chunks by chunked.h. */
 #include "http/worker.h"
 
 #include "http/wire/chunked.h"
@@ -16,7 +16,7 @@ static_assert(HEAD_BYTES_MAX == H2O_MAX_REQLEN, "h2o waits for no longer head");
 
 enum { PARSE_FAILED = -1, PARSE_MORE = -2 };
 
-/* Both are as in picohttpparser.h, which Debian does not ship. */
+/* Both are laid out as in picohttpparser.h. */
 struct phr_header {
     const char *name;
     size_t name_length;

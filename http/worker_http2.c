@@ -39,7 +39,7 @@ static h2o_http2_stream_t *next_upload(const h2o_http2_conn_t *conn, khiter_t *b
 {
     while (*bucket < kh_end(conn->streams)) {
         khiter_t at = (*bucket)++;
-        if (!stream_table_has(conn->streams, at))
+        if (!kh_exist(conn->streams, at))
             continue;
         h2o_http2_stream_t *stream = kh_val(conn->streams, at);
         if (stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY)

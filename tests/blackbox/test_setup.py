@@ -1,70 +1,215 @@
-"""scripts/setup derives the backports suite from what a machine has."""
+"""scripts/setup, scripts/sources and CMake on machines that lack something."""
 
+import hashlib
+import http.server
 import os
+import shutil
 import subprocess
+import threading
+from pathlib import Path
+from urllib.parse import unquote
 
 import pytest
 
-from node import ROOT
+from node import PATIENCE, ROOT
 
-RELEASE = dict(
-    line.rstrip().split("=", 1) for line in open("/etc/os-release") if "=" in line
-).get("VERSION_CODENAME", "")
-
-
-def derive(directory):
-    """Runs the derivation on a copy of /etc/apt; returns (code, new files)."""
-    (directory / "sources.list.d").mkdir(exist_ok=True)
-    done = subprocess.run(
-        [ROOT / "scripts" / "setup", "derive"],
-        env={**os.environ, "POSTOFFICE_APT_DIRECTORY": str(directory)},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    made = {
-        path.name: path.read_text()
-        for path in (directory / "sources.list.d").glob("postoffice-*")
-    }
-    return done, made
+RAFT = "raft_0.22.1.orig.tar.gz"
+CODENAME = subprocess.run(
+    ["sh", "-c", '. /etc/os-release && printf %s "$VERSION_CODENAME"'],
+    capture_output=True, text=True, check=True,
+).stdout  # fmt: skip
 
 
-def test_one_line_form(tmp_path):
-    (tmp_path / "sources.list").write_text(
-        f"# deb http://commented.invalid/debian {RELEASE} main\n"
-        f"deb http://mirror.invalid/security {RELEASE}-security main\n"
-        f"deb [arch=amd64 signed-by=/k.gpg] http://mirror.invalid/debian {RELEASE} main contrib\n"
-    )
-    done, made = derive(tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert made == {
-        "postoffice-backports.list": "deb [arch=amd64 signed-by=/k.gpg] "
-        f"http://mirror.invalid/debian {RELEASE}-backports main\n"
-    }
+def run(*command, **variables):
+    return subprocess.run(
+        [str(word) for word in command],
+        env={**os.environ, **{name: str(value) for name, value in variables.items()}},
+        capture_output=True, text=True, timeout=PATIENCE, check=False,
+    )  # fmt: skip
 
 
-def test_deb822_form(tmp_path):
-    (tmp_path / "sources.list.d").mkdir()
-    (tmp_path / "sources.list.d" / "any.sources").write_text(
-        "Types: deb\nURIs: http://off.invalid/debian\nEnabled: no\n"
-        f"Suites: {RELEASE}\nComponents: main\n\n"
-        f"# A comment.\nTypes: deb deb-src\nURIs: http://mirror.invalid/debian\n"
-        f"Suites: {RELEASE} {RELEASE}-updates\nComponents: main contrib\n"
-        "Signed-By:\n -----BEGIN PGP PUBLIC KEY BLOCK-----\n .\n abc\n"
-    )
-    done, made = derive(tmp_path)
-    assert done.returncode == 0, done.stderr
-    assert made["postoffice-backports.sources"] == (
-        f"Types: deb\nSuites: {RELEASE}-backports\nComponents: main\n"
-        "URIs: http://mirror.invalid/debian\n"
-        "Signed-By:\n -----BEGIN PGP PUBLIC KEY BLOCK-----\n .\n abc\n"
-    )
+@pytest.fixture(scope="module")
+def archives():
+    """As the build has downloaded them."""
+    return Path(run(ROOT / "scripts/sources").stdout.strip())
 
 
-@pytest.mark.parametrize("content", ["", "deb http://mirror.invalid/debian sid main\n"])
-def test_nothing_to_derive_from_is_said(tmp_path, content):
-    (tmp_path / "sources.list").write_text(content)
-    done, made = derive(tmp_path)
+# ---- scripts/sources ----
+
+
+class Mirror(http.server.ThreadingHTTPServer):
+    """Plays Debian's pool under /debian, and the snapshot service under /file."""
+
+    def __init__(self, archives):
+        self.files, self.asked = {}, []
+        for file in archives.iterdir():
+            data = file.read_bytes()
+            name = file.name.partition("_")[0]
+            self.files[f"/debian/pool/main/{name[0]}/{name}/{file.name}"] = data
+            self.files[f"/file/{hashlib.sha1(data).hexdigest()}"] = data
+        super().__init__(("127.0.0.1", 0), Answer)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+
+    def change(self, prefix, data):
+        self.files.update({path: data for path in self.files if path.startswith(prefix)})
+
+
+class Answer(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.asked.append(self.path)
+        data = self.server.files.get(unquote(self.path))
+        self.send_response(404 if data is None else 200)
+        self.send_header("content-length", str(len(data or b"")))
+        self.end_headers()
+        self.wfile.write(data or b"")
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def mirror(archives):
+    with Mirror(archives) as made:
+        threading.Thread(target=made.serve_forever, args=(0.01,), daemon=True).start()
+        yield made
+        made.shutdown()
+
+
+@pytest.fixture
+def get(mirror, tmp_path):
+    """Runs scripts/sources on a machine whose apt knows that mirror alone."""
+    (tmp_path / "apt.conf").write_text(f'Dir::Etc "{tmp_path}";\n')
+
+    def call(*arguments, address=f"{mirror.url}/debian"):
+        (tmp_path / "sources.list").write_text(f"deb {address} {CODENAME} main\n")
+        return run(
+            ROOT / "scripts/sources", *arguments, APT_CONFIG=tmp_path / "apt.conf",
+            POSTOFFICE_SOURCES=tmp_path / "my archives", POSTOFFICE_SNAPSHOT=mirror.url,
+            no_proxy="*", http_proxy="",
+        )  # fmt: skip
+
+    return call
+
+
+def test_sources_come_once_from_the_machines_mirror(get, mirror, tmp_path):
+    assert get().returncode == 0
+    assert [path.split("/")[1] for path in mirror.asked] == ["debian"] * 3
+    assert get(tmp_path / "my build").returncode == 0
+    assert len(mirror.asked) == 3
+    patched = (tmp_path / "my build/h2o/include/h2o/http2_internal.h").read_text()
+    assert "H2O_HTTP2_DEFAULT_OUTBUF_SOFT_MAX_SIZE" in patched
+
+
+def test_a_list_of_mirrors_is_followed(get, mirror, tmp_path):
+    """As in Debian's images for clouds."""
+    (tmp_path / "mirrors").write_text(f"{mirror.url}/debian\n")
+    assert get(address=f"mirror+file://{tmp_path}/mirrors").returncode == 0
+    assert [path.split("/")[1] for path in mirror.asked] == ["debian"] * 3
+
+
+@pytest.mark.parametrize("data", [None, b"something else"])
+def test_the_snapshot_service_has_what_the_mirror_lacks(get, mirror, archives, tmp_path, data):
+    mirror.change("/debian", data)
+    assert get().returncode == 0
+    assert (tmp_path / "my archives" / RAFT).read_bytes() == (archives / RAFT).read_bytes()
+
+
+@pytest.mark.parametrize("data", [None, b"something else"])
+def test_a_failed_download_says_what_to_do_and_leaves_nothing(get, mirror, tmp_path, data):
+    mirror.change("/", data)
+    done = get()
     assert done.returncode == 1
-    assert RELEASE in done.stderr
-    assert made == {}
+    assert f"put it into {tmp_path}/my archives" in done.stderr
+    assert list((tmp_path / "my archives").iterdir()) == []
+
+
+def test_a_damaged_archive_is_downloaded_again(get, mirror, archives, tmp_path):
+    shutil.copytree(archives, tmp_path / "my archives")
+    (tmp_path / "my archives" / RAFT).write_bytes(b"half")
+    assert get().returncode == 0
+    assert mirror.asked == [f"/debian/pool/main/r/raft/{RAFT}"]
+
+
+# ---- scripts/setup and CMake ----
+
+PROGRAMS = """bash sh dirname sort id uname env cp sha256sum cc make cmake pkg-config patch tar gzip
+xz curl""".split()
+
+
+class Machine:
+    """Has the programs of a build, all libraries but LMDB, and no package manager."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        for name in PROGRAMS:
+            (folder / name).symlink_to(shutil.which(name))
+        for place in run("pkg-config", "--variable=pc_path", "pkg-config").stdout.split(":"):
+            for file in Path(place.strip()).glob("*.pc"):
+                shutil.copy(file, folder)
+        (folder / "lmdb.pc").rename(folder / "lmdb.absent")
+
+    def program(self, name, text):
+        (self.folder / name).unlink(missing_ok=True)
+        (self.folder / name).write_text(f"#!/bin/sh\n{text}\n")
+        (self.folder / name).chmod(0o755)
+
+    def manager(self, name):
+        """One that notes its arguments, and installs LMDB."""
+        self.program("id", "echo 0")
+        self.program("rpm", "true")
+        self.program("dpkg-query", "printf installed")
+        here = self.folder
+        self.program(name, f'echo "$*" >>{here}/calls; cp {here}/lmdb.absent {here}/lmdb.pc')
+
+    def setup(self):
+        return run(ROOT / "scripts/setup", PATH=self.folder, PKG_CONFIG_LIBDIR=self.folder,
+                   PKG_CONFIG_PATH="", POSTOFFICE_SNAPSHOT="")  # fmt: skip
+
+    def configure(self):
+        return run("cmake", "-S", ROOT, "-B", self.folder / "build",
+                   PKG_CONFIG_LIBDIR=self.folder, PKG_CONFIG_PATH="")  # fmt: skip
+
+
+@pytest.fixture
+def lacking(tmp_path):
+    return Machine(tmp_path)
+
+
+@pytest.mark.parametrize("manager, package", [("apt-get", "liblmdb-dev"), ("dnf", "lmdb-devel")])
+def test_only_what_is_missing_is_installed(lacking, manager, package):
+    lacking.manager(manager)
+    assert lacking.setup().stderr == f"setup: installing {package}\n"
+    calls = (lacking.folder / "calls").read_text()
+    assert calls.split()[-1] == package
+    assert lacking.setup().returncode == 0
+    assert (lacking.folder / "calls").read_text() == calls
+
+
+def test_without_a_package_manager_it_is_named_and_installing_helps(lacking):
+    done = lacking.setup()
+    assert done.returncode == 1 and done.stderr.endswith("again: lmdb (library)\n")
+    (lacking.folder / "lmdb.absent").rename(lacking.folder / "lmdb.pc")
+    assert lacking.setup().returncode == 0
+
+
+def test_a_user_without_sudo_is_told_what_root_must_do(lacking):
+    lacking.manager("apt-get")
+    lacking.program("id", "echo 1000")
+    done = lacking.setup()
+    assert done.returncode == 1 and "As root, run: scripts/setup build" in done.stderr
+
+
+def test_a_mac_is_sent_to_the_container(lacking):
+    lacking.program("uname", "echo Darwin")
+    done = lacking.setup()
+    assert done.returncode == 1 and "docker compose up" in done.stderr
+
+
+def test_cmake_refuses_lmdb_1_until_it_is_replaced(lacking):
+    (lacking.folder / "lmdb.pc").write_text("Name: lmdb\nDescription: new\nVersion: 1.0.0\n")
+    done = lacking.configure()
+    assert done.returncode == 1
+    assert "1.0 cannot read the files of 0.9" in " ".join(done.stderr.split())
+    (lacking.folder / "lmdb.absent").rename(lacking.folder / "lmdb.pc")
+    assert lacking.configure().returncode == 0
+    assert "-Werror" not in (lacking.folder / "build/compile_commands.json").read_text()

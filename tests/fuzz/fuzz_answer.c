@@ -1,9 +1,10 @@
 /* Responses of targets: the same in one piece and in many, and of a head that h2o's parser
  * understands, the same status. */
 #include "fuzz.h"
-#include "picohttpparser.h"
 
 #include "http/wire/response.h"
+
+#include <picohttpparser.h>
 
 struct result {
     struct encoder heard; /* Header lines and body. */

@@ -1,13 +1,12 @@
 /* What a client sends to an HTTP thread: the same requests in one piece and in many, and the first
  * head as another parser reads it. */
 #include "fuzz.h"
-#include "picohttpparser.h"
 
 #include "base/logger.h"
 #include "http/threads.h"
 
-#include <dlfcn.h>
 #include <linux/sockios.h>
+#include <picohttpparser.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -21,24 +20,26 @@ static struct http_threads *threads;
 static struct slice sent;   /* By the client of the moment. */
 static struct encoder seen; /* Its requests. */
 
-/* The program has a function of that name, too. */
+/* picohttpparser's own function: the program has one of that name, too. */
+__typeof__(phr_parse_request) pico_parse_request;
+
 static void compare_head(struct slice bytes, const struct exchange *exchange)
 {
     static struct phr_header headers[HEAD_FIELDS_MAX];
-    __typeof__(phr_parse_request) *parse = dlsym(RTLD_NEXT, "phr_parse_request");
     const char *method, *path;
     size_t method_length, path_length, count = HEAD_FIELDS_MAX;
     size_t skipped = head_skip(bytes);
     int minor;
-    FUZZ_CHECK(parse((const char *)bytes.data + skipped, bytes.length - skipped, &method,
-                     &method_length, &path, &path_length, &minor, headers, &count, 0) > 0);
+    FUZZ_CHECK(pico_parse_request((const char *)bytes.data + skipped, bytes.length - skipped,
+                                  &method, &method_length, &path, &path_length, &minor, headers,
+                                  &count, 0) > 0);
     FUZZ_CHECK(slice_equal(exchange->method, slice_of(method, method_length)));
     FUZZ_CHECK(slice_equal(exchange->target, slice_of(path, path_length)));
     FUZZ_CHECK(exchange->old == (minor == 0));
     FUZZ_CHECK(exchange->field_count == count);
     for (size_t i = 0; i < count; i++)
-        FUZZ_CHECK(slice_equal(exchange->fields[i].name,
-                               slice_of(headers[i].name, headers[i].name_length)));
+        FUZZ_CHECK(
+            slice_equal(exchange->fields[i].name, slice_of(headers[i].name, headers[i].name_len)));
 }
 
 static void on_arrived(void *context, struct exchange *exchange)

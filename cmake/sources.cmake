@@ -1,0 +1,41 @@
+# h2o and libraft, compiled from the sources that scripts/sources pins, and linked in. Their own
+# build files would need libraries and tools for parts that we do not use.
+set(unpacked ${CMAKE_BINARY_DIR}/sources)
+set(get_sources ${CMAKE_CURRENT_LIST_DIR}/../scripts/sources)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${get_sources})
+execute_process(COMMAND ${get_sources} ${unpacked} OUTPUT_QUIET RESULT_VARIABLE failed)
+if(failed)
+    message(FATAL_ERROR "cannot get the sources of h2o and libraft: see the lines above.")
+endif()
+
+# Their warnings are not ours to mend.
+function(add_foreign_library name folder)
+    list(TRANSFORM ARGN PREPEND ${unpacked}/${folder}/)
+    add_library(${name} STATIC ${ARGN})
+    target_include_directories(${name} SYSTEM PUBLIC ${unpacked}/${folder}/include)
+    target_compile_definitions(${name} PRIVATE _GNU_SOURCE _FILE_OFFSET_BITS=64)
+    target_compile_options(${name} PRIVATE -w -fno-strict-aliasing -fstack-protector-strong
+        -fstack-clash-protection $<$<CONFIG:Release>:-D_FORTIFY_SOURCE=2>)
+endfunction()
+
+# The step core, without its own I/O.
+file(GLOB files RELATIVE ${unpacked}/raft ${unpacked}/raft/src/*.c)
+list(FILTER files EXCLUDE REGEX "src/(uv|fixture|syscall|compress)")
+add_foreign_library(libraft raft ${files})
+target_compile_definitions(libraft PRIVATE V0_ENABLED)
+set_target_properties(libraft PROPERTIES OUTPUT_NAME raft)
+
+file(GLOB files RELATIVE ${unpacked}/h2o ${unpacked}/h2o/lib/common/*.c ${unpacked}/h2o/lib/core/*.c
+    ${unpacked}/h2o/lib/http2/*.c ${unpacked}/h2o/deps/libyrmcds/*.c)
+list(FILTER files EXCLUDE REGEX "/yc")
+add_foreign_library(h2o h2o ${files} lib/http1.c lib/tunnel.c lib/handler/chunked.c
+    lib/handler/headers_util.c lib/handler/mimemap.c deps/cloexec/cloexec.c
+    deps/picohttpparser/picohttpparser.c)
+foreach(folder cloexec golombset klib libgkc libyrmcds picohttpparser yoml)
+    target_include_directories(h2o SYSTEM PUBLIC ${unpacked}/h2o/deps/${folder})
+endforeach()
+target_compile_definitions(h2o PUBLIC H2O_USE_LIBUV=0)
+target_link_libraries(h2o PUBLIC PkgConfig::OPENSSL Threads::Threads m)
+# http/worker_http1.c has the parsers that h2o calls by these names.
+set_source_files_properties(${unpacked}/h2o/deps/picohttpparser/picohttpparser.c PROPERTIES
+    COMPILE_DEFINITIONS "phr_parse_request=pico_parse_request;phr_decode_chunked=pico_decode_chunked")
