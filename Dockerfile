@@ -1,16 +1,14 @@
 # What runs is one binary, the libraries that it is linked with, and certificates: no
 # shell, no package manager.
-FROM debian:bookworm-slim AS build
+ARG BASE=debian:trixie-slim
+FROM $BASE AS build
 WORKDIR /postoffice
-COPY scripts/setup scripts/setup
-RUN scripts/setup build && apt-get install -y --no-install-recommends ca-certificates
+COPY scripts/setup scripts/sources scripts/mirror scripts/
+RUN apt-get -qq update && apt-get -qq upgrade && scripts/setup build
 COPY . .
-RUN cmake -B build && cmake --build build --target postoffice -j "$(nproc)"
-# libgcc_s is loaded by threads that end early.
-RUN install -D --strip build/postoffice /image/usr/local/bin/postoffice \
-    && ldd build/postoffice | grep -o '/[^ ]*' | xargs cp -L --parents -t /image \
-    && cp -L --parents -t /image /lib/*/libgcc_s.so.1 \
-        /etc/ssl/certs/ca-certificates.crt /etc/nsswitch.conf \
+RUN cmake -B build && cmake --build build -j "$(nproc)" \
+    && cmake --install build --strip --prefix /image/usr/local \
+    && scripts/bundle image /image \
     && echo 'postoffice:x:999:999::/data:/' >/image/etc/passwd \
     && echo 'postoffice:x:999:' >/image/etc/group \
     && install -d -o 999 -g 999 /image/data && install -d -m 1777 /image/tmp \

@@ -1,4 +1,4 @@
-"""A Debian 12 with systemd as its first process, in a folder and in namespaces of its
+"""A Debian with systemd as its first process, in a folder and in namespaces of its
 own: packages are installed, started and removed in it as on a real machine."""
 
 import os
@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from node import PATIENCE, wait_until
+from node import PATIENCE, ROOT, wait_until
 
 # Systemd writes the kernel's variables when it may, and these are the machine's.
 BOOT = """
@@ -62,14 +62,8 @@ def run(*command, timeout=PATIENCE):
     return done.stdout
 
 
-def mirror():
-    """Where this machine gets Debian 12 from."""
-    told = run("apt-get", "indextargets", "--format=$(REPO_URI)", "Codename: bookworm")
-    return (told.split() or ["http://deb.debian.org/debian"])[0]
-
-
 class DebianSystem:
-    def __init__(self, packages, like=None):
+    def __init__(self, packages, version=12, like=None):
         """`like`: another system, whose files it begins with."""
         self._folder = Path(tempfile.mkdtemp(prefix="postoffice-debian-"))
         self.tree = self._folder / "tree"
@@ -81,8 +75,8 @@ class DebianSystem:
         try:
             if like is None:
                 run(
-                    "debootstrap", "--variant=minbase", f"--include={','.join(packages)}",
-                    "bookworm", self.tree, mirror(), timeout=900,
+                    ROOT / "scripts/debian", "create", version, self.tree,
+                    f"--include={','.join(packages)}", timeout=900,
                 )  # fmt: skip
             else:
                 run("cp", "-a", like.tree, self.tree)

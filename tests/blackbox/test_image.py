@@ -14,14 +14,14 @@ import pytest
 from network import Network, run
 from node import ROOT, Node
 
-BASE = "docker.io/library/debian:bookworm-slim"
+BASE = "docker.io/library/debian:trixie-slim"
 # What a container runtime mounts; the root itself is read-only.
 ENTER = """
 cd "$0" && mkdir -p proc dev && mount --bind . . && cd "$0" &&
 mount --bind /proc proc && mount --rbind /dev dev && mount --bind "$1" data &&
 mount -o remount,bind,ro . && root=$0 && shift && exec "$@"
 """
-LIMIT = 40_000_000  # Bytes; what is linked, and nothing beside it.
+LIMIT = 50_000_000  # Bytes; what is linked, and nothing beside it.
 FORMATS = Path("/proc/sys/fs/binfmt_misc")
 ARM = Path("/usr/lib/binfmt.d/qemu-aarch64.conf")
 
@@ -90,8 +90,7 @@ def image(architecture, tmp_path_factory):
     folder = tmp_path_factory.mktemp("image")
     buildah = Buildah(folder)
     subprocess.run(
-        ["debootstrap", f"--arch={architecture}", "--variant=minbase", "bookworm",
-         folder / "base"],
+        [ROOT / "scripts/debian", "create", "13", folder / "base", f"--arch={architecture}"],
         check=True, capture_output=True, timeout=1800,
     )  # fmt: skip
     run("tar", "-C", str(folder / "base"), "-cf", str(folder / "base.tar"), ".")

@@ -1,10 +1,10 @@
-"""The Debian package that POSTOFFICE_PACKAGE names, in a Debian of its own:
-`scripts/test --slow` builds it."""
+"""The Debian packages in the folder POSTOFFICE_RELEASE, each in a Debian of its own."""
 
 import os
 import re
 import shutil
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -12,7 +12,7 @@ from debian_system import ADDRESS, DebianSystem, run
 from manual import blocks, replace
 from node import PATIENCE, wait_until
 
-PACKAGE = os.environ.get("POSTOFFICE_PACKAGE")
+RELEASE = os.environ.get("POSTOFFICE_RELEASE")
 DATA = "/var/lib/postoffice"
 # Prints the body of each request.
 RECEIVER = """
@@ -27,7 +27,7 @@ http.server.HTTPServer(("", 8000), Receiver).serve_forever()
 
 
 def why_not():
-    if PACKAGE is None:
+    if RELEASE is None:
         return "needs the Debian package: scripts/test --slow"
     if os.geteuid() != 0:
         return "needs root, to start a Debian of its own"
@@ -39,11 +39,22 @@ def why_not():
 pytestmark = pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 
 
+@pytest.fixture(params=[12, 13])
+def version(request):
+    return request.param
+
+
 @pytest.fixture
-def system():
-    """With what the package depends on, from Debian 12 alone."""
-    depends = run("dpkg-deb", "--field", PACKAGE, "Depends")
-    made = DebianSystem([clause.split()[0] for clause in depends.split(",")])
+def package(version):
+    (file,) = Path(RELEASE).glob(f"*+deb{version}_*.deb")
+    return file
+
+
+@pytest.fixture
+def system(version, package):
+    """With what the package depends on, from that Debian alone."""
+    depends = run("dpkg-deb", "--field", package, "Depends")
+    made = DebianSystem([clause.split()[0] for clause in depends.split(",")], version)
     yield made
     made.close()
 
@@ -65,9 +76,9 @@ def install(system, package):
     return system.run("dpkg", "--install", "/root/postoffice.deb")
 
 
-def newer(folder):
+def newer(package, folder):
     """The same package with a higher version."""
-    run("dpkg-deb", "--raw-extract", PACKAGE, folder / "newer")
+    run("dpkg-deb", "--raw-extract", package, folder / "newer")
     control = folder / "newer" / "DEBIAN" / "control"
     control.write_text(re.sub("(?m)^Version: .*", r"\g<0>+newer", control.read_text()))
     run("dpkg-deb", "--root-owner-group", "--build", folder / "newer", folder / "newer.deb")
@@ -79,7 +90,7 @@ def told(system, name):
 
 
 def follow(system, package, block, token=""):
-    """Runs a block of docs/operations.md in root's home, where the package is."""
+    """Runs a block of the manual in root's home, where the package is."""
     shutil.copy(package, system.tree / "root" / "postoffice_0_amd64.deb")
     commands = f"exec 2>&1; cd /root\n{block}"
     return system.run("env", f"POSTOFFICE_TOKEN={token}", "sh", "-e", "-c", commands)
@@ -90,14 +101,15 @@ def deliver(system, client, receiver, payload):
     assert receiver.readline().strip() == payload
 
 
-def test_its_life(system, receiver, tmp_path):
-    first, _, upgrade, _, _ = blocks("docs/operations.md")
+def test_its_life(system, package, receiver, tmp_path):
+    (first,) = (each for each in blocks("docs/install.md") if each.startswith("apt install"))
+    upgrade = blocks("docs/operations.md")[0]
     installing, starting = first.split("\n", 1)
-    follow(system, PACKAGE, installing)
+    follow(system, package, installing)
     assert told(system, "ActiveState") == "inactive"
 
     edit = r"sed -i -E 's/^#(POSTOFFICE_(LISTEN|API_TOKENS_FILE)=)/\1/'"
-    token = re.search(r"po_\S+", follow(system, PACKAGE, replace(starting, editor=edit)))[0]
+    token = re.search(r"po_\S+", follow(system, package, replace(starting, editor=edit)))[0]
     client = ["env", f"POSTOFFICE_TOKEN={token}", "postoffice"]
     assert told(system, "ActiveState") == "active"
     system.run(*client, "topic", "create", "orders", "--origin-host=example.com")
@@ -107,7 +119,7 @@ def test_its_life(system, receiver, tmp_path):
     deliver(system, client, receiver, '{"number": 1}')
 
     process = told(system, "MainPID")
-    package = newer(tmp_path)
+    package = newer(package, tmp_path)
     installing, restarting = upgrade.split("\n", 1)
     assert "systemctl restart postoffice" in follow(system, package, installing)
     assert told(system, "MainPID") == process, "an upgrade leaves the node running"
@@ -128,7 +140,7 @@ def test_its_life(system, receiver, tmp_path):
     assert not (system.tree / "etc" / "postoffice" / "postoffice.env").exists()
 
 
-def test_a_cluster_of_three(system):
+def test_a_cluster_of_three(system, package):
     """As docs/cluster.md says: two files on each machine, and the lines under "A
     cluster"."""
     systems = [system, DebianSystem([], like=system), DebianSystem([], like=system)]
@@ -138,7 +150,7 @@ def test_a_cluster_of_three(system):
         folder = system.tree / "root"
         system.run("sh", "-c", "head -c 32 /dev/urandom | base64 > /root/secret")
         for number, each in enumerate(systems, 1):
-            install(each, PACKAGE)
+            install(each, package)
             if number == 1:
                 create = "postoffice token create --name me --role admin --file /root/tokens"
                 token = system.run(*create.split()).split()[-1]
