@@ -10,6 +10,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import yaml
 
 from certificates import Authority
 from manual import blocks, replace, wait_ready
@@ -138,7 +139,7 @@ def test_log_lines_that_are_quoted_exist():
 
 
 def test_readme(machine, tmp_path_factory):
-    clone, receive, first, why, http, libraries, cluster, numbers, kill = blocks("README.md")
+    clone, receive, first, why, http, _, cluster, numbers, kill = blocks("README.md")
     repository = tmp_path_factory.mktemp("repository") / "git"
     subprocess.run(["git", "clone", "-q", "--bare", ROOT, repository], check=True)
     shutil.copytree(repository, machine.home / "git")
@@ -156,7 +157,6 @@ def test_readme(machine, tmp_path_factory):
     machine.end(receiver)
     assert "connect" in machine.run(there + why)
     machine.run(there + http)
-    machine.run("apt-get install --simulate -q " + libraries.split("install", 1)[1])
     machine.end(alone)
 
     _, told = machine.start(f"cd postoffice; {replace(cluster, **{'scripts/run': run})}")
@@ -266,9 +266,31 @@ def test_pubsub(machine):
     wait_until(lambda: "topics/orders-out:publish" in emulated(), "it is published")
 
 
+def test_the_services_of_compose_deliver_the_first_message(machine):
+    """Each as the image would run it. They share a network, as the sandbox's programs do."""
+    last_stage = (ROOT / "Dockerfile").read_text().partition("\nENV")[2]
+    of_image = " ".join(re.findall(r"POSTOFFICE_\w+=\S+", last_stage))
+    services = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]
+
+    def within(name):
+        own = (f"{key}={value}" for key, value in services[name].get("environment", {}).items())
+        return f"set -f; export {of_image} {' '.join(own)};"
+
+    machine.run("mkdir -p /data")
+    machine.start(f"{within('postoffice')} postoffice serve")
+    listen = " ".join(services["receiver"]["command"])
+    _, received = machine.start(f"{within('receiver')} postoffice {listen}")
+    wait_ready(machine)
+    machine.run("until curl -s -o /dev/null 127.0.0.1:8000; do sleep 0.1; done")
+    machine.run(within("postoffice") + " ".join(services["postoffice"]["healthcheck"]["test"][1:]))
+    machine.run(within("postoffice") + blocks("README.md")[2])
+    wait_until(lambda: '{"hello": "world"}' in received(), "it arrives")
+
+
 def test_operations(machine):
-    # test_package.py runs the first and the third block on a Debian with systemd.
-    _, docker, _, backup, restore = blocks("docs/operations.md")
+    # test_package.py, test_release.py and test_fresh_machine.py run the other blocks.
+    (docker,) = (each for each in blocks("docs/install.md") if each.startswith("docker"))
+    _, backup, restore = blocks("docs/operations.md")
     # Runs the program as the image would, with its volume at /data.
     machine.stand_in(
         "docker",

@@ -78,7 +78,7 @@ def test_systemd_starts_a_node_again_whose_file_is_late(new_node, tmp_path, flag
 
 
 def test_another_data_directory_waits_for_its_mount():
-    parts = (ROOT / "docs" / "operations.md").read_text().split("\n\n")
+    parts = (ROOT / "docs" / "install.md").read_text().split("\n\n")
     (advice,) = [part for part in parts if "ReadWritePaths=" in part]
     assert "RequiresMountsFor=" in advice
 
