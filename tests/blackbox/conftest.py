@@ -13,6 +13,17 @@ from receiver import Receiver
 from sandbox import Sandbox
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "release_only(why): not for a sanitized program")
+
+
+def pytest_collection_modifyitems(config, items):
+    if node_module.SANITIZED:
+        left_out = [item for item in items if item.get_closest_marker("release_only")]
+        config.hook.pytest_deselected(items=left_out)
+        items[:] = [item for item in items if item not in left_out]
+
+
 def pytest_report_header():
     return f"binary: {node_module.BINARY}"
 

@@ -4,10 +4,8 @@ import os
 
 import pytest
 
-from node import SANITIZED
-
 # The sanitized program goes the same ways in shorter tests.
-release_only = pytest.mark.skipif(SANITIZED, reason="long: only the release runs it")
+release_only = pytest.mark.release_only("long")
 slow = pytest.mark.skipif(
     "POSTOFFICE_SLOW" not in os.environ, reason="takes minutes: scripts/test --slow"
 )

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from cluster import Cluster
-from node import SANITIZED, Node, wait_until
+from node import Node, wait_until
 from test_feature_level import wait_level
 
 AHEAD_SECONDS = 600
@@ -52,7 +52,7 @@ def lead(cluster, number):
     return wait_until(lambda: cluster.leads(node) and node, "it leads")
 
 
-@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_leader_with_a_wrong_clock_releases_nothing_early(receiver):
     cluster = new_cluster()
@@ -84,7 +84,7 @@ def check(cluster, receiver):
     assert time.time() - (time.monotonic() - later.time) >= due
 
 
-@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_clock_that_is_wrong_for_a_moment(new_node, tmp_path):
     """Ten years ahead, and back again: no message gets such a time."""
@@ -167,7 +167,7 @@ def once_it_is_believed(node, receiver, waiting, old, ids):
     assert node.publisher_state(waiting)["dead"] == 1
 
 
-@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 @pytest.mark.parametrize("off", [False, True])
 def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, off):
@@ -187,7 +187,7 @@ def test_a_single_node_whose_clock_rightly_jumps(new_node, receiver, tmp_path, o
     once_it_is_believed(node, receiver, waiting, old, ids)
 
 
-@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_cluster_whose_clocks_all_jump(receiver, tmp_path):
     clock = Clock(tmp_path, "-40d")
@@ -201,7 +201,7 @@ def test_a_cluster_whose_clocks_all_jump(receiver, tmp_path):
         cluster.close()
 
 
-@pytest.mark.skipif(SANITIZED, reason="two libraries that want to be the first")
+@pytest.mark.release_only("two libraries that want to be the first")
 @pytest.mark.skipif(library() is None, reason="libfaketime is missing")
 def test_a_clock_that_is_wrong_for_a_moment_ages_nothing(new_node, receiver, tmp_path):
     clock = Clock(tmp_path, "+0")

@@ -11,7 +11,7 @@ import pytest
 from node import run_program, wait_until
 from origin_host import OriginHost
 from terminal import Terminal
-from test_feature_level import wait_level
+from test_feature_level import held_node, wait_level
 
 
 def run_at(node, *arguments, **options):
@@ -176,15 +176,15 @@ def test_messages_arrive_after_the_plan_to_prune(node, tmp_path):
 
 def test_a_cluster_whose_level_is_held(new_node, tmp_path):
     """It knows neither conditions of deletions nor groups of lines."""
-    node = new_node()
-    good(run_at(node, "cluster", "hold-level"))
-    if node.get("/api/cluster").json()["data"]["level"] >= 4:
-        pytest.skip("the level was raised before it could be held")
+    node = held_node(new_node, tmp_path)
     node.topic()
     node.publisher("http://127.0.0.1:1/")
-    good(apply(node, tmp_path, {"topics": [ORDERS]}, "--prune"))
-    assert node.get("/api/publishers/1").status == 404
-    assert good(run_at(node, "send", "-t", "orders", stdin="1\n2\n")).split() == ["1", "2"]
+    token = f"--token={node.token}"
+    good(apply(node, tmp_path, {"topics": [ORDERS]}, "--prune", token))
+    assert node.get("/api/publishers").json()["data"] == []
+    sent = good(run_at(node, "send", "-t", "orders", token, stdin="1\n2\n")).split()
+    assert [node.message(int(each))["payload"] for each in sent] == [1, 2]
+    assert node.get("/api/cluster").json()["data"]["level"] < 4
 
 
 def test_a_refused_publisher_holds_back_only_deletions(node, tmp_path):

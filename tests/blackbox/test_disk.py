@@ -165,7 +165,8 @@ def test_disk_that_others_fill_never_breaks_a_promise(small_disk, new_node, rece
     )
     writers.start()
     wait_until(lambda: len(writers.promised) > 100, "messages are taken")
-    with open(ballast, "wb") as file, contextlib.suppress(OSError):
+    # Without a buffer, which closing would try to write once more.
+    with open(ballast, "wb", buffering=0) as file, contextlib.suppress(OSError):
         while True:
             file.write(b"\0" * MIB)
     wait_until(

@@ -14,13 +14,13 @@ from pathlib import Path
 import pytest
 
 from cluster import Cluster
-from node import SANITIZED, wait_until
+from node import wait_until
 from test_last_copy import payloads
 
 STRIDE = 1 if os.environ.get("POSTOFFICE_SLOW") else 19
 WAITS = "waiting to join the cluster"
 
-pytestmark = pytest.mark.skipif(SANITIZED, reason="the steps are the same in every build")
+pytestmark = pytest.mark.release_only("the steps are the same in every build")
 
 
 @pytest.fixture(scope="module")

@@ -326,7 +326,7 @@ def test_half_sent_requests_leave_others_alone(node):
     assert node.get("/livez").status == 200
 
 
-@pytest.mark.skipif(SANITIZED, reason="it waits, and computes nothing")
+@pytest.mark.release_only("it waits, and computes nothing")
 def test_slow_header_is_cut(shared, sealed):
     """A byte now and then keeps no connection for ever."""
     with raw(shared) as clear, raw(sealed) as secret:
@@ -365,7 +365,7 @@ def test_large_bodies_do_not_stay_in_memory(new_node):
         assert after - before < 400 * 1024
 
 
-@pytest.mark.skipif(SANITIZED, reason="the sanitizer holds on to what is freed")
+@pytest.mark.release_only("the sanitizer holds on to what is freed")
 def test_a_crowd_of_large_bodies_leaves_no_memory(new_node):
     node = new_node()
     size = 12_000_000

@@ -7,8 +7,6 @@ import signal
 
 import pytest
 
-from node import SANITIZED
-
 
 def test_a_store_that_is_cut_is_named(node):
     node.topic()
@@ -27,7 +25,7 @@ def test_a_store_that_is_cut_is_named(node):
     assert re.search(rf"{re.escape(str(data))} at offset \d+", last)
 
 
-@pytest.mark.skipif(SANITIZED, reason="the sanitizer's handler reports the signal")
+@pytest.mark.release_only("the sanitizer's handler reports the signal")
 def test_a_signal_that_was_sent_keeps_its_effect(node):
     node.process.send_signal(signal.SIGBUS)
     assert node.wait_exit() == -signal.SIGBUS

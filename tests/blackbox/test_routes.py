@@ -101,10 +101,9 @@ def test_the_request_id_is_echoed(filled, operation):
 # ---- Query and body ----
 
 
-@named(OPERATIONS)
+# A probe answers whatever it is asked with.
+@named([each for each in OPERATIONS if each.path not in PROBES])
 def test_an_unknown_parameter_is_named(filled, operation):
-    if operation.path in PROBES:
-        pytest.skip("a probe answers whatever it is asked with")
     problem = assert_problem(ask(filled, operation, "nothing=1"), 400)
     assert [each["parameter"] for each in problem["errors"]] == ["nothing"]
     assert problem["errors"][0]["pointer"] is None
@@ -131,12 +130,13 @@ def test_unknown_fields(filled, operation):
     assert told == (operation.id not in LENIENT)
 
 
-@named([each for each in OPERATIONS if takes_json(each)])
+def fields_of(operation):
+    return openapi.load().resolve(operation.body_schema("application/json"))["properties"]
+
+
+@named([each for each in OPERATIONS if takes_json(each) and fields_of(each)])
 def test_a_field_that_is_given_twice(filled, operation):
-    schema = openapi.load().resolve(operation.body_schema("application/json"))
-    if not schema["properties"]:
-        pytest.skip("it takes no fields")
-    name = sorted(schema["properties"])[0]
+    name = sorted(fields_of(operation))[0]
     body = '{"%s":null,"%s":null}' % (name, name)
     problem = assert_problem(ask(filled, operation, body=body), 400)
     assert f"/{name}" in [each["pointer"] for each in problem["errors"]]

@@ -4,12 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from node import SANITIZED
 
 GIB = 1 << 30
 
 
-@pytest.mark.skipif(SANITIZED, reason="a sanitizer takes terabytes of address space")
+@pytest.mark.release_only("a sanitizer takes terabytes of address space")
 def test_little_address_space(new_node):
     limited = ["prlimit", f"--as={150 * GIB}"]
     node = new_node(prefix=limited)

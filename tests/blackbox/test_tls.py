@@ -13,7 +13,7 @@ import time
 import pytest
 
 from certificates import Authority, client_context
-from node import SANITIZED, run_program, wait_until
+from node import run_program, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -141,7 +141,7 @@ def test_old_versions_are_refused(sealed, authority):
         handshake(sealed, context)
 
 
-@pytest.mark.skipif(SANITIZED, reason="the sanitizer holds on to what is freed")
+@pytest.mark.release_only("the sanitizer holds on to what is freed")
 def test_idle_clients_hold_no_answers(sealed):
     """However large the last one was."""
     count = 200
