@@ -73,10 +73,14 @@ build_newest() {
     local newest
     newest=$(from_conda newest gcc cmake pkg-config libcurl c-ares libuv 'lmdb<1' jansson xxhash \
         zlib openssl) || return
+    # LMDB itself has no such file; distributions add one.
+    printf '%s\n' 'Name: lmdb' 'Description: LMDB' "Libs: -L$newest/lib -llmdb" \
+        "Version: $("$newest/bin/mdb_stat" -V | grep -oE '[0-9]+(\.[0-9]+)+')" \
+        "Cflags: -I$newest/include" >"$newest/lib/pkgconfig/lmdb.pc"
     PATH=$newest/bin:$PATH PKG_CONFIG_LIBDIR=$newest/lib/pkgconfig \
         cmake --fresh -B build-newest -G Ninja "-DCMAKE_C_COMPILER=$newest/bin/gcc" \
         "-DCMAKE_PREFIX_PATH=$newest" -DCMAKE_COMPILE_WARNING_AS_ERROR=ON &&
-        ninja -C build-newest postoffice
+        ninja -C build-newest -j "$(nproc)" postoffice
 }
 
 slow_newest() {
