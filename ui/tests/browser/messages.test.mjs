@@ -67,14 +67,15 @@ test('a message is published at a time to come', async (t) => {
 
 test('a message that failed is tried, discarded, and sent again', async (t) => {
     const { cluster, receiver, got } = await line('retries', { seconds_retry: 3600 })
-    receiver.answer('/retries', 503, 'maintenance until noon')
+    // After a rejection it waits for an hour. After 503 it could be on its way when a button is pressed.
+    receiver.answer('/retries', 422, 'no such customer')
     const { id } = await cluster.api('POST', '/api/messages', {
         topic: 'retries',
         payload: 'again',
         attributes: {},
     })
     const page = await visit(t, `messages/${id}`, { as: 'operate' })
-    await says(page, 'maintenance until noon')
+    await says(page, 'no such customer')
     await page.getByText('Request headers').click()
     await says(page, 'postoffice-attempt: 1')
     receiver.answer('/retries', 200)
@@ -82,13 +83,14 @@ test('a message that failed is tried, discarded, and sent again', async (t) => {
     await says(page, 'to 1 of 1 publisher')
     assert.equal(got().length, 2)
 
-    receiver.answer('/retries', 503)
+    receiver.answer('/retries', 422, 'no such article')
     const other = await cluster.api('POST', '/api/messages', {
         topic: 'retries',
         payload: 'never',
         attributes: {},
     })
     await page.goto(`messages/${other.id}`)
+    await says(page, 'no such article')
     await press(page, 'Discard')
     await page.getByRole('article', { name: /discarded/ }).waitFor()
     receiver.answer('/retries', 200)
