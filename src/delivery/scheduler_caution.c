@@ -13,9 +13,9 @@ enum {
     /* While the scheduler is behind, an older answer proves nothing. */
     RECENT_MS = 1000,
     /* Each request without an answer takes so long of the time of all publishers ... */
-    FAILURE_MS = 1,
+    FAILURE_MS = 2,
     /* ... once so much is used up. */
-    FAILURES_BURST_MS = 500,
+    FAILURES_BURST_MS = 1000,
 };
 
 void scheduler_note_request(struct delivery_publisher *publisher, uint64_t now_ms)
