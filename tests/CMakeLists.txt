@@ -141,7 +141,7 @@ foreach(mutant filter-ignored strict-ignored key-ignored unpark-early
         pause-ignored decision-dropped outage-counted
         gateway-certain throttling-counted failure-uncounted release-early release-late replay-skips replay-unmarked cancel-ignored
         retention-unasked retention-idle passing-unheard purge-leaves counters-drift deferred-lost
-        level-unasked)
+        level-unasked batch-apart follower-overtakes)
     sim_mutant(${mutant} 200 --members stay)
 endforeach()
 foreach(mutant old-answers old-requests deletion-unheard b3-settle b14)
