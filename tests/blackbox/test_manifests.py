@@ -11,7 +11,7 @@ import yaml
 from node import ROOT
 
 TOOLS = os.environ.get("POSTOFFICE_KUBERNETES_TOOLS", "")
-pytestmark = pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scripts/test")
+pytestmark = pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scripts/test --all")
 
 DEPLOY = ROOT / "deploy"
 NAME = "app.kubernetes.io/name"

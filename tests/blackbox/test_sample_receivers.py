@@ -38,7 +38,7 @@ def listens(port):
 def sample(request, tmp_path):
     """Starts a sample; gives its port, and a function that returns the bodies it processed."""
     if not shutil.which(PROGRAMS[request.param]):
-        pytest.skip("`scripts/setup slow` installs Go and PHP")
+        pytest.skip("needs Go and PHP: scripts/test --slow")
     port, printed = free_port(), tmp_path / "printed"
     settings = {**os.environ, "SECRET": SECRET, "PORT": str(port), "TMPDIR": str(tmp_path)}
     with printed.open("w") as out:
