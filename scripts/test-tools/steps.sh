@@ -18,9 +18,12 @@ run() {
     local kind=$1 name=$2 report code TIMEFORMAT='%0R %0U %0S' wall user system
     shift 2
     report=$(mktemp "$logs/${name//[^a-zA-Z0-9]/-}.XXX")
+    # It has failed, should this shell be killed meanwhile.
+    printf '%s\n' "$kind" 1 "$name" >"$report.result"
     { time ("$@" >"$report" 2>&1); } 2>"$report.time"
     code=$?
-    read -r wall user system <"$report.time"
+    # Of a crash the shell tells first.
+    read -r wall user system < <(tail -n 1 "$report.time")
     printf '%s\n' "$kind" "$code" "$name" >"$report.result"
     case "$code" in
     0) echo "ok      $name ($wall s, $((user + system)) s of processor)" ;;

@@ -55,7 +55,10 @@ def read_step(report: Path, results: Results) -> None:
     passed, failed = results.passed, len(results.failed)
     for ending, read in ((".xml", read_junit), (".tap", read_tap)):
         if Path(f"{report}{ending}").exists():
-            read(Path(f"{report}{ending}"), step, results)
+            try:
+                read(Path(f"{report}{ending}"), step, results)
+            except (ElementTree.ParseError, UnicodeError) as error:
+                results.failed.append(f"{step}: its report cannot be read: {error}")
     if int(code) == SKIPPED:
         results.skipped.append(report.read_text().splitlines()[-1])
     elif int(code) == 0 and kind == "step":
