@@ -193,7 +193,7 @@ static bool write_answer(struct connection *connection)
 {
     const int length = sizeof(answer) - 1;
 
-    return connection->tls == NULL ? write(connection->fd, answer, length) == length
+    return connection->tls == NULL ? write(connection->fd, answer, (size_t)length) == length
                                    : SSL_write(connection->tls, answer, length) == length;
 }
 
