@@ -183,12 +183,15 @@ static enum verdict fail(struct controller *controller, const struct sample *sam
     const struct controller_message *message = sample->message;
     const struct attempt *attempt = sample->result->attempt;
     struct breaker_options limits = breaker_options_of(sample->options);
-    bool blocks = message->ordered && attempt->status >= 502 && attempt->status <= 504;
+    /* Pub/Sub says so if a message is to blame. And there a few requests fail a whole backlog, of
+     * which no message would be left to open the circuit. */
+    bool points_at_target = sample->options->type == PUBLISHER_PUBSUB ||
+                            (message->ordered && attempt->status >= 502 && attempt->status <= 504);
     bool is_certain = attempt_had_no_connection(attempt) ||
                       sample->result->fault == FAULT_OF_TARGET ||
                       (sample->hold_ms != 0 && !controller->last_succeeded) ||
-                      (blocks && breaker->circuit.failures > 0);
-    if (is_certain || blocks || !message->failed_before || breaker_is_open(breaker))
+                      (points_at_target && breaker->circuit.failures > 0);
+    if (is_certain || points_at_target || !message->failed_before || breaker_is_open(breaker))
         breaker_failed(breaker, &limits, attempt, message->probe, random, sample->now_ms);
     if (attempt->class == ATTEMPT_TIMEOUT && !message->failed_before &&
         has_lately_succeeded(controller, sample))

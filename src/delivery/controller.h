@@ -2,8 +2,8 @@
  * without I/O.
  *
  *   "I am gone"      no connection; five failures of messages that had not failed before, with no
- *                    success between them; 502 to 504 for a message that others wait behind.
- *                    The circuit opens (breaker.h).
+ *                    success between them; 502 to 504 for a message that others wait behind;
+ *                    failures of Pub/Sub in a row. The circuit opens (breaker.h).
  *   "slower"         429; 503 and time-outs between successes. The pace is searched (pace.h).
  *   "not this one"   400, 413, 422; any other failure while the circuit stays closed. Only this
  *                    uses up attempts, and it holds no other message back.

@@ -141,6 +141,24 @@ def test_what_somebody_must_repair_uses_no_attempts(node, google, http, status, 
         node.wait_state(identity, "delivered")
 
 
+@pytest.mark.parametrize("ordering", ["none", "strict", "key"])
+def test_endless_500_is_an_outage_and_kills_no_batch(node, google, ordering):
+    google.refusal = lambda _request: error(500, "INTERNAL", "try again")
+    one = publisher(node, ordering=ordering, max_attempts=2, active=False)["id"]
+    bulk = {"topic": "orders", "key": "k", "payload": list(range(50)), "attributes": {}}
+    assert node.post("/api/bulk_messages", bulk).status == 201
+    node.post(f"/api/publishers/{one}/resume")
+    told = wait_until(
+        lambda: ((found := node.publisher_state(one))["dead"] or found["state"] == "circuit_open")
+        and found,
+        "the circuit opens",
+    )
+    assert told["dead"] == 0
+    google.refusal = lambda _request: None
+    node.wait_backlog(one)
+    assert sorted(google.payloads()) == list(range(50))
+
+
 def test_the_quota_slows_down(node, google):
     google.refusal = lambda _request: error(429, "RESOURCE_EXHAUSTED", "Quota exceeded")
     one = publisher(node)
