@@ -10,7 +10,8 @@ enum {
 
     STEP_SUCCESSES = 4,
     DOUBLING_MS = 100,       /* Of a step while the rate doubles; with Retry-After, ... */
-    DOUBLING_MS_MAX = 1000,  /* ... up to this. */
+    DOUBLING_MS_MAX = 1000,  /* ... up to this, ... */
+    DOUBLING_SUCCESSES = 32, /* ... or until so many have arrived. */
     HOLD_MS_MAX = 60 * 1000, /* A longer Retry-After makes no step longer. */
     CREEP_HOLDS = 4,         /* A creeping step lasts for so many Retry-Afters. */
     CREEP_RAISES = 12,       /* Then the limit has probably risen, and the steps grow. */
@@ -196,9 +197,9 @@ static uint64_t step_lasts_ms(const struct pace *pace)
     uint64_t hold_ms = pace->hold_ms < HOLD_MS_MAX ? pace->hold_ms : HOLD_MS_MAX;
     if (pace->high != 0)
         return is_searching(pace) ? hold_ms : hold_ms * CREEP_HOLDS;
-    return hold_ms < DOUBLING_MS       ? DOUBLING_MS
-           : hold_ms < DOUBLING_MS_MAX ? hold_ms
-                                       : DOUBLING_MS_MAX;
+    if (hold_ms < DOUBLING_MS || pace->successes >= DOUBLING_SUCCESSES)
+        return DOUBLING_MS;
+    return hold_ms < DOUBLING_MS_MAX ? hold_ms : DOUBLING_MS_MAX;
 }
 
 static double next_rate(struct pace *pace)

@@ -133,6 +133,16 @@ static void test_a_token_bucket_is_used_up(void **state)
     assert_int_equal(count, 0);
 }
 
+static void test_a_high_rate_is_found_soon(void **state)
+{
+    int count = 0;
+    (void)state;
+    for (uint32_t rate = 850; rate <= 1150; rate += 150)
+        count += fall_short((struct timed_receiver){.line_ms = 1, .rate = rate, .burst = 10}, rate,
+                            0, 120, 0.9);
+    assert_int_equal(count, 0);
+}
+
 static void test_a_token_bucket_far_away_is_used_up(void **state)
 {
     static const uint32_t rates[] = {1, 5, 15, 60};
@@ -230,6 +240,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_token_bucket_is_used_up),
+        cmocka_unit_test(test_a_high_rate_is_found_soon),
         cmocka_unit_test(test_a_token_bucket_far_away_is_used_up),
         cmocka_unit_test(test_a_fixed_window_is_used_up),
         cmocka_unit_test(test_a_pool_of_workers_is_kept_busy),
