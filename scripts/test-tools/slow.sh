@@ -29,6 +29,9 @@ slow_blackbox() {
     local own=(tests/blackbox/test_{weather,released,aged_data,manifests}.py
         tests/blackbox/test_{package,release,image,fresh_machine}.py)
     tests "black box on release" black_box release 3 tests/blackbox "${own[@]/#/--ignore=}"
+    # shellcheck disable=SC2154 # scripts/test has the list.
+    step "build asan" build asan postoffice &&
+        tests "the rest of black box on asan" black_box asan 3 "${not_on_asan[@]}"
 }
 
 slow_weather() {
