@@ -10,6 +10,8 @@ enum { CORRECTED_BYTES_MAX = 32 * 1024 };
 
 /* ---- For the steps ---- */
 
+const struct progress repair_lost_progress = {.start = 1};
+
 int repair_each(struct repair *repair, enum database database, repair_visit *visit)
 {
     struct encoder content = {0};
@@ -127,24 +129,38 @@ static int put_corrected(struct repair *repair, const struct cursor *cursor)
         return 0;
     }
     repair->corrected++;
-    return record_put(repair->transaction, cursor->database, slice_of(bytes->data, key_length),
-                      slice_of(bytes->data + key_length, cursor->content.length), repair->error);
+    /* A record that was written since, because this one was not found, is newer. */
+    return repair_add(repair, cursor->database, key_of_slice(slice_of(bytes->data, key_length)),
+                      slice_of(bytes->data + key_length, cursor->content.length));
 }
 
-/* Writes the damaged records that can be corrected, and with `all` the sound ones. */
+/* A write that a damaged key has misled leaves a record twice. The one that a search finds is most
+ * likely the newer. That is not enough for a progress: an old one would repeat messages unmarked. */
+static int put_sound(struct repair *repair, const struct cursor *cursor)
+{
+    enum database database = cursor->database;
+    struct slice content = cursor->content;
+    bool twice = repair_has(repair, database, key_of_slice(cursor->key));
+    if (twice && database == DATABASE_PROGRESS) {
+        repair->deleted[database]++;
+        progress_encode(machine_scratch(repair->store), &repair_lost_progress);
+        content = encoder_slice(&repair->store->scratch);
+    } else if (twice) {
+        (void)record_get(cursor->transaction, database, cursor->key, &content, NULL);
+    }
+    return record_put(repair->transaction, database, cursor->key, content, repair->error);
+}
+
+/* Writes either the damaged records that can be corrected, or the sound ones. */
 static int put_back(struct repair *repair, struct transaction *before, enum database database,
-                    bool all)
+                    bool damaged)
 {
     struct cursor cursor = {0};
     int put = 0;
     int rc = cursor_open_lenient(before, database, slice_of(NULL, 0), &cursor, repair->error);
-    for (; put == 0 && (rc == 0 || cursor.broken); rc = cursor_next(&cursor, repair->error)) {
-        if (cursor.broken || cursor.damaged)
-            put = put_corrected(repair, &cursor);
-        else if (all)
-            put = record_put(repair->transaction, database, cursor.key, cursor.content,
-                             repair->error);
-    }
+    for (; put == 0 && (rc == 0 || cursor.broken); rc = cursor_next(&cursor, repair->error))
+        if (damaged == (cursor.broken || cursor.damaged))
+            put = damaged ? put_corrected(repair, &cursor) : put_sound(repair, &cursor);
     cursor_close(&cursor);
     return put != 0 ? put : rc == ERR_END ? 0 : rc;
 }
@@ -169,8 +185,10 @@ static int sweep_database(struct repair *repair, struct transaction *before, enu
         uint64_t sound = found.sound;
         rc = anew ? record_clear(repair->transaction, database, repair->error)
                   : delete_damaged(repair, database);
+        if (rc == 0 && anew)
+            rc = put_back(repair, before, database, false);
         if (rc == 0)
-            rc = put_back(repair, before, database, anew);
+            rc = put_back(repair, before, database, true);
         if (rc == 0)
             rc = survey(repair, repair->transaction, database, &found);
         if (rc == 0 && (found.faults > 0 || (!anew && found.sound < sound)))

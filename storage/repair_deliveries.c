@@ -84,19 +84,35 @@ static int put_row(struct repair *repair, uint32_t publisher_id, uint64_t positi
                       encoder_slice(&repair->store->scratch), repair->error);
 }
 
-static int add_row(struct repair *repair, struct slice index, enum delivery_state state,
-                   uint64_t due_ms)
+static bool has_outcome(struct repair *repair, uint32_t publisher_id, uint64_t position)
+{
+    return outcome_find(repair->transaction, publisher_id, position, &(struct settled){0}, NULL) ==
+           0;
+}
+
+/* Gives an index its row, or deletes one that a damaged key has hidden from its deletion. */
+static int add_row(struct repair *repair, enum database database, struct slice index,
+                   enum delivery_state state, uint64_t due_ms)
 {
     struct log_pair pair = {0};
+    struct delivery_row row;
     uint64_t position;
     uint64_t key = 0;
     struct publisher_state *publisher = owner_of(repair, index, &position);
-    if (publisher == NULL ||
-        repair_has(repair, DATABASE_DELIVERY, key_of_position(publisher->id, position)))
+    if (publisher == NULL)
         return 0;
-    if (pair_from(repair, publisher->topic_id, position, &pair) == 0 && pair.position == position)
-        (void)message_key(repair->transaction, pair.id, &key, NULL);
-    struct delivery_row row = row_in_doubt(repair, publisher, state, key);
+    bool has_row = delivery_row_get(repair->transaction, publisher->id, position, &row, NULL) == 0;
+    bool fits = has_row
+                    ? row.state == state && (database != DATABASE_RETRY_DUE || row.due_ms == due_ms)
+                    : pair_from(repair, publisher->topic_id, position, &pair) == 0 &&
+                          pair.position == position;
+    if (!fits || progress_find_open(&publisher->progress, position) != NULL ||
+        has_outcome(repair, publisher->id, position))
+        return record_delete(repair->transaction, database, index, repair->error);
+    if (has_row)
+        return 0;
+    (void)message_key(repair->transaction, pair.id, &key, NULL);
+    row = row_in_doubt(repair, publisher, state, key);
     row.due_ms = due_ms;
     return put_row(repair, publisher->id, position, &row);
 }
@@ -107,7 +123,7 @@ static int add_retry(struct repair *repair, struct slice key, struct slice conte
     uint64_t position;
     (void)content;
     int rc = key_read_due(key, &due_ms, &position);
-    return rc == 0 ? add_row(repair, key, DELIVERY_RETRYING, due_ms) : rc;
+    return rc == 0 ? add_row(repair, DATABASE_RETRY_DUE, key, DELIVERY_RETRYING, due_ms) : rc;
 }
 
 static int add_other(struct repair *repair, struct slice key, struct slice content)
@@ -115,7 +131,8 @@ static int add_other(struct repair *repair, struct slice key, struct slice conte
     (void)content;
     return key.length <= sizeof(uint32_t)
                ? ERR_CORRUPT
-               : add_row(repair, key, (enum delivery_state)key.data[sizeof(uint32_t)], 1);
+               : add_row(repair, DATABASE_DELIVERY_STATE, key,
+                         (enum delivery_state)key.data[sizeof(uint32_t)], 1);
 }
 
 /* ---- Held keys ---- */
@@ -185,6 +202,8 @@ static int count_row(struct repair *repair, struct slice key, struct slice conte
     int rc = delivery_row_decode(content, &row);
     if (rc != 0 || publisher == NULL)
         return rc;
+    if (row.state != DELIVERY_DELIVERED && has_outcome(repair, publisher->id, position))
+        return delivery_row_delete(repair->transaction, publisher->id, position, repair->error);
     if (row.state != DELIVERY_DISCARDED)
         reach(repair, publisher, position);
     publisher->progress.ahead +=
@@ -271,8 +290,7 @@ static int examine(struct repair *repair, struct publisher_state *publisher,
         progress->ahead -= row.state == DELIVERY_DISCARDED;
         return 0;
     }
-    if (outcome_find(repair->transaction, publisher->id, pair.position, &(struct settled){0},
-                     NULL) == 0)
+    if (has_outcome(repair, publisher->id, pair.position))
         return 0;
     bool wanted = is_wanted(repair, habits->filter, pair.id, &key);
     if (publisher->ordering == ORDERING_KEY && key != 0)

@@ -21,7 +21,9 @@ bool repair_has(struct repair *repair, enum database database, struct key key);
 /* Writes the record, unless the key exists. */
 int repair_add(struct repair *repair, enum database database, struct key key, struct slice content);
 
-/* Before machine_load(): topics, publishers and tokens. A lost progress gets a `next` of 0. */
+extern const struct progress repair_lost_progress; /* Its `next` is 0. */
+
+/* Before machine_load(): topics, publishers and tokens. */
 int repair_owners(struct repair *repair);
 /* After it: the indexes of messages, and the counters of topics. */
 int repair_messages(struct repair *repair);

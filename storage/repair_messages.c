@@ -30,6 +30,29 @@ static int index_released(struct repair *repair, struct slice key, struct slice 
     return rc;
 }
 
+/* The release of a message misses an index that a damaged key hides. Both end with the id. */
+static int drop_if_released(struct repair *repair, enum database database, struct slice key)
+{
+    if (key.length < sizeof(uint64_t))
+        return ERR_CORRUPT;
+    uint64_t id = get_key_u64(key.data + key.length - sizeof id);
+    return repair_has(repair, DATABASE_RELEASED, key_of_u64(id))
+               ? record_delete(repair->transaction, database, key, repair->error)
+               : 0;
+}
+
+static int check_schedule(struct repair *repair, struct slice key, struct slice content)
+{
+    (void)content;
+    return drop_if_released(repair, DATABASE_SCHEDULE, key);
+}
+
+static int check_scheduled_id(struct repair *repair, struct slice key, struct slice content)
+{
+    (void)content;
+    return drop_if_released(repair, DATABASE_SCHEDULED_ID, key);
+}
+
 /* What the indexes have of a message. */
 struct head {
     uint64_t id;
@@ -235,6 +258,10 @@ int repair_messages(struct repair *repair)
         machine_touch_topic(store, topic);
     }
     int rc = repair_each(repair, DATABASE_LOG, index_released);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_SCHEDULE, check_schedule);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_SCHEDULED_ID, check_scheduled_id);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_MESSAGE, index_run);
     if (rc == 0)

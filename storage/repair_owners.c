@@ -63,6 +63,35 @@ static int repair_topics(struct repair *repair)
 
 /* ---- Publishers ---- */
 
+/* The deletion of a publisher misses a record that a damaged key hides. */
+static bool was_deleted(struct repair *repair, uint32_t id)
+{
+    return repair->deleted[DATABASE_PUBLISHER] == 0 &&
+           !repair_has(repair, DATABASE_PUBLISHER, key_of_u32(id));
+}
+
+/* The keys of a progress and of a topic's publisher end with the publisher. */
+static int drop_if_deleted(struct repair *repair, enum database database, struct slice key)
+{
+    if (key.length < sizeof(uint32_t))
+        return ERR_CORRUPT;
+    return was_deleted(repair, get_key_u32(key.data + key.length - sizeof(uint32_t)))
+               ? record_delete(repair->transaction, database, key, repair->error)
+               : 0;
+}
+
+static int check_progress(struct repair *repair, struct slice key, struct slice content)
+{
+    (void)content;
+    return drop_if_deleted(repair, DATABASE_PROGRESS, key);
+}
+
+static int check_topic_publisher(struct repair *repair, struct slice key, struct slice content)
+{
+    (void)content;
+    return drop_if_deleted(repair, DATABASE_TOPIC_PUBLISHER, key);
+}
+
 /* The key of a target has the publisher's type after the topic. */
 static int add_publisher(struct repair *repair, struct slice key, struct slice content)
 {
@@ -73,6 +102,8 @@ static int add_publisher(struct repair *repair, struct slice key, struct slice c
         return ERR_CORRUPT;
     if (repair_has(repair, DATABASE_PUBLISHER, key_of_u32(id)))
         return 0;
+    if (was_deleted(repair, id) && !repair_has(repair, DATABASE_PROGRESS, key_of_u32(id)))
+        return record_delete(repair->transaction, DATABASE_TARGET, key, repair->error);
     LOG_ERROR("store",
               "a publisher's options are lost; it is paused: set them again, and resume it",
               FIELD_U64("publisher", id));
@@ -96,7 +127,6 @@ static int add_publisher(struct repair *repair, struct slice key, struct slice c
 
 static int index_publisher(struct repair *repair, struct slice key, struct slice content)
 {
-    const struct progress lost = {.start = 1};
     struct publisher_row row;
     uint32_t id;
     if (key_read_u32(key, &id) != 0 || publisher_row_decode(content, &row) != 0)
@@ -107,7 +137,7 @@ static int index_publisher(struct repair *repair, struct slice key, struct slice
         rc = repair_add(repair, DATABASE_TARGET,
                         key_of_target(row.topic_id, row.options.type, row.options.target),
                         id_row(repair, id));
-    progress_encode(machine_scratch(repair->store), &lost);
+    progress_encode(machine_scratch(repair->store), &repair_lost_progress);
     return rc != 0 ? rc
                    : repair_add(repair, DATABASE_PROGRESS, key_of_u32(id),
                                 encoder_slice(&repair->store->scratch));
@@ -152,6 +182,10 @@ int repair_owners(struct repair *repair)
     int rc = repair_topics(repair);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_TARGET, add_publisher);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_PROGRESS, check_progress);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_TOPIC_PUBLISHER, check_topic_publisher);
     if (rc == 0)
         rc = repair_each(repair, DATABASE_PUBLISHER, index_publisher);
     if (rc == 0)

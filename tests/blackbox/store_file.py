@@ -29,7 +29,8 @@ def records(content, database):
     root, _, _ = max(metas, key=lambda meta: meta[2])
     for key, value, _ in _nodes(content, root):
         if content[key:value] == database.encode():
-            return list(_nodes(content, struct.unpack_from("<Q", content, value + 40)[0]))
+            (page,) = struct.unpack_from("<q", content, value + 40)
+            return [] if page < 0 else list(_nodes(content, page))
     raise KeyError(database)
 
 

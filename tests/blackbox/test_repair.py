@@ -9,7 +9,8 @@ import pytest
 
 from node import run_program, wait_until
 from receiver import Reply
-from store_file import damage
+from store_file import damage, records
+from test_damage import listed
 from test_rules import metric
 from test_scrub import scrubbed
 
@@ -28,6 +29,19 @@ def wait_repaired(node):
 def start_damaged(node):
     node.start(wait=False)
     wait_repaired(node)
+
+
+def damage_running(node, *what, **where):
+    wait_until(lambda: scrubbed(node), "the scrubber has passed")
+    node.get("/api/messages?limit=1")  # Ends the transaction, which may hold a sound copy.
+    damage(node, *what, **where)
+
+
+def restart_until_repaired(node):
+    """Has the next start repair the store, as after the scrubber's next pass."""
+    assert node.stop() == 0
+    (node.directory / "damage").write_text("the scrubber has found it\n")
+    start_damaged(node)
 
 
 def expect_sound(node):
@@ -229,3 +243,71 @@ def test_a_member_is_repaired_only_by_recover(cluster, receiver):
     assert recovered.returncode == 0, recovered
     last.start().publisher(receiver.url)
     receiver.wait_messages([kept])
+
+
+@pytest.mark.parametrize("database", ["hot", "topic", "global"])
+def test_a_corrected_key_does_not_bring_an_old_record_back(node, receiver, database):
+    """The node no longer found the record, and wrote later changes beside it."""
+    node.topic()
+    node.publisher(receiver.url)
+    node.wait_state(node.publish(1)["id"], "delivered")
+    damage_running(node, database, key_byte=3, bits=2)
+    assert node.request("PATCH", "/api/topics/orders", {"retention_seconds": 4000}).status == 200
+    node.wait_state(node.publish(2)["id"], "delivered")
+    restart_until_repaired(node)
+    assert node.publish(3)["id"] == 3
+    node.wait_backlog(1)
+    assert receiver.counts() == {1: 1, 2: 1, 3: 1}
+    assert node.get("/api/topics/orders").json()["data"]["retention_seconds"] == 4000
+    expect_sound(node)
+
+
+@pytest.mark.parametrize("bits", [0x80, 0xFF], ids=["bit", "byte"])
+def test_a_damaged_key_does_not_set_its_neighbour_back(node, new_receiver, bits):
+    """The search for the third progress ends before the second, where it is written again."""
+    receivers = [new_receiver(lambda _: Reply(200)) for _ in range(3)]
+    for number, each in enumerate(receivers):
+        node.topic(f"t{number}")
+        node.publisher(each.url, f"t{number}")
+    node.wait_state(node.publish(1, "t2")["id"], "delivered")
+    damage_running(node, "hot", 1, key_byte=0, bits=bits)
+    node.publish(2, "t2")
+    receivers[2].wait_messages([1, 2])
+    node.wait_backlog(3)
+    restart_until_repaired(node)
+    assert node.post("/api/publishers/3/resume").status == 200
+    node.publish(3, "t2")
+    receivers[2].wait_messages([3])
+    node.wait_backlog(3)
+    assert receivers[2].counts() == {1: 1, 2: 1, 3: 1}
+    expect_sound(node)
+
+
+def test_a_corrected_index_does_not_bring_a_dead_letter_back(node, new_receiver):
+    healed = threading.Event()
+    receiver = new_receiver(lambda _: Reply(200 if healed.is_set() else 400))
+    node.topic()
+    node.publisher(receiver.url, max_attempts=1)
+    node.wait_state(node.publish(1)["id"], "dead")
+    damage_running(node, "exs", key_byte=0, bits=1)
+    healed.set()
+    assert node.post("/api/messages/1/retry").status < 300
+    node.wait_state(1, "delivered")
+    restart_until_repaired(node)
+    assert listed(node, "state=dead") == []
+    assert len(records((node.directory / "store" / "data.mdb").read_bytes(), "exs")) == 0
+    expect_sound(node)
+
+
+@pytest.mark.parametrize("database", ["hot", "pub_triple", "topic_pub"])
+def test_a_corrected_key_does_not_bring_a_publisher_back(node, receiver, database):
+    node.topic()
+    node.publisher(receiver.url)
+    damage_running(node, database, key_byte=0, bits=1)
+    assert node.delete("/api/publishers/1").status < 300
+    restart_until_repaired(node)
+    assert node.get("/api/publishers").json()["data"] == []
+    node.publisher(receiver.url)
+    receiver.wait_messages([node.publish(1)["id"]])
+    assert len(records((node.directory / "store" / "data.mdb").read_bytes(), database)) == 1
+    expect_sound(node)
