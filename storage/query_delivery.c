@@ -49,11 +49,9 @@ static int items_take(struct items *items, struct view *view, struct arena *aren
     return 0;
 }
 
-/* Marks the items that a lost cluster may have sent (struct doubt_row). */
-static int add_doubt(struct view *view, uint32_t publisher_id, struct feed_item *items,
-                     uint32_t count, struct error *error)
+static int add_doubt_of(struct view *view, struct slice key, uint32_t publisher_id,
+                        struct feed_item *items, uint32_t count, struct error *error)
 {
-    struct slice key = slice_text(GLOBAL_KEY_DOUBT);
     struct slice content;
     struct doubt_row lost;
     int rc = record_get(&view->transaction, DATABASE_GLOBAL, key, &content, error);
@@ -69,6 +67,15 @@ static int add_doubt(struct view *view, uint32_t publisher_id, struct feed_item 
         }
     }
     return 0;
+}
+
+/* Marks the items that may have been sent before a state was lost (struct doubt_row). */
+static int add_doubt(struct view *view, uint32_t publisher_id, struct feed_item *items,
+                     uint32_t count, struct error *error)
+{
+    struct key own = key_of_doubt(publisher_id);
+    int rc = add_doubt_of(view, slice_text(GLOBAL_KEY_DOUBT), publisher_id, items, count, error);
+    return rc == 0 ? add_doubt_of(view, key_slice(&own), publisher_id, items, count, error) : rc;
 }
 
 /* ---- Messages by position ---- */

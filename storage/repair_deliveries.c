@@ -337,7 +337,32 @@ static uint32_t open_max(const struct publisher_state *publisher, const struct h
                              : 1;
 }
 
-/* Examines all that the publisher is known to have reached, and as many more as can be open. */
+/* Returns whether the publisher may have begun after this message, which is older than itself. */
+static bool is_older(struct repair *repair, uint64_t id, const struct publisher_row *row)
+{
+    struct body_reader reader = {0};
+    struct message message;
+    bool older = body_reader_open(repair->transaction, &reader, NULL) != 0 ||
+                 body_get_head(&reader, id, &message, NULL) != 0 ||
+                 message.received_ms <= row->created_ms;
+    body_reader_close(&reader);
+    return older;
+}
+
+static int doubt_all(struct repair *repair, uint32_t publisher_id)
+{
+    const struct global_row *global = &repair->store->global;
+    const struct doubt_row row = {.clock_ms = global->clock_ms,
+                                  .next_message_id = global->next_message_id,
+                                  .next_publisher_id = global->next_publisher_id};
+    struct key key = key_of_doubt(publisher_id);
+    doubt_row_encode(machine_scratch(repair->store), &row);
+    return record_put(repair->transaction, DATABASE_GLOBAL, key_slice(&key),
+                      encoder_slice(&repair->store->scratch), repair->error);
+}
+
+/* Examines all that the publisher is known to have reached, and as many more as can be open. Without a
+ * result for its first message it may have begun later, and any message may have been open. */
 static int begin_again(struct repair *repair, struct publisher_state *publisher, uint64_t reached)
 {
     const struct topic_row *topic = &machine_topic(repair->store, publisher->topic_id)->row;
@@ -358,6 +383,9 @@ static int begin_again(struct repair *repair, struct publisher_state *publisher,
            (pair.position <= reached || more > 0)) {
         bool doubt;
         rc = examine(repair, publisher, &habits, pair, &doubt);
+        bool is_first = progress->passed == progress->filtered + 1;
+        if (rc == 0 && doubt && is_first && is_older(repair, pair.id, &row))
+            rc = doubt_all(repair, publisher->id);
         more -= doubt && pair.position > reached;
     }
     filter_unref(habits.filter);

@@ -147,6 +147,13 @@ struct key key_of_slice(struct slice bytes)
     return key;
 }
 
+struct key key_of_doubt(uint32_t publisher_id)
+{
+    struct key key = key_of_slice(slice_text(GLOBAL_KEY_DOUBT));
+    key_u32(&key, publisher_id);
+    return key;
+}
+
 bool key_is_after(struct slice key, struct slice other)
 {
     size_t common = key.length < other.length ? key.length : other.length;

@@ -15,6 +15,7 @@
  *                 "clock"                           when the clock was set back
  *                 "leaps"                           its leaps (clock_leaps.h)
  *                 "doubt"                           the last recover or restore
+ *                 "doubt", publisher u32            the repair that lost its start
  *     msg         first id u64                      run of messages, or its first
  *                                                   chunk (body.h)
  *     chunk       first id u64, number u16          its further chunks
@@ -220,12 +221,14 @@ int global_row_decode(struct slice content, struct global_row *ret_row);
 
 /* Where the state stood when it was recovered or restored. The lost cluster may have gone on, and
  * sent any of its messages to any of its publishers. Only restore.h writes the row, and apply never
- * reads it. So older programs carry it along, and it needs no feature level. */
+ * reads it. So older programs carry it along, and it needs no feature level. A repair writes one
+ * for a single publisher, if it cannot tell what that has sent. */
 struct doubt_row {
     uint64_t clock_ms;
     uint64_t next_message_id;
     uint32_t next_publisher_id;
 };
+struct key key_of_doubt(uint32_t publisher_id);
 void doubt_row_encode(struct encoder *out, const struct doubt_row *row);
 int doubt_row_decode(struct slice content, struct doubt_row *ret_row);
 

@@ -311,3 +311,28 @@ def test_a_corrected_key_does_not_bring_a_publisher_back(node, receiver, databas
     receiver.wait_messages([node.publish(1)["id"]])
     assert len(records((node.directory / "store" / "data.mdb").read_bytes(), database)) == 1
     expect_sound(node)
+
+
+@pytest.mark.parametrize("ordering", ["none", "strict", "key"])
+def test_older_messages_do_not_hide_what_was_open(node, new_receiver, ordering):
+    """Nothing tells any more that the publisher began after them."""
+    answer = threading.Event()
+    receiver = new_receiver(lambda _: Reply(200 if answer.wait(30) else 500))
+    node.topic()
+    older = [node.publish_keyed(each, "a") for each in range(3)]
+    if ordering == "none":
+        node.publish_many(range(1000))
+        node.publish_many(range(100))
+    node.publisher(receiver.url, ordering=ordering, from_now=True)
+    sent = node.publish_keyed("open", "a")
+    receiver.wait_messages([sent])
+    node.get("/api/messages?limit=1")
+    node.kill()
+    answer.set()
+    damage(node, "hot")
+    start_damaged(node)
+    assert node.post("/api/publishers/1/resume").status == 200
+    node.wait_backlog(1)
+    again = receiver.arrived()[1:]
+    assert "postoffice-maybe-duplicate" in next(e for e in again if e.message_id == sent).headers
+    assert ordering == "none" or [each.message_id for each in again] == [*older, sent]
