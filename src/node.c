@@ -166,11 +166,11 @@ static int start(struct node *node, struct error *error)
     if (rc == 0)
         rc = open_data_dir(node, error);
     if (rc == 0)
+        rc = map_fault_watch(on_map_fault, node, error);
+    if (rc == 0)
         rc = node_find_state(node, error);
     if (rc == 0)
         rc = check_definitions(node, error);
-    if (rc == 0)
-        rc = map_fault_watch(on_map_fault, node, error);
     if (rc != 0)
         return rc;
     rc = node_open_store(node, error);
