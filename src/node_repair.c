@@ -34,8 +34,11 @@ void node_repair(struct node *node)
         return;
     LOG_WARN("store", "the store is being repaired", FIELD_TEXT("reason", found.reason));
     index_distrust_directory(node->dir.index);
-    if (offline_store_repair(node->dir.store, &report, &error) != 0) {
-        LOG_ERROR("store", "the store cannot be repaired: restore a backup",
+    if (offline_store_repair(&node->dir, &report, &error) != 0) {
+        LOG_ERROR("store",
+                  error.code == ERR_CORRUPT
+                      ? "the store cannot be repaired: restore a backup"
+                      : "the repair has failed and changed nothing; the next start tries again",
                   FIELD_TEXT("error", error.text));
         return;
     }

@@ -5,12 +5,27 @@
 #include "storage/meta.h"
 #include "storage/state_hash.h"
 
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
 /* Trying each bit takes time by the square of the size: a second for this one. */
 enum { CORRECTED_BYTES_MAX = 32 * 1024 };
 
 /* ---- For the steps ---- */
 
 const struct progress repair_lost_progress = {.start = 1};
+
+void repair_tell(struct repair *repair, const char *sentence, const char *subject, ...)
+{
+    char text[2 * KEY_SIZE_MAX];
+    va_list arguments;
+    va_start(arguments, subject);
+    vsnprintf(text, sizeof text, subject, arguments);
+    va_end(arguments);
+    LOG_ERROR("store", sentence, FIELD_TEXT("subject", text));
+    encoder_print(repair->losses, "  %s: %s\n", text, sentence);
+}
 
 int repair_each(struct repair *repair, enum database database, repair_visit *visit)
 {
@@ -264,6 +279,8 @@ static int run_steps(struct repair *repair)
         rc = machine_load(store, error);
     if (rc == 0)
         rc = repair_messages(repair);
+    if (rc == 0 && repair->deleted[DATABASE_MESSAGE] + repair->deleted[DATABASE_CHUNK] > 0)
+        rc = repair_tell_messages(repair);
     if (rc == 0)
         rc = repair_deliveries(repair);
     if (rc == 0)
@@ -278,12 +295,13 @@ static int run_steps(struct repair *repair)
 }
 
 int store_repair(const char *directory, const struct store_options *options,
-                 struct repair_report *ret_report, struct error *error)
+                 struct repair_report *ret_report, struct encoder *losses, struct error *error)
 {
     struct error failure = {0};
     struct store *store = NULL;
     int rc = machine_open(directory, options, &store, &failure);
-    struct repair repair = {.store = store, .transaction = &store->transaction, .error = &failure};
+    struct repair repair = {
+        .store = store, .transaction = &store->transaction, .error = &failure, .losses = losses};
     if (rc == 0)
         rc = run_steps(&repair);
     store_close(store);
@@ -293,9 +311,8 @@ int store_repair(const char *directory, const struct store_options *options,
     for (int i = 0; i < DATABASE_COUNT; i++) {
         ret_report->deleted += repair.deleted[i];
         if (repair.deleted[i] > 0)
-            LOG_WARN("store", "damaged records were deleted",
-                     FIELD_TEXT("database", database_name((enum database)i)),
-                     FIELD_U64("records", repair.deleted[i]));
+            repair_tell(&repair, "damaged records were deleted", "%" PRIu64 " of database %s",
+                        repair.deleted[i], database_name((enum database)i));
     }
     return 0;
 }

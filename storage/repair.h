@@ -13,6 +13,7 @@
 #ifndef POSTOFFICE_STORAGE_REPAIR_H
 #define POSTOFFICE_STORAGE_REPAIR_H
 
+#include "base/codec.h"
 #include "storage/store.h"
 
 #define REPAIR_REASON "damaged" /* The reason of the publishers' pauses. */
@@ -22,8 +23,9 @@ struct repair_report {
     uint64_t deleted;
 };
 
-/* Logs what a user has to look at. Errors: those of store_open(); nothing was changed then. */
+/* Logs what is lost, and adds it to `losses` as lines of text. Errors: those of store_open();
+ * nothing was changed then. */
 int store_repair(const char *directory, const struct store_options *options,
-                 struct repair_report *ret_report, struct error *error);
+                 struct repair_report *ret_report, struct encoder *losses, struct error *error);
 
 #endif

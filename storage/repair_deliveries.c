@@ -5,7 +5,6 @@
  * examines its topic again and is paused. What it may have sent is in doubt. */
 #include "storage/repair_internal.h"
 
-#include "base/logger.h"
 #include "storage/delivery_row.h"
 #include "storage/log_walk.h"
 #include "storage/model/filter.h"
@@ -312,10 +311,10 @@ static int examine(struct repair *repair, struct publisher_state *publisher,
 static int pause_publisher(struct repair *repair, uint32_t id, struct publisher_row *row)
 {
     struct key key = key_of_u32(id);
-    LOG_ERROR("store",
-              "a publisher's progress is lost; it is paused, and may repeat messages when you "
-              "resume it",
-              FIELD_U64("publisher", id));
+    repair_tell(repair,
+                "a publisher's progress is lost; it is paused, and may repeat messages when you "
+                "resume it",
+                "publisher %u", id);
     if (row->paused)
         return 0;
     row->paused = true;

@@ -11,9 +11,13 @@ struct repair {
     struct error *error;
     uint64_t corrected;
     uint64_t deleted[DATABASE_COUNT];
+    struct encoder *losses;
     void *step; /* What the current step keeps. */
 };
 
+/* Tells the user of a loss. `subject` is a format. */
+void repair_tell(struct repair *repair, const char *sentence, const char *subject, ...)
+    __attribute__((format(printf, 3, 4)));
 /* Calls `visit` with a copy of each record, so it may write. */
 typedef int repair_visit(struct repair *repair, struct slice key, struct slice content);
 int repair_each(struct repair *repair, enum database database, repair_visit *visit);
@@ -27,6 +31,8 @@ extern const struct progress repair_lost_progress; /* Its `next` is 0. */
 int repair_owners(struct repair *repair);
 /* After it: the indexes of messages, and the counters of topics. */
 int repair_messages(struct repair *repair);
+/* Tells which messages of the topics cannot be read. */
+int repair_tell_messages(struct repair *repair);
 /* Last: the indexes of deliveries, and the counters of publishers. */
 int repair_deliveries(struct repair *repair);
 

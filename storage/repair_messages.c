@@ -3,8 +3,10 @@
 
 #include "storage/log_append.h"
 #include "storage/log_walk.h"
+#include "storage/model/options.h"
 #include "storage/position.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 static const struct slice nothing = {0};
@@ -163,6 +165,78 @@ static int index_run(struct repair *repair, struct slice key, struct slice conte
     for (uint32_t i = 0; rc == 0 && i < count; i++)
         rc = index_message(repair, &heads[i]);
     free(heads);
+    return rc;
+}
+
+/* ---- What is lost ---- */
+
+/* Consecutive ids of one topic's lost messages. */
+struct gap {
+    struct body_reader reader;
+    const struct topic_state *topic; /* NULL: none yet. */
+    uint64_t first;
+    uint64_t last;
+};
+
+static void tell_gap(struct repair *repair, const struct gap *gap)
+{
+    struct topic_options options;
+    if (gap->topic != NULL && topic_options_decode(gap->topic->row.options, &options) == 0)
+        repair_tell(repair, "messages are lost", "ids %" PRIu64 " to %" PRIu64 " of topic %.*s",
+                    gap->first, gap->last, (int)options.name.length,
+                    (const char *)options.name.data);
+}
+
+static void try_message(struct repair *repair, uint32_t topic_id, uint64_t id)
+{
+    struct gap *gap = repair->step;
+    const struct topic_state *topic = machine_topic(repair->store, topic_id);
+    if (topic == NULL || body_get(&gap->reader, id, &(struct message){0}, NULL, NULL) == 0)
+        return;
+    if (topic != gap->topic || id != gap->last + 1) {
+        tell_gap(repair, gap);
+        gap->topic = topic;
+        gap->first = id;
+    }
+    gap->last = id;
+}
+
+static int try_run(struct repair *repair, struct slice key, struct slice content)
+{
+    struct log_run run = {0};
+    uint32_t topic_id;
+    uint64_t first;
+    int rc = key_read_position(key, &topic_id, &first);
+    if (rc == 0)
+        rc = log_run_decode(first, content, &run);
+    for (uint32_t i = 0; rc == 0 && i < run.count; i++)
+        try_message(repair, topic_id, log_run_pair(&run, i).id);
+    return rc;
+}
+
+static int try_scheduled(struct repair *repair, struct slice key, struct slice content)
+{
+    uint32_t topic_id;
+    uint64_t id;
+    (void)content;
+    int rc = key_read_position(key, &topic_id, &id);
+    if (rc == 0)
+        try_message(repair, topic_id, id);
+    return rc;
+}
+
+int repair_tell_messages(struct repair *repair)
+{
+    struct gap gap = {0};
+    repair->step = &gap;
+    int rc = body_reader_open(repair->transaction, &gap.reader, repair->error);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_LOG, try_run);
+    if (rc == 0)
+        rc = repair_each(repair, DATABASE_SCHEDULED_ID, try_scheduled);
+    tell_gap(repair, &gap);
+    body_reader_close(&gap.reader);
+    repair->step = NULL;
     return rc;
 }
 

@@ -1,7 +1,6 @@
 /* Repairs topics, publishers and tokens. A row and its indexes each tell that the other must exist. */
 #include "storage/repair_internal.h"
 
-#include "base/logger.h"
 #include "storage/model/options.h"
 
 #include <stdio.h>
@@ -25,8 +24,9 @@ static int add_topic(struct repair *repair, struct slice name, struct slice cont
     int rc = id_row_decode(content, &id);
     if (rc != 0 || repair_has(repair, DATABASE_TOPIC, key_of_u32(id)))
         return rc;
-    LOG_ERROR("store", "a topic's options are lost; it keeps all messages until you set them again",
-              FIELD_SLICE("topic", name));
+    repair_tell(repair,
+                "a topic's options are lost; it keeps all messages until you set them again",
+                "topic %.*s", (int)name.length, (const char *)name.data);
     topic_options_encode(&encoded, &options);
     const struct topic_row row = {.created_ms = repair->store->global.clock_ms,
                                   .options = encoder_slice(&encoded)};
@@ -104,9 +104,9 @@ static int add_publisher(struct repair *repair, struct slice key, struct slice c
         return 0;
     if (was_deleted(repair, id) && !repair_has(repair, DATABASE_PROGRESS, key_of_u32(id)))
         return record_delete(repair->transaction, DATABASE_TARGET, key, repair->error);
-    LOG_ERROR("store",
-              "a publisher's options are lost; it is paused: set them again, and resume it",
-              FIELD_U64("publisher", id));
+    repair_tell(repair,
+                "a publisher's options are lost; it is paused: set them again, and resume it",
+                "publisher %u", id);
     struct publisher_row row = {.topic_id = get_key_u32(key.data),
                                 .created_ms = store->global.clock_ms,
                                 .updated_ms = store->global.clock_ms,
@@ -167,8 +167,7 @@ static int add_token(struct repair *repair)
     while (repair_has(repair, DATABASE_TOKEN, key_of_u32(id)))
         id--;
     snprintf(name, sizeof name, "damaged-%u", UINT32_MAX - id + 1);
-    LOG_ERROR("store", "a token is lost; one that nobody has stands in for it",
-              FIELD_TEXT("name", name));
+    repair_tell(repair, "a token is lost; one that nobody has stands in for it", "token %s", name);
     const struct token token = {
         .name = slice_text(name), .role = ROLE_ADMIN, .created_ms = repair->store->global.clock_ms};
     token_row_encode(machine_scratch(repair->store), &token);

@@ -122,7 +122,8 @@ static int check_folder(const struct invocation *invocation, const char *path)
     print_fault("the log", &found.log_fault);
     print_fault("the store", &found.store_fault);
     fputs("  In a cluster, move this directory away and start the node with an empty one:\n"
-          "  it gets its data from the others. For a single node, use `postoffice restore'.\n",
+          "  it gets its data from the others. A single node repairs what it can, and\n"
+          "  goes on with the rest; for what is lost, use `postoffice restore'.\n",
           stderr);
     return STATUS_FAILED;
 }

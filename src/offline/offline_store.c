@@ -1,9 +1,16 @@
 #include "offline_store.h"
 
+#include "base/clock.h"
+#include "base/json_write.h"
+#include "base/logger.h"
+
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static const uint64_t room_bytes = UINT64_C(1) << 30;
 
@@ -39,12 +46,34 @@ int offline_store_applied_index(const char *directory, uint64_t *ret_index, stru
     return rc == 0 ? store_read_applied_index(directory, &options, ret_index, error) : rc;
 }
 
-int offline_store_repair(const char *directory, struct repair_report *ret_report,
+static void keep_losses(const struct data_dir *dir, struct encoder *losses)
+{
+    char path[PATH_MAX + 16];
+    char now[TIME_TEXT_SIZE];
+    snprintf(path, sizeof path, "%s/losses", dir->root);
+    int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (file < 0 ||
+        dprintf(file, "%s the store was repaired\n%s", time_text(clock_wall_ms(), now),
+                encoder_text(losses)) < 0 ||
+        fsync(file) != 0)
+        LOG_WARN("store", "the losses cannot be recorded", FIELD_TEXT("file", path),
+                 FIELD_TEXT("error", strerror(errno)));
+    if (file >= 0)
+        close(file);
+}
+
+int offline_store_repair(const struct data_dir *dir, struct repair_report *ret_report,
                          struct error *error)
 {
     struct store_options options;
-    int rc = find_options(directory, 0, &options, error);
-    return rc == 0 ? store_repair(directory, &options, ret_report, error) : rc;
+    struct encoder losses = {0};
+    int rc = find_options(dir->store, 0, &options, error);
+    if (rc == 0)
+        rc = store_repair(dir->store, &options, ret_report, &losses, error);
+    if (rc == 0 && losses.length > 0)
+        keep_losses(dir, &losses);
+    encoder_close(&losses);
+    return rc;
 }
 
 int offline_store_open_for(const char *directory, uint64_t more_bytes, struct store **ret_store,

@@ -2,6 +2,7 @@
 #ifndef POSTOFFICE_OFFLINE_OFFLINE_STORE_H
 #define POSTOFFICE_OFFLINE_OFFLINE_STORE_H
 
+#include "src/home/data_dir.h"
 #include "storage/repair.h"
 
 /* Returns the map size for this much data, with room for changes. It costs only address space, and
@@ -12,9 +13,10 @@ int offline_store_open(const char *directory, struct store **ret_store, struct e
 /* The same, with room for entries of so many bytes. */
 int offline_store_open_for(const char *directory, uint64_t more_bytes, struct store **ret_store,
                            struct error *error);
-/* As store_read_applied_index() and store_repair(). */
+/* As store_read_applied_index(). */
 int offline_store_applied_index(const char *directory, uint64_t *ret_index, struct error *error);
-int offline_store_repair(const char *directory, struct repair_report *ret_report,
+/* As store_repair(). Adds what is lost to DIR/losses. */
+int offline_store_repair(const struct data_dir *dir, struct repair_report *ret_report,
                          struct error *error);
 
 #endif

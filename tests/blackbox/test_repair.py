@@ -11,6 +11,7 @@ from node import run_program, wait_until
 from receiver import Reply
 from store_file import damage, records
 from test_damage import listed
+from test_members import join
 from test_rules import metric
 from test_scrub import scrubbed
 
@@ -336,3 +337,54 @@ def test_older_messages_do_not_hide_what_was_open(node, new_receiver, ordering):
     again = receiver.arrived()[1:]
     assert "postoffice-maybe-duplicate" in next(e for e in again if e.message_id == sent).headers
     assert ordering == "none" or [each.message_id for each in again] == [*older, sent]
+
+
+@pytest.mark.parametrize("database", ["msg", "chunk"])
+def test_the_ids_of_lost_messages_are_kept_in_a_file(node, database):
+    node.topic()
+    ids = [node.publish(each)["id"] for each in (1, "0" * 20000, 3)]
+    assert node.stop() == 0
+    damage(node, database, 1)
+    damage(node, "topic")
+    start_damaged(node)
+    assert node.stop() == 0
+    assert listed(node.start()) == [ids[0], ids[2]]
+    losses = (node.directory / "losses").read_text()
+    assert "ids 2 to 2 of topic orders: messages are lost" in losses
+    assert "topic orders: a topic's options are lost" in losses
+    assert node.stop() == 0
+    checked = run_program("check", f"--data-dir={node.directory}")
+    assert checked.returncode == 1 and "goes on with the rest" in checked.stderr, checked
+
+
+def test_a_repair_without_space_is_tried_again(node):
+    node.topic()
+    kept = node.publish("kept")["id"]
+    assert node.stop() == 0
+    damage(node, "topic")
+    node.prefix = ["sh", "-c", 'trap "" XFSZ; exec prlimit --fsize=8192 "$@"', "sh"]
+    assert node.start(wait=False).wait_exit() == 1
+    assert "the next start tries again" in node.log() and "restore a backup" not in node.log()
+    node.prefix = []
+    start_damaged(node)
+    assert node.message(kept)["payload"] == "kept"
+
+
+def test_a_repaired_node_gets_new_members(new_cluster, receiver):
+    cluster = new_cluster(size=1)
+    first = cluster.nodes[0]
+    first.flags.pop()  # Its list of first members.
+    first.topic()
+    first.publisher(receiver.url, active=False, ordering="key")
+    before, _, after = (first.publish_keyed(each, "a") for each in range(3))
+    assert first.stop() == 0
+    for database, number in [("msg", 1), ("hot", 0), ("kidx", 0), ("topic", 0)]:
+        damage(first, database, number)
+    start_damaged(first)
+    for number in (2, 3):
+        join(cluster, number, f"--join={first.url}")
+    assert first.post("/api/publishers/1/resume").status == 200
+    first.wait_backlog(1)
+    assert receiver.counts() == {before: 1, after: 1}
+    cluster.wait_agreement()
+    assert not any("state is damaged" in each.log() for each in cluster.nodes)

@@ -57,8 +57,11 @@ static struct repair_report repair(struct fixture *fixture)
     const struct store_options options = {.map_bytes = FIXTURE_MAP_BYTES};
     struct error error = {0};
     struct repair_report report;
+    struct encoder losses = {0};
     close_store(fixture);
-    expect_ok(store_repair(fixture->directory, &options, &report, &error), &error);
+    expect_ok(store_repair(fixture->directory, &options, &report, &losses, &error), &error);
+    assert_true(report.deleted == 0 || losses.length > 0);
+    encoder_close(&losses);
     fixture_reopen(fixture);
     return report;
 }
@@ -254,7 +257,9 @@ static void test_a_store_without_its_identity_stays_as_it_is(void **state)
     fixture_open(&fixture);
     close_store(&fixture);
     assert_true(fixture_damage(&fixture, DATABASE_GLOBAL, 0, FIXTURE_ONE_BYTE));
-    assert_int_equal(store_repair(fixture.directory, &options, &report, &error), ERR_CORRUPT);
+    assert_int_equal(
+        store_repair(fixture.directory, &options, &report, &(struct encoder){0}, &error),
+        ERR_CORRUPT);
     assert_non_null(strstr(error.text, "database global"));
     assert_true(fixture_damage(&fixture, DATABASE_GLOBAL, 0, FIXTURE_ONE_BYTE));
     fixture_reopen(&fixture);
