@@ -29,7 +29,7 @@ run() {
     0) echo "ok      $name ($wall s, $((user + system)) s of processor)" ;;
     77) echo "skipped $name: $(tail -n 1 "$report")" ;;
     *)
-        grep -v ' info  http: ' "$report" | tail -n 200
+        grep -vE ' info  http: |^ *Start +[0-9]+: |Test +#[0-9]+: .* Passed ' "$report" | tail -n 200
         echo "FAILED  $name ($wall s), whole output in $report"
         ;;
     esac

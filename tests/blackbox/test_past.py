@@ -70,11 +70,15 @@ def test_points_of_one_publisher_and_topic(cluster, new_receiver, name):
     leader.wait_backlog(busy)
     cluster.wait_agreement()
     for node in cluster.nodes:
-        wait_until(lambda: total(node, f"publisher={busy}", "dead") == 1, "points")
-        assert total(node, f"publisher={busy}", "published") == 4
-        assert total(node, f"publisher={busy}", "delivered") == 3
-        assert total(node, f"topic={name}", "published") == 4
-        assert total(node, f"topic={name}-2", "published") == 1
+        # A second may end between any two of these events.
+        for query, field, wanted in (
+            (f"publisher={busy}", "dead", 1),
+            (f"publisher={busy}", "published", 4),
+            (f"publisher={busy}", "delivered", 3),
+            (f"topic={name}", "published", 4),
+            (f"topic={name}-2", "published", 1),
+        ):
+            wait_until(lambda: total(node, query, field) == wanted, f"{query}: {wanted} {field}")
         assert total(node, f"topic={name}-2", "delivered") == 0
         everything = points(node, "step=1")
         assert len(points(node, f"topic={name}")) in range(
