@@ -101,6 +101,14 @@ struct view *story_look(struct story *story)
     return story->view;
 }
 
+void story_reopen(struct story *story)
+{
+    view_end(story->view);
+    story->view = NULL;
+    fixture_commit(&story->fixture);
+    fixture_reopen(&story->fixture);
+}
+
 struct arena *story_arena(struct story *story)
 {
     return &story->fixture.arena;

@@ -23,6 +23,8 @@ void story_end(struct story *story);
 struct command_result story_tell(struct story *story);
 /* A view of what was applied; valid until the next look. */
 struct view *story_look(struct story *story);
+/* Commits, closes the store with its view, and opens it again. */
+void story_reopen(struct story *story);
 struct arena *story_arena(struct story *story);
 
 /* One message each, at 1000, with key "k0" and so on; below 0: none. Ids and positions count from

@@ -52,8 +52,7 @@ static void test_flows(void **state)
                                   .backlog = 1}},
                  2);
     /* What was there before is no news; what waits is told once. */
-    fixture_commit(&story.fixture);
-    fixture_reopen(&story.fixture);
+    story_reopen(&story);
     expect_flows(&story,
                  (struct flow[]){{.publisher_id = 1, .backlog = 1}, {.topic_id = 1, .backlog = 1}},
                  2);
