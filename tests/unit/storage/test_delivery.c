@@ -350,7 +350,8 @@ static void test_the_open_set_is_bounded(void **state)
     assert_int_equal(grant_all(&story, 1, BOUND_OPEN_POSITIONS).code, 0);
     assert_int_equal(grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1).code,
                      ERR_CONFLICT);
-    story_reopen(&story);
+    fixture_commit(&story.fixture);
+    fixture_reopen(&story.fixture);
     encode_outcome(&story.entry, 1500, 1, 700, DELIVERY_DELIVERED, 200, 0);
     assert_int_equal(tell(&story).count, 1);
     assert_int_equal(grant_all(&story, BOUND_OPEN_POSITIONS + 1, BOUND_OPEN_POSITIONS + 1).code, 0);
@@ -436,7 +437,8 @@ static void test_deleted_while_changed(void **state)
     struct command_result *results = fixture_apply(&story.fixture, &story.entry, &count);
     for (uint32_t i = 0; i < count; i++)
         assert_int_equal(results[i].code, 0);
-    story_reopen(&story);
+    fixture_commit(&story.fixture);
+    fixture_reopen(&story.fixture);
     struct view *view = look(&story);
     expect_ok(verify_all(view, &report, &error), &error);
     expect_ok(query_publisher(view, 2, &story.fixture.arena, &got, &error), &error);
