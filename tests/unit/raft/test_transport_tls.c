@@ -119,8 +119,8 @@ static void test_a_foreign_certificate_is_refused(void **state)
 {
     (void)state;
     struct authority *foreign = authority_new();
-    take_tls(&one, SECURE_PREFER, "127.0.0.1");
-    take_tls(&two, SECURE_PREFER, "127.0.0.1");
+    take_tls(&one, SECURE_REQUIRE, "127.0.0.1");
+    take_tls(&two, SECURE_REQUIRE, "127.0.0.1");
     secure_unload(two.options.credentials);
     two.options.credentials = authority_issue(foreign, "127.0.0.1", 9);
     expect_no_meeting();
