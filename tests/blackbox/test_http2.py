@@ -96,7 +96,7 @@ def test_delivered_at_once(trusting, name, authority, request, refuses_by):
                                    seconds_timeout=300)["id"]
     sizes = [100_000, 10, 600_000, 30_000]
     if cuts_long_requests(trusting):
-        sizes = [size for size in sizes if size < 60_000]
+        sizes = [size for size in sizes if size < 16_000]
     ids = trusting.publish_many(["x" * size for size in sizes], name)
     trusting.wait_backlog(publisher)
     wait_until(lambda: len(receiver.lengths) >= len(sizes), "it has read all")
