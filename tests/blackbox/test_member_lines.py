@@ -224,10 +224,16 @@ def test_the_address_that_worked_last_is_dialed_first(network, make, request):
     assert "no answer within" in one.log(), "the silent address was not the first"
 
     inside = ["ip", "netns", "exec", network.namespace(1)]
-    run(*inside, "nft", "-f", "-", stdin=RESET.format(silent=silent, port=two.raft_port))
-    wait_until(lambda: counted(inside, "working") >= 6, "the working address is dialed")
-    # A node that is slow to see its connection tries the next address, too.
-    assert 2 * counted(inside, "silent") < counted(inside, "working")
+
+    def reconnects_directly():
+        run(*inside, "nft", "-f", "-", stdin=RESET.format(silent=silent, port=two.raft_port))
+        wait_until(lambda: counted(inside, "working") >= 3, "the working address is dialed")
+        to_silent = counted(inside, "silent")
+        run(*inside, "nft", "delete", "table", "inet", "dials")
+        return to_silent == 0
+
+    # A node that has just started also asks whether it must be rebuilt, on connections of its own.
+    wait_until(reconnects_directly, "the silent address is left alone")
 
 
 # ---- The command line ----
