@@ -217,6 +217,9 @@ def test_the_address_that_worked_last_is_dialed_first(network, make, request):
         request.addfinalizer(node.remove)
         node.prefix += ["sh", "-c", OVERLAY, str(names.file)]
         node.flags[-1] = f"--initial-cluster=1=one.test:{one.raft_port},2=two.test:{two.raft_port}"
+        # Otherwise the first leader would replace each name by an address.
+        name = "one" if node is one else "two"
+        node.flags.append(f"--raft-advertise={name}.test:{node.raft_port}")
         request.addfinalizer(lambda node=node: node.process and node.kill())
     cluster.start()
 
@@ -225,7 +228,12 @@ def test_the_address_that_worked_last_is_dialed_first(network, make, request):
 
     inside = ["ip", "netns", "exec", network.namespace(1)]
 
+    def is_settled():
+        told = run(*inside, "ss", "-Htn", f"dport = :{two.raft_port}")
+        return [line.split()[0] for line in told.splitlines()] == ["ESTAB"] * 3
+
     def reconnects_directly():
+        wait_until(is_settled, "no dial is under way")
         run(*inside, "nft", "-f", "-", stdin=RESET.format(silent=silent, port=two.raft_port))
         wait_until(lambda: counted(inside, "working") >= 3, "the working address is dialed")
         to_silent = counted(inside, "silent")
