@@ -72,6 +72,22 @@ static struct slice without_brackets(struct slice name, const char *known, struc
     return arena_copy(arena, bare);
 }
 
+/* Returns attr.kind for attr[kind], which is how generated clients send the members of an object
+ * (OpenAPI's style deepObject). */
+static struct slice with_dot(struct slice name, const char *known, struct arena *arena)
+{
+    size_t bracket = strcspn((const char *)name.data, ".[");
+    bool repeats = false;
+    if (name.data[bracket] != '[' || name.data[name.length - 1] != ']')
+        return name;
+    uint8_t *text = arena_take(arena, name.length);
+    memcpy(text, name.data, name.length - 1);
+    text[bracket] = '.';
+    text[name.length - 1] = '\0';
+    struct slice dotted = slice_of(text, name.length - 1);
+    return name_is_known(dotted, known, &repeats) ? dotted : name;
+}
+
 /* Takes the text before the next `&` off the front. */
 static struct slice next_pair(struct slice *text)
 {
@@ -94,7 +110,7 @@ static void parse_pair(struct slice pair, const char *known, struct arena *arena
         problem_set(problem, 400, "invalid", "The query holds a broken percent-encoding.");
         return;
     }
-    name = without_brackets(name, known, arena);
+    name = with_dot(without_brackets(name, known, arena), known, arena);
     const char *text = (const char *)name.data;
     struct slice given;
     bool repeats = false;

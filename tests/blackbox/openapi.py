@@ -30,6 +30,12 @@ def _strict(schema):
     return made
 
 
+def _query(name, value):
+    if isinstance(value, dict):
+        return {f"{name}[{member}]": each for member, each in value.items()}
+    return {name: json.dumps(value) if isinstance(value, bool) else value}
+
+
 class Operation:
     def __init__(self, document, method, path, item):
         self._document = document
@@ -75,9 +81,7 @@ class Operation:
             if each["in"] == "query" and "example" in each
         ]
         always = {p["name"]: p["example"] for p in given if p.get("required")}
-        made = [
-            {**always, p.get("x-example-name", p["name"]): p["example"]} for p in given
-        ]
+        made = [{**always, **_query(p["name"], p["example"])} for p in given]
         return [urllib.parse.urlencode(query, doseq=True) for query in made or [{}]]
 
     def bodies(self):

@@ -51,9 +51,10 @@ def test_habits_of_libraries(shared, name):
         ("state[]=dead", 0),
         ("state%5B%5D=dead&state%5B%5D=pending", 1),
         ("state[0]=dead&state[1]=pending", 1),
+        ("attr[kind]=paid", 0),
     ]:
         assert len(shared.get(f"/api/messages?topic={name}&{query}").json()["data"]) == count
-    for query in ("topic[]=a", "state[x]=dead", "state[=dead"):
+    for query in ("topic[]=a", "state[x]=dead", "state[=dead", "attr[]=a", "attr[a=b", "[]=a"):
         assert shared.get(f"/api/messages?{query}").status == 400
 
 

@@ -2,6 +2,7 @@
 what a node answers and sends is what it says, and docs/api.md says the same."""
 
 import base64
+import json
 import os
 import re
 import subprocess
@@ -114,6 +115,11 @@ def test_a_public_validator_finds_it_valid():
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert '"valid": true' in done.stdout
+
+
+def test_no_schema_has_a_default():
+    """Generated clients send it for each field that the caller leaves out."""
+    assert '"default":' not in json.dumps(document().content["components"]["schemas"])
 
 
 # ---- Examples ----

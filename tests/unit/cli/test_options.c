@@ -153,11 +153,15 @@ static bool has_number(const json_t *property, const char *name, uint32_t number
 static void check_property(const struct option_info *option, const json_t *property,
                            bool of_request)
 {
+    const char *description = json_string_value(json_object_get(property, "description"));
+    char standard[32] = "Default: none.";
+    if (option->standard != 0)
+        snprintf(standard, sizeof standard, "Default: %u.", option->standard);
     if (of_request && option->type == OPTION_NUMBER)
         expect(has_number(property, "minimum", option->lowest) &&
-                   has_number(property, "maximum", option->highest) &&
-                   has_number(property, "default", option->standard),
-               option, "its limits and default in ui/openapi.json");
+                   has_number(property, "maximum", option->highest) && description != NULL &&
+                   strstr(description, standard) != NULL,
+               option, "its limits, and its default in the description, in ui/openapi.json");
     for (size_t i = 0; option->words != NULL && option->words[i] != NULL; i++) {
         const char *word = json_string_value(json_array_get(json_object_get(property, "enum"), i));
         expect(word != NULL && strcmp(word, option->words[i]) == 0, option,

@@ -137,17 +137,16 @@ static bool is_in(json_t *parameter, const char *place)
     return strcmp(json_string_value(at(parameter, "in")), place) == 0;
 }
 
-/* The router's name of it: one that stands for any name behind a prefix says so by x-any, one that
- * may repeat by being an array. */
+/* The router's name of it: an object stands for any name behind a prefix, an array may repeat. */
 static const char *router_name(json_t *parameter)
 {
-    static char repeated[64];
-    json_t *any = at(parameter, "x-any");
-    const char *name = json_string_value(any != NULL ? any : at(parameter, "name"));
-    if (at(at(parameter, "schema"), "items") == NULL)
-        return name;
-    snprintf(repeated, sizeof repeated, "%s+", name);
-    return repeated;
+    static char name[64];
+    json_t *schema = at(parameter, "schema");
+    snprintf(name, sizeof name, "%s%s", json_string_value(at(parameter, "name")),
+             at(schema, "additionalProperties") != NULL ? ".*"
+             : at(schema, "items") != NULL              ? "+"
+                                                        : "");
+    return name;
 }
 
 static bool list_has(const char *list, const char *name)

@@ -921,7 +921,7 @@ export interface components {
             /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
             origin_host?: string | null;
             /** @description Whether to fetch messages that wait at the origin host. Default: false. */
-            recovery_enabled?: (boolean | null) | ("true" | "false" | "");
+            recovery_enabled?: boolean | null;
             /** @description How long settled messages are kept. Default: the node's --retention. */
             retention_seconds?: number | null;
             /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
@@ -939,7 +939,7 @@ export interface components {
             /** @description Host from which messages that could not be published are fetched. Required with recovery_enabled. Default: none. */
             origin_host?: string | null;
             /** @description Whether to fetch messages that wait at the origin host. Default: false. */
-            recovery_enabled?: (boolean | null) | ("true" | "false" | "");
+            recovery_enabled?: boolean | null;
             /** @description How long settled messages are kept. Default: the node's --retention. */
             retention_seconds?: number | null;
             /** @description Limit of all that is kept of the topic. Messages that do not fit get 507. Default: the node's --topic-max-bytes. */
@@ -1017,7 +1017,7 @@ export interface components {
                 [key: string]: unknown;
             };
         };
-        /** @description Unknown fields are ignored. A blank option means its default. Numbers may be strings of digits. */
+        /** @description Unknown fields are ignored. A blank option means its default. */
         PublisherCreate: {
             topic: components["schemas"]["TopicName"];
             /**
@@ -1026,80 +1026,57 @@ export interface components {
              */
             type?: "http" | "pubsub" | "" | null;
             /** @description false: the publisher is created paused. Default: true. */
-            active?: (boolean | null) | ("true" | "false" | "");
+            active?: boolean | null;
             /** @description true: deliver only new messages; false: also those that the topic has. Default: false. */
-            from_now?: (boolean | null) | ("true" | "false" | "");
-            /**
-             * Format: uri
-             * @description An http or https URL. Credentials in it become basic_auth. A forbidden address is refused.
-             */
+            from_now?: boolean | null;
+            /** @description An http or https URL, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
             target: string;
+            /** @description Timeout of one attempt. Default: 30. */
+            seconds_timeout?: number | null;
+            /** @description Wait after the first failure; it doubles with each further one. Default: 30. */
+            seconds_retry?: number | null;
+            /** @description Longest wait between attempts. Default: 3600. */
+            retry_max_seconds?: number | null;
+            /** @description Messages per request, for Pub/Sub. Default: 100. */
+            chunk_size?: number | null;
+            /** @description Maximum number of concurrent requests. Default: 16. */
+            max_in_flight?: number | null;
+            /** @description Attempts after which the message is dead. Default: 100. */
+            max_attempts?: number | null;
             /**
-             * @description Timeout of one attempt.
-             * @default 30
-             */
-            seconds_timeout: number | string | null;
-            /**
-             * @description Wait after the first failure; it doubles with each further one.
-             * @default 30
-             */
-            seconds_retry: number | string | null;
-            /**
-             * @description Longest wait between attempts.
-             * @default 3600
-             */
-            retry_max_seconds: number | string | null;
-            /**
-             * @description Messages per request, for Pub/Sub.
-             * @default 100
-             */
-            chunk_size: number | string | null;
-            /**
-             * @description Maximum number of concurrent requests.
-             * @default 16
-             */
-            max_in_flight: number | string | null;
-            /**
-             * @description Attempts after which the message is dead.
-             * @default 100
-             */
-            max_attempts: number | string | null;
-            /**
-             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide.
-             * @default at_least_once
+             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide. Default: at_least_once.
              * @enum {unknown}
              */
-            guarantee: "at_least_once" | "at_most_once" | "" | null;
+            guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text. */
             description?: string | null;
             /** @description Age at which an undelivered message is dead. Default: none. */
-            expire_after_seconds?: number | string | null;
+            expire_after_seconds?: number | null;
             /** @description Time after which a dead letter is discarded. Default: none. */
-            dead_letter_seconds?: number | string | null;
+            dead_letter_seconds?: number | null;
             /** @description Maximum number of requests per second. Default: none. */
-            rate_limit_per_second?: number | string | null;
+            rate_limit_per_second?: number | null;
             /** @description Maximum number of requests per minute, evenly spread. Default: none. */
-            rate_limit_per_minute?: number | string | null;
+            rate_limit_per_minute?: number | null;
             /** @description Statuses that mean delivered, besides 2xx. Default: none. */
-            success_statuses?: (number | string)[] | null;
+            success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
-            dead_statuses?: (number | string)[] | null;
+            dead_statuses?: number[] | null;
             /**
-             * @default none
+             * @description Default: none.
              * @enum {unknown}
              */
-            ordering: "none" | "key" | "strict" | "" | null;
+            ordering?: "none" | "key" | "strict" | "" | null;
             /**
-             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying.
-             * @default dead_letter
+             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying. Default: dead_letter.
              * @enum {unknown}
              */
-            on_poison: "dead_letter" | "block" | "" | null;
+            on_poison?: "dead_letter" | "block" | "" | null;
             /**
-             * @default payload
+             * @description Default: payload.
              * @enum {unknown}
              */
-            body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "" | null;
+            body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "" | null;
             /** @description Selects messages. Default: all. */
             filter?: components["schemas"]["Filter"] | null;
             /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. */
@@ -1125,57 +1102,34 @@ export interface components {
             /** @description Sent as `audience`, which some token servers want. */
             oauth_audience?: string | null;
             /**
-             * @description How the token server gets id and secret: in the header authorization, or in the body.
-             * @default client_secret_basic
+             * @description How the token server gets id and secret: in the header authorization, or in the body. Default: client_secret_basic.
              * @enum {unknown}
              */
-            oauth_auth_method: "client_secret_basic" | "client_secret_post" | "" | null;
+            oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
         };
         /** @description Absent options are not changed; a blank one is set to its default. */
         PublisherChange: {
             /** @description false pauses, true resumes. */
-            active?: boolean | ("true" | "false");
-            /**
-             * Format: uri
-             * @description An http or https URL. Credentials in it become basic_auth. A forbidden address is refused.
-             */
+            active?: boolean;
+            /** @description An http or https URL, or a topic of Pub/Sub. Credentials in the URL become basic_auth. A forbidden address is refused. */
             target?: string;
+            /** @description Timeout of one attempt. Default: 30. */
+            seconds_timeout?: number | null;
+            /** @description Wait after the first failure; it doubles with each further one. Default: 30. */
+            seconds_retry?: number | null;
+            /** @description Longest wait between attempts. Default: 3600. */
+            retry_max_seconds?: number | null;
+            /** @description Messages per request, for Pub/Sub. Default: 100. */
+            chunk_size?: number | null;
+            /** @description Maximum number of concurrent requests. Default: 16. */
+            max_in_flight?: number | null;
+            /** @description Attempts after which the message is dead. Default: 100. */
+            max_attempts?: number | null;
             /**
-             * @description Timeout of one attempt.
-             * @default 30
-             */
-            seconds_timeout: number | null;
-            /**
-             * @description Wait after the first failure; it doubles with each further one.
-             * @default 30
-             */
-            seconds_retry: number | null;
-            /**
-             * @description Longest wait between attempts.
-             * @default 3600
-             */
-            retry_max_seconds: number | null;
-            /**
-             * @description Messages per request, for Pub/Sub.
-             * @default 100
-             */
-            chunk_size: number | null;
-            /**
-             * @description Maximum number of concurrent requests.
-             * @default 16
-             */
-            max_in_flight: number | null;
-            /**
-             * @description Attempts after which the message is dead.
-             * @default 100
-             */
-            max_attempts: number | null;
-            /**
-             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide.
-             * @default at_least_once
+             * @description What happens to a message that may have been sent when the leader died: at_least_once repeats it, marked; at_most_once makes it ambiguous, for a person to decide. Default: at_least_once.
              * @enum {unknown}
              */
-            guarantee: "at_least_once" | "at_most_once" | "" | null;
+            guarantee?: "at_least_once" | "at_most_once" | "" | null;
             /** @description Free text. */
             description?: string | null;
             /** @description Age at which an undelivered message is dead. Default: none. */
@@ -1187,25 +1141,24 @@ export interface components {
             /** @description Maximum number of requests per minute, evenly spread. Default: none. */
             rate_limit_per_minute?: number | null;
             /** @description Statuses that mean delivered, besides 2xx. Default: none. */
-            success_statuses?: (number | string)[] | null;
+            success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
-            dead_statuses?: (number | string)[] | null;
+            dead_statuses?: number[] | null;
             /**
-             * @default none
+             * @description Default: none.
              * @enum {unknown}
              */
-            ordering: "none" | "key" | "strict" | "" | null;
+            ordering?: "none" | "key" | "strict" | "" | null;
             /**
-             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying.
-             * @default dead_letter
+             * @description With an ordering, when a message has used up its attempts: dead_letter continues with the next one, block keeps retrying. Default: dead_letter.
              * @enum {unknown}
              */
-            on_poison: "dead_letter" | "block" | "" | null;
+            on_poison?: "dead_letter" | "block" | "" | null;
             /**
-             * @default payload
+             * @description Default: payload.
              * @enum {unknown}
              */
-            body_format: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "" | null;
+            body_format?: "payload" | "payload_with_attributes" | "cloudevents" | "envelope" | "" | null;
             /** @description Selects messages. Default: all. */
             filter?: components["schemas"]["Filter"] | null;
             /** @description Sent with every request. Headers that Postoffice sets or that control the transfer are refused. The value `***` keeps the stored one. Values must be given again when the target gets another scheme, host or port. */
@@ -1231,11 +1184,10 @@ export interface components {
             /** @description Sent as `audience`, which some token servers want. */
             oauth_audience?: string | null;
             /**
-             * @description How the token server gets id and secret: in the header authorization, or in the body.
-             * @default client_secret_basic
+             * @description How the token server gets id and secret: in the header authorization, or in the body. Default: client_secret_basic.
              * @enum {unknown}
              */
-            oauth_auth_method: "client_secret_basic" | "client_secret_post" | "" | null;
+            oauth_auth_method?: "client_secret_basic" | "client_secret_post" | "" | null;
         };
         /** @enum {unknown} */
         FailureClass: "timeout" | "connect" | "dns" | "tls" | "policy" | "http_1xx" | "http_3xx" | "http_4xx" | "http_5xx" | "protocol" | "expired";
@@ -1321,10 +1273,10 @@ export interface components {
             };
             /** @description `***`, except in the answer to the request that has set it. */
             secret: string | null;
-            /** @enum {unknown} */
-            basic_auth: "***" | null;
-            /** @enum {unknown} */
-            bearer_token: "***" | null;
+            /** @description `***` if it is set. */
+            basic_auth: string | null;
+            /** @description `***` if it is set. */
+            bearer_token: string | null;
             client_certificate: {
                 /** @description As RFC 2253 writes it. */
                 subject: string;
@@ -1333,12 +1285,12 @@ export interface components {
                 /** @description SHA-256. */
                 fingerprint: string;
             } | null;
-            /** @enum {unknown} */
-            client_key: "***" | null;
+            /** @description `***` if it is set. */
+            client_key: string | null;
             oauth_token_url: string | null;
             oauth_client_id: string | null;
-            /** @enum {unknown} */
-            oauth_client_secret: "***" | null;
+            /** @description `***` if it is set. */
+            oauth_client_secret: string | null;
             oauth_scope: string | null;
             oauth_audience: string | null;
             /** @enum {unknown} */
@@ -1594,7 +1546,7 @@ export interface components {
             q?: string | null;
             filter?: components["schemas"]["Filter"] | null;
             /** @description true: only count, change nothing. */
-            dry_run?: (boolean | null) | ("true" | "false" | "");
+            dry_run?: boolean | null;
         };
         TokenCreate: {
             name: string;
@@ -2109,15 +2061,23 @@ export interface operations {
                  */
                 q?: string;
                 /**
-                 * @description Has the attribute NAME with this value. Repeatable with other names.
-                 * @example created
+                 * @description Has all these attributes: attr[NAME]=VALUE, or attr.NAME=VALUE.
+                 * @example {
+                 *       "kind": "created"
+                 *     }
                  */
-                "attr.NAME"?: string;
+                attr?: {
+                    [key: string]: string;
+                };
                 /**
-                 * @description Has this value at the JSON pointer POINTER of its payload. It is compared with the JSON text, without the quotes of a string. Repeatable with other pointers.
-                 * @example 3
+                 * @description Has all these values at JSON pointers of its payload: field[POINTER]=VALUE, or field.POINTER=VALUE. A value is compared with the JSON text, without the quotes of a string.
+                 * @example {
+                 *       "/customer/id": "3"
+                 *     }
                  */
-                "field.POINTER"?: string;
+                field?: {
+                    [key: string]: string;
+                };
                 /** @description Maximum number of entries in a page. */
                 limit?: components["parameters"]["limit"];
                 /** @description The `next_cursor` of the previous page. */
@@ -2721,7 +2681,7 @@ export interface operations {
                  * @description true: also delete the topic's publishers and waiting messages, which otherwise prevent it.
                  * @example true
                  */
-                force?: "true" | "false";
+                force?: boolean;
             };
             header?: {
                 /** @description Changes it only if it is still what this `ETag` of an earlier answer stands for; several tags, or `*`, are possible. Otherwise 412. */
@@ -3892,7 +3852,7 @@ export interface operations {
                  * @description true: a single node leaves damaged messages out. Otherwise damage cuts the download.
                  * @example true
                  */
-                incomplete?: "true" | "false";
+                incomplete?: boolean;
             };
             header?: never;
             path?: never;
