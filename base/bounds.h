@@ -249,6 +249,9 @@ enum {
     /* Publishers that /metrics tells of one by one, each with some fifty series; a scraper is to
      * get its answer in a moment. */
     BOUND_METRICS_PUBLISHERS = 500,
+    /* Further publishers that it tells of for each kind of trouble, so that the kind's alert fires
+     * however many publishers there are. */
+    BOUND_METRICS_TROUBLED = 50,
     /* Topics that it tells the size of, for the same reason. */
     BOUND_METRICS_TOPICS = 500,
     /* A publisher's own headers: what receivers take without complaint. */

@@ -352,6 +352,10 @@ struct backend_metrics {
     uint64_t payload_bytes_published;
     uint64_t publish_refused; /* These requests got 429, 503 or 507. */
     uint64_t backlog_messages;
+    uint64_t dead_messages;
+    uint64_t ambiguous_messages;
+    uint64_t open_circuits;
+    uint64_t oldest_age_us;
     uint64_t deliveries_in_flight;
     uint64_t attempts_succeeded;
     uint64_t attempts_failed;

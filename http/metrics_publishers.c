@@ -1,6 +1,6 @@
 /* Writes the series of single publishers, with the labels `publisher` and `topic`. Only the first
- * BOUND_METRICS_PUBLISHERS by id have any, which bounds their number. Every node reports what the
- * store knows, and the leader adds what delivery knows. */
+ * BOUND_METRICS_PUBLISHERS by id have any, and those in the worst trouble, which bounds their
+ * number. Every node reports what the store knows, and the leader adds what delivery knows. */
 #include "http/metrics_publishers.h"
 
 #include "base/client_certificate.h"

@@ -50,6 +50,23 @@ int query_publishers(struct view *view, uint32_t topic_id, uint32_t after_id, ui
  * rows of each publisher there is, in a list by age up to five. */
 int query_publisher_page(struct view *view, const struct publisher_query *query,
                          struct arena *arena, struct publisher_page *ret_page, struct error *error);
+
+/* Totals over all publishers. */
+struct trouble {
+    uint64_t dead;
+    uint64_t ambiguous;
+    /* These two leave out paused publishers. */
+    uint64_t open_circuits;
+    uint64_t oldest_ms; /* Of the oldest waiting message; 0: none waits. */
+    /* Those with the oldest open circuits, with the oldest backlogs, and with ambiguous deliveries.
+     * An id may be there once for each kind. */
+    uint32_t ids[3 * BOUND_METRICS_TROUBLED];
+    uint32_t count;
+};
+/* Lists only ids above `after_id`, and only backlogs that began before `late_before_ms`. */
+int query_trouble(struct view *view, uint32_t after_id, uint64_t late_before_ms,
+                  struct trouble *ret, struct error *error);
+
 /* Errors: ERR_NOT_FOUND. */
 int query_publisher(struct view *view, uint32_t id, struct arena *arena, struct publisher_view *ret,
                     struct error *error);

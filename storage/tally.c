@@ -47,7 +47,8 @@ static void count(struct publisher_tally *tally, struct publisher_state *publish
     totals->dead += part.dead - publisher->counted.dead;
     totals->ambiguous += part.ambiguous - publisher->counted.ambiguous;
     publisher->counted = part;
-    set_busy(&tally->now, publisher->id, part.backlog + part.dead + part.ambiguous > 0);
+    bool is_open = part.publishers > 0 && publisher->progress.circuit.state == CIRCUIT_OPEN;
+    set_busy(&tally->now, publisher->id, is_open || part.backlog + part.dead + part.ambiguous > 0);
 }
 
 void tally_publisher(struct store *store, struct publisher_state *publisher)

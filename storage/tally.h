@@ -20,7 +20,8 @@ enum { TALLY_COMMITS = 4 };
 struct tally_summary {
     uint64_t index; /* The last applied entry. */
     struct publisher_totals totals;
-    /* A bit for each id: the publisher has a backlog, or dead or ambiguous deliveries. */
+    /* A bit for each id: the publisher has a backlog, an open circuit, or dead or ambiguous
+     * deliveries. */
     uint64_t *busy;
     size_t words;
 };

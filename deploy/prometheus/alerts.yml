@@ -191,6 +191,18 @@ groups:
           summary: "publisher {{ $labels.publisher }} ({{ $labels.topic }}) has new dead letters"
           description: "GET /api/messages?publisher={{ $labels.publisher }}&state=dead lists them; retry or discard decides."
 
+      # A publisher without series of its own shows only in the total.
+      - alert: PostofficeDeadLettersUntold
+        expr: >
+          max by (namespace, job) (delta(postoffice_dead_messages[1h])) > 0
+          and on (namespace, job) postoffice_publishers > 500
+          unless on (namespace, job) delta(postoffice_publisher_dead_messages[1h]) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: "a publisher of {{ $labels.job }} has new dead letters"
+          description: "`postoffice publisher list --sort dead` shows which; retry or discard decides."
+
       - alert: PostofficeAmbiguous
         expr: max by (namespace, job, publisher, topic) (postoffice_publisher_ambiguous_messages) > 0
         labels:

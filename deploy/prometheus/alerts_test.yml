@@ -422,6 +422,35 @@ tests:
               summary: "publisher 1 (orders) has new dead letters"
               description: "GET /api/messages?publisher=1&state=dead lists them; retry or discard decides."
 
+  # New dead letters of a publisher without series. In job `told` its own alert fires instead.
+  - interval: 1m
+    input_series:
+      - series: 'postoffice_publishers{job="postoffice",instance="n1"}'
+        values: '501x60'
+      - series: 'postoffice_dead_messages{job="postoffice",instance="n1"}'
+        values: '5x10 8x50'
+      - series: 'postoffice_publisher_dead_messages{job="postoffice",instance="n1",publisher="1",topic="orders"}'
+        values: '5x60'
+      - series: 'postoffice_publishers{job="told",instance="n2"}'
+        values: '501x60'
+      - series: 'postoffice_dead_messages{job="told",instance="n2"}'
+        values: '5x10 8x50'
+      - series: 'postoffice_publisher_dead_messages{job="told",instance="n2",publisher="1",topic="orders"}'
+        values: '5x10 8x50'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: PostofficeDeadLettersUntold
+        exp_alerts: []
+      - eval_time: 20m
+        alertname: PostofficeDeadLettersUntold
+        exp_alerts:
+          - exp_labels:
+              severity: ticket
+              job: postoffice
+            exp_annotations:
+              summary: "a publisher of postoffice has new dead letters"
+              description: "`postoffice publisher list --sort dead` shows which; retry or discard decides."
+
   # Deliveries in doubt under at_most_once.
   - interval: 1m
     input_series:

@@ -6,6 +6,11 @@
 #include "base/memory.h"
 #include "storage/restore.h"
 
+#include <stdlib.h>
+
+/* A younger backlog is no reason to give a publisher series: they would come and go. */
+enum { LATE_MS = 60 * 1000 };
+
 static void fill_metrics(struct service *service, struct backend_metrics *ret_metrics)
 {
     struct cluster_status cluster = cluster_status(service->parts.cluster);
@@ -79,6 +84,8 @@ struct read_figures {
     uint32_t topic_count;
     struct topic *topics; /* Those of them that still exist. */
     uint32_t found_count;
+    struct expiring expiring;
+    struct trouble trouble;
 };
 
 /* Topics with a limit come first, because an alert watches them. */
@@ -100,6 +107,37 @@ static void read_topics(struct view *view, struct arena *arena, struct read_figu
                                             &figures->topics[figures->found_count], NULL) == 0;
 }
 
+static int compare_ids(const void *a, const void *b)
+{
+    const uint32_t *left = a;
+    const uint32_t *right = b;
+    return (*left > *right) - (*left < *right);
+}
+
+/* Appends the publishers in trouble that are not among the first ones. */
+static int add_troubled(struct service_read *read, struct view *view, struct error *error)
+{
+    struct read_figures *figures = read->data;
+    struct backend_publishers *told = &read->result.publishers;
+    uint32_t last_id = told->count == 0 ? 0 : told->all[told->count - 1].publisher.id;
+    int rc = query_trouble(view, last_id, read->now_ms - LATE_MS, &figures->trouble, error);
+    size_t count = figures->trouble.count + figures->expiring.count;
+    if (rc != 0 || count == 0 || told->count == 0)
+        return rc;
+    uint32_t *ids = arena_take(&read->job.arena, count * sizeof *ids);
+    memcpy(ids, figures->trouble.ids, figures->trouble.count * sizeof *ids);
+    memcpy(ids + figures->trouble.count, figures->expiring.ids,
+           figures->expiring.count * sizeof *ids);
+    qsort(ids, count, sizeof *ids, compare_ids);
+    struct publisher_view *all = arena_take(&read->job.arena, (told->count + count) * sizeof *all);
+    told->all = memcpy(all, told->all, told->count * sizeof *all);
+    for (size_t i = 0; i < count; i++)
+        if (ids[i] > all[told->count - 1].publisher.id)
+            told->count +=
+                query_publisher(view, ids[i], &read->job.arena, &all[told->count], NULL) == 0;
+    return 0;
+}
+
 static int run_metrics(struct service_read *read, struct view *view, struct error *error)
 {
     struct publisher_view *publishers;
@@ -112,7 +150,17 @@ static int run_metrics(struct service_read *read, struct view *view, struct erro
     rc = query_publishers(view, 0, 0, BOUND_METRICS_PUBLISHERS, &read->job.arena, &publishers,
                           &read->result.publishers.count, error);
     read->result.publishers.all = publishers;
-    return rc;
+    return rc == 0 ? add_troubled(read, view, error) : rc;
+}
+
+static void fill_trouble(const struct trouble *trouble, uint64_t now_ms,
+                         struct backend_metrics *metrics)
+{
+    metrics->dead_messages = trouble->dead;
+    metrics->ambiguous_messages = trouble->ambiguous;
+    metrics->open_circuits = trouble->open_circuits;
+    if (trouble->oldest_ms != 0 && trouble->oldest_ms < now_ms)
+        metrics->oldest_age_us = (now_ms - trouble->oldest_ms) * 1000;
 }
 
 /* Returns why Postoffice itself has paused the publisher, or NULL. A person who pauses it again
@@ -157,6 +205,7 @@ static bool metrics_then(struct service_read *read)
     const struct read_figures *figures = read->data;
     fill_metrics(read->service, &metrics);
     fill_halted(read->service->parts.catalog, &read->job.arena, &metrics);
+    fill_trouble(&figures->trouble, read->now_ms, &metrics);
     metrics.process = figures->process;
     metrics.sized = figures->topics;
     metrics.sized_count = figures->found_count;
@@ -181,7 +230,9 @@ void service_metrics(void *context, uint64_t ticket)
 {
     struct service_read *read = service_read_new(context, ticket, run_metrics);
     read->then = metrics_then;
-    read->data = memory_new_zeroed(1, sizeof(struct read_figures));
-    choose_topics(read->service->parts.catalog, read->data);
+    struct read_figures *figures = memory_new_zeroed(1, sizeof *figures);
+    read->data = figures;
+    figures->expiring = *notices_expiring(read->service->parts.notices);
+    choose_topics(read->service->parts.catalog, figures);
     service_read_submit(read, BACKEND_LOCAL);
 }

@@ -16,7 +16,8 @@ enum {
     HOUR_MS = 60 * 60 * 1000,
     DAY_MS = 24 * HOUR_MS,
     EXPIRES_SOON_MS = 7 * DAY_MS,
-    PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many. */
+    PUBLISHERS_PER_TICK = 1000, /* The search for certificates looks at so many, */
+    CERTIFICATES_PER_TICK = 50, /* and reads so many, which is slow. */
     TEXT_SIZE = 512,
 };
 
@@ -41,8 +42,11 @@ struct notices {
     uint64_t first, next, end;
     uint64_t term; /* This node leads in it; 0: it does not lead. */
     struct absence absences[BACKEND_MEMBERS_MAX];
-    uint32_t searched_id; /* The search for certificates continues after this publisher. */
-    uint64_t search_ms;   /* It rests until then. */
+    uint32_t searched_id;  /* The search for certificates continues after this publisher. */
+    uint64_t search_ms;    /* It rests until then. */
+    bool search_again;     /* A publisher has changed since the search began. */
+    struct expiring found; /* By the search under way. */
+    struct expiring expiring;
 };
 
 /* This describes a notice. Members that are zero or empty are left out of its payload. */
@@ -299,10 +303,11 @@ void notices_apply(struct notices *notices, const struct applied *applied)
     case COMMAND_PUBLISHER_UPDATE: /* A new target closes the circuit. */
         report_circuit(notices, applied, applied->publisher_update.publisher_id,
                        &(struct circuit){.state = CIRCUIT_CLOSED});
-        notices->search_ms = 0;
+        notices->search_again = true;
         break;
+    case COMMAND_TOPIC_CREATE: /* It may be that of the notices. */
     case COMMAND_PUBLISHER_CREATE:
-        notices->search_ms = 0;
+        notices->search_again = true;
         break;
     default:
         break;
@@ -311,10 +316,15 @@ void notices_apply(struct notices *notices, const struct applied *applied)
 
 /* ---- What only the leader watches ---- */
 
+static bool expires_soon(const struct event *event)
+{
+    return event->expires_ms != 0 && event->expires_ms <= event->at_ms + EXPIRES_SOON_MS;
+}
+
 /* The notice comes once a day, until the certificate is replaced. */
 static void watch_certificate(struct notices *notices, struct event event)
 {
-    if (event.expires_ms == 0 || event.expires_ms > event.at_ms + EXPIRES_SOON_MS)
+    if (!expires_soon(&event))
         return;
     event.type = "certificate.expiring";
     event.text = event.expires_ms > event.at_ms ? "has a certificate that expires within a week"
@@ -323,23 +333,48 @@ static void watch_certificate(struct notices *notices, struct event event)
     report(notices, &event);
 }
 
+/* Returns whether the publisher has one. */
+static bool watch_client_certificate(struct notices *notices, const struct publisher *publisher,
+                                     uint64_t now_ms)
+{
+    struct client_certificate certificate;
+    if (!client_certificate_describe(publisher->options.client_certificate, &certificate))
+        return false;
+    struct event event = {.at_ms = now_ms,
+                          .publisher_id = publisher->id,
+                          .certificate = "client",
+                          .expires_ms = certificate.expires_ms};
+    if (expires_soon(&event) && notices->found.count < BOUND_METRICS_TROUBLED)
+        notices->found.ids[notices->found.count++] = publisher->id;
+    watch_certificate(notices, event);
+    return true;
+}
+
 static void watch_client_certificates(struct notices *notices, uint64_t now_ms)
 {
-    for (unsigned i = 0; i < PUBLISHERS_PER_TICK && now_ms >= notices->search_ms; i++) {
-        struct client_certificate certificate;
+    unsigned read = 0;
+    if (notices->searched_id == 0) {
+        if (now_ms < notices->search_ms && !notices->search_again)
+            return;
+        notices->search_again = false;
+        notices->found.count = 0;
+    }
+    for (unsigned i = 0; i < PUBLISHERS_PER_TICK && read < CERTIFICATES_PER_TICK; i++) {
         const struct catalog_publisher *each =
             catalog_next_publisher(notices->catalog, &notices->searched_id);
         if (each == NULL) {
             notices->searched_id = 0;
             notices->search_ms = now_ms + HOUR_MS;
-        } else if (client_certificate_describe(each->publisher.options.client_certificate,
-                                               &certificate)) {
-            watch_certificate(notices, (struct event){.at_ms = now_ms,
-                                                      .publisher_id = each->publisher.id,
-                                                      .certificate = "client",
-                                                      .expires_ms = certificate.expires_ms});
+            notices->expiring = notices->found;
+            return;
         }
+        read += watch_client_certificate(notices, &each->publisher, now_ms);
     }
+}
+
+const struct expiring *notices_expiring(const struct notices *notices)
+{
+    return &notices->expiring;
 }
 
 static void watch_node(struct notices *notices, const struct backend_member *member,
@@ -403,12 +438,12 @@ void notices_tick(struct notices *notices, const struct backend_status *status, 
            notices->first < (status->leader ? notices->next : notices->end) &&
            notices->ring[notices->first % BOUND_NOTICES]->at_ms + KEPT_MS < now_ms)
         drop_first(notices);
-    if (!status->leader ||
-        catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC)) == NULL) {
+    if (status->leader && catalog_topic_named(notices->catalog, slice_text(NOTICES_TOPIC)) != NULL)
+        watch_members(notices, status, now_ms);
+    else
         memset(notices->absences, 0, sizeof notices->absences);
-        notices->search_ms = 0;
-        return;
-    }
-    watch_members(notices, status, now_ms);
-    watch_client_certificates(notices, now_ms);
+    if (status->leader)
+        watch_client_certificates(notices, now_ms);
+    else
+        notices->search_again = true;
 }

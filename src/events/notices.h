@@ -13,6 +13,7 @@
 #ifndef POSTOFFICE_EVENTS_NOTICES_H
 #define POSTOFFICE_EVENTS_NOTICES_H
 
+#include "base/bounds.h"
 #include "http/backend.h"
 #include "storage/catalog.h"
 
@@ -34,6 +35,14 @@ void notices_apply(struct notices *notices, const struct applied *applied);
 
 /* Takes the cluster's status. Call it once a second, with wall-clock time. */
 void notices_tick(struct notices *notices, const struct backend_status *status, uint64_t now_ms);
+
+/* The first publishers whose client certificates expire within a week. */
+struct expiring {
+    uint32_t ids[BOUND_METRICS_TROUBLED];
+    uint32_t count;
+};
+/* Returns what the leader's last search has found. It searches also without the topic. */
+const struct expiring *notices_expiring(const struct notices *notices);
 
 /* Returns the oldest notice that this leader has not published, or NULL. It is valid until the next
  * call of another function. */

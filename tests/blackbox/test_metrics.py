@@ -1,8 +1,9 @@
 """What /metrics tells of publishers, and that it is Prometheus's format."""
 
 import re
+from datetime import datetime, timedelta, timezone
 
-from node import wait_until
+from node import free_port, wait_until
 from receiver import fail, ok
 
 LINE = re.compile(
@@ -89,14 +90,41 @@ def test_outage_is_told(node, receiver):
     assert of(series, publisher, "attempts_total", ',class="connect"') >= 5
 
 
-def test_bounded(node):
-    """Publishers beyond the bound are counted, not told."""
-    node.topic()
+def test_beyond_the_bound_only_publishers_in_trouble_are_told(node, new_receiver, authority):
+    node.topic("idle")
     for number in range(502):
-        node.publisher(f"http://127.0.0.1:9/{number}", active=False)
+        node.publisher(f"http://127.0.0.1:9/{number}", topic="idle", active=False)
     series = wait_until(
-        lambda: (s := scrape(node))["postoffice_publishers_untold"] == 2 and s,
+        lambda: (s := scrape(node))["postoffice_publishers"] == 502
+        and s["postoffice_publishers_untold"] == 2
+        and len([name for name in s if name.startswith("postoffice_publisher_backlog")]) == 500
+        and s,
         "two are beyond the bound",
     )
-    told = [name for name in series if name.startswith("postoffice_publisher_backlog")]
-    assert len(told) == 500
+    assert series["postoffice_oldest_undelivered_age_seconds"] == 0
+
+    node.topic()
+    soon = (datetime.now(timezone.utc) + timedelta(days=3)).strftime("%Y%m%d%H%M%SZ")
+    certificate, key = (file.read_text() for file in authority.issue("127.0.0.1", end=soon))
+    expiring = node.publisher(
+        "https://127.0.0.1:1/", active=False, client_certificate=certificate, client_key=key
+    )["id"]
+    down = node.publisher(f"http://127.0.0.1:{free_port()}/")["id"]
+    doubtful = node.publisher(new_receiver(fail(504)).url, guarantee="at_most_once")["id"]
+    node.publisher(new_receiver(fail(422)).url, max_attempts=1)
+    node.publish_many(range(2))
+
+    def all_told():
+        series = scrape(node)
+        return (
+            of(series, down, "state", ',state="circuit_open"') == 1
+            and of(series, doubtful, "ambiguous_messages") == 2
+            and of(series, expiring, "certificate_expiry_timestamp_seconds")
+            and series["postoffice_dead_messages"] == 2
+            and series
+        )
+
+    series = wait_until(all_told, "each kind of trouble is told")
+    assert series["postoffice_open_circuits"] == 1 and series["postoffice_ambiguous_messages"] == 2
+    assert series["postoffice_oldest_undelivered_age_seconds"] > 0
+    assert series["postoffice_publishers_untold"] == 3
