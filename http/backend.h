@@ -15,6 +15,7 @@
 #include "base/error.h"
 #include "base/process.h"
 #include "http/event_ring.h"
+#include "storage/copy.h"
 #include "storage/model/command.h"
 #include "storage/model/filter.h"
 #include "storage/model/history.h"
@@ -616,10 +617,9 @@ struct backend {
                      enum backend_resource resource, uint64_t id);
 
     /* Opens this node's whole state as one stream (storage/copy.h). After backup_take() has found
-     * nothing, ready() is called when there is more. With `incomplete`, a single node
-     * leaves damaged messages out instead of failing. Errors: ERR_BUSY. */
-    int (*backup_open)(void *context, bool incomplete, void (*ready)(void *reader), void *reader,
-                       struct backup **ret_backup);
+     * nothing, ready() is called when there is more. Errors: ERR_BUSY. */
+    int (*backup_open)(void *context, struct backup_options options, void (*ready)(void *reader),
+                       void *reader, struct backup **ret_backup);
     /* Exchanges the buffer for the next part, which is empty if it is not ready yet. Returns
      * ERR_END after the last part, and another error if the backup has failed. */
     int (*backup_take)(struct backup *backup, struct encoder *part, struct error *error);

@@ -143,7 +143,7 @@ int copy_writer_begin(struct copy_writer *writer, copy_write write, void *contex
     return write_whole(writer, COPY_FRAME_HEAD, &payload, error);
 }
 
-int copy_writer_add(struct copy_writer *writer, enum database database, struct slice key,
+int copy_writer_add(struct copy_writer *writer, uint8_t database, struct slice key,
                     struct slice value, struct error *error)
 {
     struct copy_frame *frame = &writer->frame;
@@ -152,8 +152,10 @@ int copy_writer_add(struct copy_writer *writer, enum database database, struct s
     if (frame->length > 0 && frame->database != database)
         rc = writer_flush(writer, error);
     frame->kind = COPY_FRAME_RECORDS;
-    frame->database = (uint8_t)database;
-    frame->flags = database_replicated(database) ? 0 : COPY_FRAME_DERIVED;
+    frame->database = database;
+    frame->flags = database < DATABASE_COUNT && database_replicated((enum database)database)
+                       ? 0
+                       : COPY_FRAME_DERIVED;
     writer->records++;
     put_u16(header, (uint16_t)key.length);
     put_u32(header + 2, (uint32_t)value.length);

@@ -20,6 +20,11 @@
  * name its version. Databases outside the state hash can be added without a new feature level
  * (schema.h). Their frames are marked as derived, and a receiver skips them if it does not know the
  * database.
+ *
+ * `postoffice backup` of 0.2.0 and 0.3.0 keeps no copy of a level that it does not know. It gets a
+ * wrapper: a copy of level 1 with the origin COPY_WRAPPER_ORIGIN. The real copy is in the values of
+ * COPY_WRAPPED_DATABASE, which those programs skip. Its own state is one topic with an option
+ * that they do not know, so that their `restore` fails instead of making an empty cluster.
  * Thread: the caller's. */
 #ifndef POSTOFFICE_STORAGE_COPY_FORMAT_H
 #define POSTOFFICE_STORAGE_COPY_FORMAT_H
@@ -29,6 +34,7 @@
 #include "storage/schema.h"
 
 #define COPY_MAGIC "postoffice state"
+#define COPY_WRAPPER_ORIGIN "wrapper"
 
 enum {
     COPY_FORMAT = 1,
@@ -36,6 +42,7 @@ enum {
     COPY_FRAME_HEADER_SIZE = 16,
     COPY_RECORD_HEADER_SIZE = 6,
     COPY_PAYLOAD_MAX = 1024 * 1024 - COPY_FRAME_HEADER_SIZE,
+    COPY_WRAPPED_DATABASE = 255,
 };
 
 enum copy_frame_kind {
@@ -77,7 +84,7 @@ struct copy_writer {
 int copy_writer_begin(struct copy_writer *writer, copy_write write, void *context,
                       const struct copy_head *head, struct error *error);
 /* Adds a record; `value` ends with its checksum. */
-int copy_writer_add(struct copy_writer *writer, enum database database, struct slice key,
+int copy_writer_add(struct copy_writer *writer, uint8_t database, struct slice key,
                     struct slice value, struct error *error);
 /* `salvage` is NULL for a sound store. */
 int copy_writer_end(struct copy_writer *writer, const struct copy_salvage *salvage,

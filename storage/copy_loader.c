@@ -24,6 +24,12 @@ struct copy_loader {
     _Atomic uint64_t records;
 };
 
+/* Returns the reader of the state itself, which may be in a wrapper. */
+static const struct copy_reader *content(const struct copy_loader *loader)
+{
+    return loader->reader.inner != NULL ? loader->reader.inner : &loader->reader;
+}
+
 /* ---- Writing ---- */
 
 static int commit(struct copy_loader *loader, struct error *error)
@@ -38,10 +44,10 @@ static int store_record(void *context, enum database database, struct slice key,
                         struct error *error)
 {
     struct copy_loader *loader = context;
-    struct slice content = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
+    struct slice row = slice_of(value.data, value.length - RECORD_CHECK_SIZE);
     int rc = 0;
     if (loader->undecoded.code == 0)
-        (void)row_check_alone(database, key, content, &loader->undecoded);
+        (void)row_check_alone(database, key, row, &loader->undecoded);
     if (loader->environment == NULL)
         return 0;
     if (loader->pending > 0 && loader->pending + value.length > COMMIT_BYTES)
@@ -105,7 +111,7 @@ int copy_loader_take(struct copy_loader *loader, struct slice bytes, struct erro
     struct copy_reader *reader = &loader->reader;
     if (loader->failure.code == 0 && copy_reader_take(reader, bytes, &loader->failure) == 0) {
         atomic_fetch_add(&loader->bytes, bytes.length);
-        atomic_store(&loader->records, reader->records);
+        atomic_store(&loader->records, content(loader)->records);
         atomic_store(&loader->about, reader->head.bytes);
         return 0;
     }
@@ -119,12 +125,13 @@ bool copy_loader_ended(const struct copy_loader *loader)
 
 const struct copy_head *copy_loader_head(const struct copy_loader *loader)
 {
-    return loader->reader.head.level == 0 ? NULL : &loader->reader.head;
+    return content(loader)->head.level == 0 ? NULL : &content(loader)->head;
 }
 
 const struct copy_salvage *copy_loader_salvage(const struct copy_loader *loader)
 {
-    return copy_loader_ended(loader) && loader->reader.salvaged ? &loader->reader.salvage : NULL;
+    return copy_loader_ended(loader) && content(loader)->salvaged ? &content(loader)->salvage
+                                                                  : NULL;
 }
 
 int copy_loader_check(const struct copy_loader *loader, struct error *error)
@@ -142,7 +149,7 @@ int copy_loader_check(const struct copy_loader *loader, struct error *error)
 /* Syncs the records, then writes `meta`, which makes them a store. */
 static int complete(struct copy_loader *loader, struct error *error)
 {
-    const struct copy_head *head = &loader->reader.head;
+    const struct copy_head *head = &content(loader)->head;
     struct applied_row applied = {
         .index = head->applied, .hash_low = head->hash.low, .hash_high = head->hash.high};
     int rc = 0;

@@ -15,6 +15,9 @@ void copy_reader_open(struct copy_reader *reader, copy_record record, void *cont
 
 void copy_reader_close(struct copy_reader *reader)
 {
+    if (reader->inner != NULL)
+        copy_reader_close(reader->inner);
+    free(reader->inner);
     free(reader->bytes);
     free(reader->head_bytes);
     encoder_close(&reader->rest);
@@ -59,7 +62,7 @@ static int take_record(struct copy_reader *reader, enum database database, struc
                          database_name(database));
     if (database_replicated(database))
         state_hash_add(&reader->hash, term);
-    return reader->record(reader->context, database, key, value, error);
+    return reader->inner != NULL ? 0 : reader->record(reader->context, database, key, value, error);
 }
 
 /* Removes the first record from the input. Errors: ERR_END if it is incomplete. */
@@ -81,6 +84,8 @@ static int next_record(struct copy_reader *reader, uint8_t database, struct slic
     *input = slice_of(input->data + length, input->length - length);
     reader->records++;
     int rc = check_order(reader, key, error);
+    if (rc == 0 && database == COPY_WRAPPED_DATABASE && reader->inner != NULL)
+        return copy_reader_take(reader->inner, value, error);
     if (rc != 0 || database >= DATABASE_COUNT)
         return rc;
     return take_record(reader, (enum database)database, key, value, error);
@@ -134,7 +139,15 @@ static int head_frame(struct copy_reader *reader, struct slice payload, struct e
 {
     reader->head_bytes = memory_new(payload.length + 1);
     memcpy(reader->head_bytes, payload.data, payload.length);
-    return copy_head_decode(slice_of(reader->head_bytes, payload.length), &reader->head, error);
+    int rc = copy_head_decode(slice_of(reader->head_bytes, payload.length), &reader->head, error);
+    if (rc != 0 || !slice_is(reader->head.origin, COPY_WRAPPER_ORIGIN))
+        return rc;
+    if (reader->is_inner)
+        return malformed(error);
+    reader->inner = memory_new(sizeof *reader->inner);
+    copy_reader_open(reader->inner, reader->record, reader->context);
+    reader->inner->is_inner = true;
+    return 0;
 }
 
 static int end_frame(struct copy_reader *reader, struct slice payload, struct error *error)
@@ -148,7 +161,8 @@ static int end_frame(struct copy_reader *reader, struct slice payload, struct er
         reader->salvage.hash.high = decoder_u64(&in);
         reader->head.hash = reader->salvage.hash;
     }
-    if (!decoder_done(&in) || reader->rest.length > 0)
+    if (!decoder_done(&in) || reader->rest.length > 0 ||
+        (reader->inner != NULL && !reader->inner->ended))
         return malformed(error);
     if (records != reader->records)
         return error_set(error, ERR_CORRUPT, "it has %llu records instead of %llu",

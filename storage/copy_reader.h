@@ -30,6 +30,8 @@ struct copy_reader {
     size_t length;
     struct encoder rest; /* A record that has arrived in part. */
     uint8_t rest_database;
+    struct copy_reader *inner; /* Reads the copy in a wrapper; NULL: this is no wrapper. */
+    bool is_inner;
 };
 
 void copy_reader_open(struct copy_reader *reader, copy_record record, void *context);

@@ -34,7 +34,7 @@ struct backup {
     LIST_ENTRY(backup) link;
     void (*ready)(void *reader); /* NULL: the reader has gone. */
     void *reader;
-    bool incomplete;
+    struct backup_options options;
     bool hungry; /* The reader waits for ready(). */
     pthread_t thread;
     struct writer_waiter waiter; /* For a commit of all that was answered. */
@@ -132,9 +132,11 @@ static void *backup_main(void *argument)
     wait_for_commit(backup);
     int rc = view_begin(backup->owner->parts.store, &view, &error);
     if (rc == 0)
-        rc =
-            copy_send_backup(view, clock_wall_ms(), backup->incomplete, write_part, backup, &error);
+        rc = copy_send_backup(view, clock_wall_ms(), backup->options, write_part, backup, &error);
     view_end(view);
+    /* A client that gets not even the beginning cannot tell damage from a wrong address. */
+    if (rc == ERR_CORRUPT && backup->filling.length > 0)
+        (void)hand_on(backup, &(struct error){0});
     if (rc == 0 && backup->filling.length > 0)
         rc = hand_on(backup, &error);
     pthread_mutex_lock(&backup->mutex);
@@ -190,8 +192,8 @@ struct backups *backups_new(const struct backups_parts *parts)
     return backups;
 }
 
-int backup_open(struct backups *backups, bool incomplete, void (*ready)(void *reader), void *reader,
-                struct backup **ret_backup)
+int backup_open(struct backups *backups, struct backup_options options, void (*ready)(void *reader),
+                void *reader, struct backup **ret_backup)
 {
     pthread_condattr_t attributes;
     if (backups->count >= BOUND_BACKUPS)
@@ -201,7 +203,7 @@ int backup_open(struct backups *backups, bool incomplete, void (*ready)(void *re
         return ERR_UNAVAILABLE;
     struct backup *backup = memory_new_zeroed(1, sizeof *backup);
     backup->owner = backups;
-    backup->incomplete = incomplete;
+    backup->options = options;
     backup->ready = ready;
     backup->reader = reader;
     struct writer_statistics now = writer_statistics(backups->parts.writer);

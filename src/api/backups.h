@@ -13,6 +13,7 @@
 
 #include "base/codec.h"
 #include "src/state/watermarks.h"
+#include "storage/copy.h"
 
 #include <uv.h>
 
@@ -34,10 +35,9 @@ struct backups *backups_new(const struct backups_parts *parts);
 
 /* Begins a backup of the state as it is now. `ready` is called when there is something again after
  * backup_take() had nothing. ERR_BUSY: BOUND_BACKUPS are under way. ERR_UNAVAILABLE: the
- * node has yet to apply the entries before `unapplied`, which it may have acknowledged. `incomplete`:
- * as for copy_send_backup(). */
-int backup_open(struct backups *backups, bool incomplete, void (*ready)(void *reader), void *reader,
-                struct backup **ret_backup);
+ * node has yet to apply the entries before `unapplied`, which it may have acknowledged. */
+int backup_open(struct backups *backups, struct backup_options options, void (*ready)(void *reader),
+                void *reader, struct backup **ret_backup);
 /* Exchanges the reader's buffer for the next part; length 0: it is not there yet. ERR_END: there is
  * no more. Any other error, with words: the backup has failed. */
 int backup_take(struct backup *backup, struct encoder *part, struct error *error);

@@ -20,11 +20,11 @@ static void forward(void *context, uint64_t ticket, struct slice request)
     gateway_forward(service->parts.gateway, ticket, request);
 }
 
-static int open_backup(void *context, bool incomplete, void (*ready)(void *reader), void *reader,
-                       struct backup **ret_backup)
+static int open_backup(void *context, struct backup_options options, void (*ready)(void *reader),
+                       void *reader, struct backup **ret_backup)
 {
     struct service *service = context;
-    return backup_open(service->parts.backups, incomplete, ready, reader, ret_backup);
+    return backup_open(service->parts.backups, options, ready, reader, ret_backup);
 }
 
 static const struct id_spaces *id_spaces(void *context)

@@ -14,13 +14,18 @@ struct download {
     struct progress_meter meter;
     /* An error in the file or the download; code 0: none. */
     struct error error;
+    bool newer; /* The backup is of a newer version, so that this one cannot verify it. */
 };
 
 static bool take(void *context, struct slice bytes)
 {
     struct download *download = context;
     int rc = copy_loader_take(download->loader, bytes, &download->error);
-    if (rc != 0)
+    if (rc == ERR_VERSION) {
+        download->newer = true;
+        download->error = (struct error){0};
+    }
+    if (rc != 0 && !download->newer)
         error_wrap(&download->error, rc, "the answer is not a backup");
     else
         rc = atomic_file_write(&download->file, bytes, &download->error);
@@ -40,15 +45,20 @@ static int complete(const struct invocation *invocation, struct download *downlo
 {
     struct error *error = &download->error;
     const char *path = argument_at(invocation, 0);
-    int rc = copy_loader_finish(download->loader, error);
+    int rc = download->newer ? 0 : copy_loader_finish(download->loader, error);
     if (rc == 0)
         rc = atomic_file_commit(&download->file, error);
     if (rc != 0)
         return failed(path, error->text);
+    if (download->newer)
+        fputs("postoffice: warning: the backup is not verified, because the node has a newer "
+              "version.\n"
+              "  Verify it with `postoffice check' of that version.\n",
+              stderr);
     backup_warn(download->loader);
     if (strcmp(path, "-") == 0)
         return STATUS_DONE;
-    json_t *summary = backup_json(download->loader);
+    json_t *summary = download->newer ? json_object() : backup_json(download->loader);
     json_object_set_new(summary, "file", json_string(path));
     object_print(summary, flag_given(invocation, "json"));
     json_decref(summary);
@@ -78,8 +88,11 @@ static int run(struct invocation *invocation)
         status = complete(invocation, &download);
     else if (answer.failure == CLIENT_SILENT)
         status = failed(path, answer.error_text);
-    else if (answer.status == 0 && copy_loader_head(download.loader) != NULL)
-        status = failed(path, "the download broke off; if the node aborted it, its log says why");
+    else if (answer.status == 0 &&
+             (download.newer || copy_loader_progress(download.loader).bytes > 0))
+        status = failed(path,
+                        "the download broke off; if the node aborted it, its log says why.\n"
+                        "  If the store of a single node is damaged, --incomplete saves the rest.");
     else
         client_report(client, invocation, &answer);
     atomic_file_close(&download.file);

@@ -1,14 +1,17 @@
 """Backups: `GET /api/backup` and `postoffice backup`, of nodes that go on serving."""
 
+import ctypes
 import http.client
 import json
 import os
 import re
 import signal
 import stat
+import struct
 import subprocess
 import threading
 import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
@@ -156,6 +159,38 @@ def test_an_interrupted_backup_leaves_no_file(node, tmp_path):
     process.wait(60)
     node.process.send_signal(signal.SIGCONT)
     assert not [name for name in os.listdir(tmp_path) if name != "cut"]
+
+
+def newer_backup():
+    """The beginning of a backup in a format that comes after this version."""
+    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits_withSeed
+    xxh3.argtypes = [ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64]
+    xxh3.restype = ctypes.c_uint64
+    head = struct.pack("<II", 2, 5) + b"9.0.0"
+    frame = struct.pack("<I4B", len(head), 1, 0, 0, 0)
+    check = xxh3(head, len(head), xxh3(frame, len(frame), 0))
+    return b"postoffice state" + frame + struct.pack("<Q", check) + head + b"more" * 100_000
+
+
+@pytest.mark.parametrize("missing", [0, 1])
+def test_the_backup_of_a_newer_node_is_kept_if_all_of_it_arrives(tmp_path, missing):
+    body, file = newer_backup(), tmp_path / "file"
+
+    class NewerNode(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(200)
+            self.send_header("content-length", str(len(body) + missing))
+            self.end_headers()
+            self.wfile.write(body)
+
+    with HTTPServer(("127.0.0.1", 0), NewerNode) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        done = run_program("backup", file, f"--url=http://127.0.0.1:{server.server_port}")
+    if missing:
+        assert done.returncode == 1 and not file.exists(), done
+    else:
+        assert done.returncode == 0 and "not verified" in done.stderr, done
+        assert file.read_bytes() == body
 
 
 def test_refusals(node, tmp_path):

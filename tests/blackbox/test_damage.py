@@ -160,7 +160,8 @@ def test_only_a_whole_backup_succeeds_unasked(node, tmp_path):
     assert run_program("backup", str(file), f"--url={node.url}").returncode == 0
     whole = file.read_bytes()
     damage(node)
-    assert run_program("backup", str(file), f"--url={node.url}").returncode == 1
+    failed = run_program("backup", str(file), f"--url={node.url}")
+    assert failed.returncode == 1 and "--incomplete" in failed.stderr, failed
     assert file.read_bytes() == whole
     with pytest.raises((HTTPException, ConnectionError)):
         node.get("/api/backup")

@@ -7,6 +7,7 @@ folder: `scripts/test --slow` builds them from git.
 import json
 import os
 import shutil
+import subprocess
 import time
 from pathlib import Path
 
@@ -203,6 +204,32 @@ def test_send_and_prune_do_without_what_a_released_node_lacks(new_node, version)
     assert done.returncode == 0, done
     assert node.get("/api/topics").json()["data"] == []
     assert run_program("status", url).returncode == 0
+
+
+def run_released(version, *arguments, **options):
+    command = [f"{FOLDER}/{version}/postoffice", *map(str, arguments)]
+    return subprocess.run(command, capture_output=True, text=True, timeout=60, **options)
+
+
+@needs_released
+@pytest.mark.parametrize("version", ["0.2.0", "0.3.0"])  # 0.1.0 has no backup.
+def test_a_released_program_backs_up_a_new_node(node, new_node, receiver, tmp_path, version):
+    """Today's program restores the file. The released one refuses to."""
+    wait_until(lambda: level(node) == NEWEST_LEVEL, "the level rises")
+    node.topic()
+    node.publisher(receiver.url, active=False, dead_letter_seconds=60)
+    payloads = [os.urandom(200_000).hex() for _ in range(8)]  # Several frames.
+    identities = [node.publish(each)["id"] for each in payloads]
+    file, copy = tmp_path / "backup", new_node(start=False)
+    made = run_released(version, "backup", file, f"--url={node.url}")
+    assert (made.returncode, made.stderr) == (0, ""), made
+    refused = run_released(version, "restore", file, f"--data-dir={copy.directory}")
+    assert refused.returncode == 1 and "newer" in refused.stderr, refused
+    assert json.loads(run_program("check", file, "--json").stdout)["level"] == NEWEST_LEVEL
+    assert run_program("restore", file, f"--data-dir={copy.directory}").returncode == 0
+    copy.start()
+    assert [copy.message(each)["payload"] for each in identities] == payloads
+    assert copy.publisher_state(1)["dead_letter_seconds"] == 60
 
 
 @needs_released

@@ -120,7 +120,8 @@ static void on_ready(void *reader)
 static struct backup *begin(struct world *world)
 {
     struct backup *backup = NULL;
-    assert_int_equal(backup_open(world->backups, false, on_ready, world, &backup), 0);
+    assert_int_equal(
+        backup_open(world->backups, (struct backup_options){0}, on_ready, world, &backup), 0);
     return backup;
 }
 
@@ -178,10 +179,13 @@ static void test_so_many_at_once_and_no_more(void **state)
     world_open(&world, wide);
     for (unsigned i = 0; i < BOUND_BACKUPS; i++)
         backups[i] = begin(&world);
-    assert_int_equal(backup_open(world.backups, false, on_ready, &world, &another), ERR_BUSY);
+    assert_int_equal(
+        backup_open(world.backups, (struct backup_options){0}, on_ready, &world, &another),
+        ERR_BUSY);
     /* Its thread waits for a reader who has gone. */
     backup_close(backups[0]);
-    while (backup_open(world.backups, false, on_ready, &world, &another) == ERR_BUSY)
+    while (backup_open(world.backups, (struct backup_options){0}, on_ready, &world, &another) ==
+           ERR_BUSY)
         uv_run(&world.loop, UV_RUN_ONCE);
     /* The others are left to the shutdown. */
     world_close(&world);

@@ -735,11 +735,11 @@ struct backup {
 };
 static struct backup the_backup;
 
-static int on_backup_open(void *context, bool incomplete, void (*ready)(void *reader), void *reader,
-                          struct backup **ret_backup)
+static int on_backup_open(void *context, struct backup_options options, void (*ready)(void *reader),
+                          void *reader, struct backup **ret_backup)
 {
     struct fake_backend *fake = context;
-    (void)incomplete;
+    (void)options;
     if (the_backup.fake != NULL)
         return ERR_BUSY;
     NOTE(fake, "backup begins\n");

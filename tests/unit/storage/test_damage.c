@@ -283,7 +283,8 @@ static int try_copy(struct story *story, bool backup, uint64_t *ret_unreadable)
     struct copy_loader *loader;
     struct view *view = story_look(story);
     expect_ok(copy_loader_new(NULL, 0, &loader, &error), &error);
-    int rc = backup ? copy_send_backup(view, 1, true, write_to_loader, loader, &error)
+    int rc = backup ? copy_send_backup(view, 1, (struct backup_options){.incomplete = true},
+                                       write_to_loader, loader, &error)
                     : copy_send(view, 1, slice_of(NULL, 0), write_to_loader, loader, &error);
     if (rc == 0)
         rc = copy_loader_finish(loader, &error);
