@@ -52,7 +52,7 @@ static bool try_removal(struct cluster *cluster, struct change *change, uint64_t
 {
     struct error error = {0};
     uint64_t waited_ms = now_ms - change->began_ms;
-    int rc = replica_remove(cluster->replica, now_ms, change->node_id, &error);
+    int rc = replica_remove(cluster->replica, now_ms, change->began_ms, change->node_id, &error);
     if (rc == 0 || (rc == ERR_NOT_FOUND && change->step == REMOVAL_PROPOSED))
         return true;
     if (rc == ERR_BUSY)

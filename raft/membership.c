@@ -72,7 +72,8 @@ static bool has_log(const struct membership *now, const struct replica_member *m
 
 struct voters {
     unsigned count;
-    unsigned up; /* They are up and have the log. */
+    unsigned up;        /* They are up and have the log. */
+    unsigned confirmed; /* Those of them that were heard since the request. */
 };
 
 static struct voters voters_without(const struct membership *now,
@@ -84,9 +85,17 @@ static struct voters voters_without(const struct membership *now,
         if (!member->voter || member == leaving)
             continue;
         voters.count++;
-        voters.up += is_up(now, member) && has_log(now, member);
+        if (!is_up(now, member) || !has_log(now, member))
+            continue;
+        voters.up++;
+        voters.confirmed += member->id == now->self || member->heard_ms >= now->asked_ms;
     }
     return voters;
+}
+
+static int ask_later(struct error *error)
+{
+    return error_set(error, ERR_BUSY, "the leader does not know yet which members are up");
 }
 
 /* Checks that the remaining voters that are up are a majority. Otherwise neither the removal nor
@@ -99,10 +108,10 @@ static int check_majority(const struct membership *now, const struct replica_mem
         return error_set(error, ERR_CONFLICT,
                          "node %u is the last voter: without it there is no cluster",
                          node_of(leaving->id));
-    if (!leaving->voter || voters.up > voters.count / 2)
+    if (!leaving->voter || voters.confirmed > voters.count / 2)
         return 0;
-    if (now->now_ms < now->since_ms + silence_ms(now))
-        return error_set(error, ERR_BUSY, "the leader does not know yet which members are up");
+    if (voters.up > voters.count / 2 || now->now_ms < now->since_ms + silence_ms(now))
+        return ask_later(error);
     return error_set(
         error, ERR_CONFLICT,
         "without node %u only %u of %u voters would be up and have the log, too few for a "
@@ -124,6 +133,8 @@ int membership_release(const struct membership *now, uint64_t raft_id,
             error, ERR_BUSY,
             "node %u is still needed: only %u of %u other voters are up and have the log",
             node_of(raft_id), others.up, others.count);
+    if (member->voter && others.confirmed <= (others.count + 1) / 2)
+        return ask_later(error);
     *ret = (struct membership_change){.kind = MEMBERSHIP_REMOVE, .id = raft_id};
     return 0;
 }

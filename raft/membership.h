@@ -16,8 +16,10 @@
  * members stays the same, libraft tracks their progress by position, and would credit the new
  * member with its predecessor's log.
  *
- * A member is removed only if a majority that has the log is up without it. This is the only place
- * where a member's copy is given up: one at a time, through the log, by a confirmed leader.
+ * A member is removed only if a majority that has the log is up without it, and has been heard since
+ * the request: one that has just died would leave the others without a majority until it returns.
+ * This is the only place where a member's copy is given up: one at a time, through the log, by a
+ * confirmed leader.
  *
  * All functions are pure. Thread: any. */
 #ifndef POSTOFFICE_RAFT_MEMBERSHIP_H
@@ -32,6 +34,7 @@ struct membership {
     uint64_t self;
     uint64_t now_ms;
     uint64_t since_ms; /* When it became leader. */
+    uint64_t asked_ms; /* When the change was asked for. */
     uint32_t election_timeout_ms;
     /* Of the log. A member below it needs a snapshot before it can commit anything. */
     uint64_t base_index;

@@ -124,7 +124,7 @@ void replica_allow_changes(struct replica *replica, bool allowed)
 }
 
 /* Collects what the leader knows. The caller frees `members`. */
-static struct membership leader_view(const struct replica *replica)
+static struct membership leader_view(const struct replica *replica, uint64_t asked_ms)
 {
     unsigned count = replica_members(replica);
     struct replica_member *members = memory_new(count * sizeof *members);
@@ -136,6 +136,7 @@ static struct membership leader_view(const struct replica *replica)
         .self = replica->raft.id,
         .now_ms = replica->now_ms,
         .since_ms = replica->led_since_ms,
+        .asked_ms = asked_ms,
         .election_timeout_ms = replica->options.election_timeout_ms,
         .base_index = replica->tail.base_index,
     };
@@ -174,7 +175,7 @@ int replica_admit(struct replica *replica, uint64_t now_ms, const struct replica
     int rc = check_leader(replica, now_ms, error);
     if (rc != 0)
         return rc;
-    struct membership now = leader_view(replica);
+    struct membership now = leader_view(replica, newcomer->asked_ms);
     rc = membership_admit(&now, newcomer, &change, error);
     free((void *)now.members);
     /* A voter that needs a snapshot may be needed to commit anything at all, even its own new
@@ -207,7 +208,8 @@ static bool was_member(const struct replica *replica, uint32_t node_id)
     return found;
 }
 
-int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id, struct error *error)
+int replica_remove(struct replica *replica, uint64_t now_ms, uint64_t asked_ms, uint32_t node_id,
+                   struct error *error)
 {
     struct membership_change change;
     int rc = check_leader(replica, now_ms, error);
@@ -215,7 +217,7 @@ int replica_remove(struct replica *replica, uint64_t now_ms, uint32_t node_id, s
         rc = check_no_change(replica, error);
     if (rc != 0)
         return rc;
-    struct membership now = leader_view(replica);
+    struct membership now = leader_view(replica, asked_ms);
     rc = membership_remove(&now, node_id, &change, error);
     free((void *)now.members);
     if (rc == ERR_NOT_FOUND && was_member(replica, node_id)) {

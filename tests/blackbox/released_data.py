@@ -18,6 +18,7 @@ VERSIONS = ("0.1.0", "0.2.0", "0.3.0")
 FLEETING = {
     "now",
     "rate_per_second",
+    "published_per_second",
     "in_flight",
     "replicated_to",
     "delay_seconds",

@@ -132,6 +132,16 @@ def test_a_cluster_grows_and_shrinks_while_serving(new_cluster, receiver):
     receiver.wait_messages(history.promised)
 
 
+def test_no_member_is_removed_just_after_another_has_died(cluster):
+    leader = cluster.wait_leader()
+    leader.topic()
+    needed, dead = cluster.followers()
+    dead.kill()
+    answer = leader.delete(f"/api/cluster/members/{cluster.id_of(needed)}")
+    assert answer.status == 409 and "too few" in answer.json()["detail"], answer
+    leader.publish("two of three")
+
+
 def test_a_removed_member_says_so_until_it_is_added(cluster):
     cluster.nodes[0].topic()
     gone = cluster.followers()[0]

@@ -260,7 +260,7 @@ static bool ask_to_remove(struct world *world, struct node *leaving)
     if (leader == leaving && !leader->transfer.active)
         node_begin_handover(leader);
     else if (leader->replica != NULL && leader != leaving)
-        rc = replica_remove(leader->replica, node_clock_ms(leader), leaving->id, &error);
+        rc = replica_remove(leader->replica, node_clock_ms(leader), 0, leaving->id, &error);
     node_turn(leader);
     return rc == 0 || rc == ERR_NOT_FOUND;
 }
@@ -349,7 +349,7 @@ void members_refused(struct node *node)
     if (node->number == MEMBERS_MAX || node->disk.log_id != 0 || leader == NULL ||
         leader->replica == NULL || !has_former(leader, node))
         return;
-    (void)replica_remove(leader->replica, node_clock_ms(leader), node->id, &error);
+    (void)replica_remove(leader->replica, node_clock_ms(leader), 0, node->id, &error);
     node_turn(leader);
 }
 

@@ -486,7 +486,7 @@ static void act_lagging_voter(struct world *world)
     run_for(world, 500);
     world->leaving = other->id;
     for (unsigned i = 0; i < 10 && !world_is_red(world); i++) {
-        (void)replica_remove(leader->replica, node_clock_ms(leader), other->id, &error);
+        (void)replica_remove(leader->replica, node_clock_ms(leader), 0, other->id, &error);
         node_turn(leader);
         run_for(world, 100);
     }

@@ -215,7 +215,7 @@ static void test_one_change_at_a_time(void **state)
     assert_int_equal(admit(LIFE(8, 3), "c:1", true), ERR_BUSY);
     assert_int_equal(replica_members(replica), 3);
     assert_int_equal(admit(LIFE(9, 4), "d:1", true), ERR_BUSY);
-    assert_int_equal(replica_remove(replica, now_ms, 3, &error), ERR_BUSY);
+    assert_int_equal(replica_remove(replica, now_ms, now_ms, 3, &error), ERR_BUSY);
     assert_int_equal(replica_members(replica), 3);
     answer(LIFE(7, 2), last());
     assert_int_equal(admit(LIFE(9, 4), "d:1", true), ERR_BUSY);
@@ -226,11 +226,11 @@ static void test_who_is_removed_is_gone(void **state)
 {
     (void)state;
     grow();
-    assert_int_equal(replica_remove(replica, now_ms, 9, &error), ERR_NOT_FOUND);
-    assert_int_equal(replica_remove(replica, now_ms, 1, &error), ERR_CONFLICT);
-    assert_int_equal(replica_remove(replica, now_ms, 2, &error), ERR_BUSY);
+    assert_int_equal(replica_remove(replica, now_ms, now_ms, 9, &error), ERR_NOT_FOUND);
+    assert_int_equal(replica_remove(replica, now_ms, now_ms, 1, &error), ERR_CONFLICT);
+    assert_int_equal(replica_remove(replica, now_ms, now_ms, 2, &error), ERR_BUSY);
     settle();
-    assert_int_equal(replica_remove(replica, now_ms, 2, &error), 0);
+    assert_int_equal(replica_remove(replica, now_ms, now_ms, 2, &error), 0);
     assert_int_equal(replica_members(replica), 1);
     assert_int_equal(admit(LIFE(7, 2), "b:1", false), ERR_NOT_FOUND);
 }

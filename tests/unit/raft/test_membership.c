@@ -182,6 +182,20 @@ static int release(uint64_t raft_id)
 
 /* Damaged members leave one at a time: the next one is needed until the first is a voter again,
  * whenever they ask. */
+/* Node 3 may have died since it was last heard. */
+static void test_a_removal_waits_until_the_others_are_heard_again(void **state)
+{
+    (void)state;
+    known.asked_ms = NOW_MS - 10;
+    members[1].heard_ms = NOW_MS;
+    assert_int_equal(release(LIFE(1, 2)), ERR_BUSY);
+    assert_int_equal(membership_remove(&known, 2, &change, &error), ERR_BUSY);
+    assert_int_equal(change.kind, MEMBERSHIP_KEEP);
+    members[2].heard_ms = NOW_MS;
+    assert_int_equal(release(LIFE(1, 2)), 0);
+    assert_int_equal(membership_remove(&known, 2, &change, &error), 0);
+}
+
 static void test_damaged_members_leave_one_at_a_time(void **state)
 {
     (void)state;
@@ -256,6 +270,7 @@ int main(void)
         cmocka_unit_test_setup(test_the_last_voter_stays, set_up),
         cmocka_unit_test_setup(test_who_stays_can_decide, set_up),
         cmocka_unit_test_setup(test_who_lacks_the_log_cannot_decide, set_up),
+        cmocka_unit_test_setup(test_a_removal_waits_until_the_others_are_heard_again, set_up),
         cmocka_unit_test_setup(test_damaged_members_leave_one_at_a_time, set_up),
         cmocka_unit_test_setup(test_one_member_changes_and_all_keep_their_places, set_up),
     };
