@@ -633,8 +633,8 @@ struct backend {
     /* Returns the name of the publisher's topic, borrowed until the next turn of the loop; empty:
      * there is no such publisher. */
     struct slice (*publisher_topic)(void *context, uint32_t publisher_id);
-    /* Returns the publisher's target in the same way. */
-    struct slice (*publisher_target)(void *context, uint32_t publisher_id);
+    /* Returns the publisher's target as users may see it, in the same way or in the arena. */
+    struct slice (*publisher_target)(void *context, uint32_t publisher_id, struct arena *arena);
     /* Sets `publishers` with its `metrics`. It lists the first publishers, or none if the store
      * cannot be read now. */
     void (*metrics)(void *context, uint64_t ticket);

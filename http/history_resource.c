@@ -29,8 +29,9 @@ static void write_entry(struct request *request, struct json_writer *json,
     json_member_string(json, "action", history_action_text(row->action));
     json_member_u64_or_null(json, "publisher", row->publisher_id);
     json_member_text_or_null(json, "topic", row->topic);
-    json_member_text_or_null(json, "target",
-                             backend->publisher_target(backend->context, row->publisher_id));
+    json_member_text_or_null(
+        json, "target",
+        backend->publisher_target(backend->context, row->publisher_id, &request->arena));
     json_member_u64_or_null(json, "node", row->node_id);
     json_member_text_or_null(json, "who", row->who);
     write_detail(json, row);

@@ -176,6 +176,16 @@ static void read_target(struct body_fields *fields, const struct option_info *op
     tell_invalid(fields, option->name, fault);
 }
 
+static void write_target(struct json_writer *json, const struct option_info *option,
+                         const void *member)
+{
+    struct arena arena = {0};
+    json_member_text_or_null(
+        json, option->name,
+        publisher_target_shown((const void *)((const char *)member - option->offset), &arena));
+    arena_close(&arena);
+}
+
 /* The target is read first. A blank value keeps the credentials of its URL. */
 static void read_basic_auth(struct body_fields *fields, const struct option_info *option,
                             void *member)
@@ -338,7 +348,7 @@ static const struct {
     [OPTION_HEADERS] = {read_headers, write_headers},
     [OPTION_STATUSES] = {read_statuses, write_statuses},
     [OPTION_FILTER] = {read_filter, write_filter},
-    [OPTION_TARGET] = {read_target, write_text},
+    [OPTION_TARGET] = {read_target, write_target},
     [OPTION_URL] = {read_url, write_text},
     [OPTION_BASIC_AUTH] = {read_basic_auth, write_text},
     [OPTION_CERTIFICATE] = {read_certificate, write_certificate},

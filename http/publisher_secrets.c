@@ -2,6 +2,7 @@
 
 #include "base/endpoint.h"
 #include "http/publisher_options.h"
+#include "storage/model/target_place.h"
 
 #include <strings.h>
 
@@ -57,18 +58,20 @@ static bool unmask(struct slice *headers, struct slice stored, struct arena *are
 
 /* ---- New publishers ---- */
 
-static const char only_mask[] =
+const char secret_only_mask[] =
     "has " SECRET_MASK
     ", which answers show in place of a secret, but no such value is stored: give the value itself";
 
 void publisher_secrets_tell_mask(const struct publisher_options *options, struct problem *problem)
 {
+    if (target_path_is_masked(options->target))
+        problem_field(problem, "target", secret_only_mask);
     if (has_mask(options->headers))
-        problem_field(problem, "headers", only_mask);
+        problem_field(problem, "headers", secret_only_mask);
     OPTIONS_FOREACH (option, publisher_option_table)
         if ((option->traits & OPTION_SENT) != 0 && option->type == OPTION_TEXT &&
             slice_is(*(const struct slice *)option_member(option, options), SECRET_MASK))
-            problem_field(problem, option->name, only_mask);
+            problem_field(problem, option->name, secret_only_mask);
 }
 
 /* ---- Changes ---- */
@@ -100,10 +103,30 @@ static const char *kept_credential(const struct publisher_options *options, uint
     return NULL;
 }
 
+/* Puts the stored target in place of its mask. Returns NULL, or what is wrong. */
+static const char *keep_target(struct publisher_options *options,
+                               const struct publisher_options *stored, uint32_t given,
+                               struct arena *arena)
+{
+    bool kept = is_kept(options, given, publisher_option_find("target"));
+    if (!kept && target_path_is_masked(options->target)) {
+        if (!slice_equal(options->target, publisher_target_shown(stored, arena)))
+            return secret_only_mask;
+        options->target = stored->target;
+        kept = true;
+    }
+    return kept && stored->target_is_secret && !options->target_is_secret
+               ? "must be given again, because it is no longer secret"
+               : NULL;
+}
+
 const char *publisher_secrets_keep(struct publisher_options *options,
                                    const struct publisher_options *stored, uint32_t given,
                                    struct arena *arena, const char **ret_text)
 {
+    *ret_text = keep_target(options, stored, given, arena);
+    if (*ret_text != NULL)
+        return "target";
     const char *kept = kept_credential(options, given);
     if (kept != NULL && !same_origin(options->target, stored->target)) {
         *ret_text = "must be given again, or removed with null, because the target gets another "
@@ -116,6 +139,6 @@ const char *publisher_secrets_keep(struct publisher_options *options,
             "must be given again, because oauth_token_url gets another scheme, host or port";
         return "oauth_client_secret";
     }
-    *ret_text = only_mask;
+    *ret_text = secret_only_mask;
     return unmask(&options->headers, stored->headers, arena) ? NULL : "headers";
 }

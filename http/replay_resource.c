@@ -119,7 +119,8 @@ static void write_view(struct request *request, struct json_writer *json,
     replay_write(json, &view->replay);
     json_member_text_or_null(json, "topic", view->topic);
     json_member_text_or_null(
-        json, "target", backend->publisher_target(backend->context, view->replay.publisher_id));
+        json, "target",
+        backend->publisher_target(backend->context, view->replay.publisher_id, &request->arena));
     write_publisher_state(json, result, &view->replay, running);
     json_write_end(json, '}');
 }

@@ -156,3 +156,14 @@ struct slice target_masked(struct slice url, struct arena *arena)
     encoder_close(&out);
     return masked;
 }
+
+bool target_password_is_masked(struct slice url)
+{
+    struct arena arena = {0};
+    struct slice rest = url;
+    (void)endpoint_take_scheme(&rest);
+    bool masked = holds(slice_of(rest.data, endpoint_authority_length(rest)), '@') &&
+                  slice_equal(url, target_masked(url, &arena));
+    arena_close(&arena);
+    return masked;
+}

@@ -27,5 +27,7 @@ const char *target_read(struct slice text, struct arena *arena, struct target *r
 
 /* Returns the URL as it may be shown: with "***" for its password. */
 struct slice target_masked(struct slice url, struct arena *arena);
+/* Returns whether the URL has that mask for its password. */
+bool target_password_is_masked(struct slice url);
 
 #endif

@@ -1,5 +1,6 @@
 #include "http/entity_tag.h"
 #include "http/identity.h"
+#include "http/publisher_secrets.h"
 #include "http/resources.h"
 #include "http/target.h"
 
@@ -104,6 +105,8 @@ void topic_create(struct request *request)
     struct problem problem = {0};
     struct topic_options options;
     request_body_topic(request->body, &request->arena, &problem, &options);
+    if (target_password_is_masked(options.origin_host))
+        problem_field(&problem, "origin_host", secret_only_mask);
     identity_check_topic(request, options.name, &problem);
     if (!request_failed(request, &problem))
         backend->topic_create(backend->context, request_wait(request, on_created), &options);

@@ -107,7 +107,7 @@ static int record_circuit(struct store *store, uint32_t id, bool was_open, struc
     return rc == 0 ? change_add_history(store, row, error) : rc;
 }
 
-static void write_detail(struct encoder *out, const struct change *change)
+static void write_detail(struct encoder *out, const struct change *change, struct arena *arena)
 {
     const struct change_snapshot *before = &change->before;
     const struct change_snapshot *after = &change->after;
@@ -118,7 +118,7 @@ static void write_detail(struct encoder *out, const struct change *change)
         options_list_changes(out, &publisher_option_table, &before->publisher.options,
                              &after->publisher.options);
     else if (action == AUDIT_PUBLISHER_CREATE)
-        encoder_bytes(out, after->publisher.options.target);
+        encoder_bytes(out, publisher_target_shown(&after->publisher.options, arena));
     else if (action == AUDIT_PUBLISHER_PAUSE)
         encoder_bytes(out, after->publisher.pause_reason);
 }
@@ -135,7 +135,7 @@ static int record_history(struct store *store, const struct change *change, stru
     if (row.action == 0 || (row.action == HISTORY_RESUMED && !change->before.publisher.paused))
         return 0;
     struct encoder detail = {0};
-    write_detail(&detail, change);
+    write_detail(&detail, change, &store->arena);
     row.detail = encoder_slice(&detail);
     row.topic =
         row.action == HISTORY_DELETED ? change->before.topic.name : change->after.topic.name;

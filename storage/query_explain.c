@@ -303,7 +303,7 @@ int query_explain_message(struct view *view, const struct message_view *message,
         return rc;
     ret->topic = publisher->topic;
     ret->delivery = (struct delivery){.publisher_id = publisher_id,
-                                      .target = publisher->options.target,
+                                      .target = publisher_target_shown(&publisher->options, arena),
                                       .type = publisher->options.type,
                                       .state = DELIVERY_PENDING};
     rc = view_progress(view, publisher_id, &progress, error);

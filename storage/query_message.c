@@ -109,7 +109,7 @@ static int delivery_begin(struct view *view, uint32_t publisher_id, struct arena
     if (rc == 0)
         *ret_delivery = (struct delivery){
             .publisher_id = publisher_id,
-            .target = arena_copy(arena, publisher.options.target),
+            .target = arena_copy(arena, publisher_target_shown(&publisher.options, &scratch)),
             .type = publisher.options.type,
             .state = DELIVERY_SCHEDULED,
         };

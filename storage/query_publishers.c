@@ -45,6 +45,15 @@ static bool text_has(struct slice text, struct slice part)
     return false;
 }
 
+/* A search must not let anybody guess a secret target letter by letter. */
+static bool target_has(const struct publisher_options *options, struct slice text)
+{
+    struct arena arena = {0};
+    bool has = text_has(publisher_target_shown(options, &arena), text);
+    arena_close(&arena);
+    return has;
+}
+
 static int compare_ids(const void *a, const void *b)
 {
     const uint32_t *left = a;
@@ -152,7 +161,7 @@ static int find_place(struct listing *listing, uint32_t id, struct publisher_cur
     struct progress progress;
     *ret_place = (struct publisher_cursor){0};
     int rc = read_row(listing, id, &row, error);
-    if (rc != 0 || !(listing->topic.named || text_has(row.options.target, query->text) ||
+    if (rc != 0 || !(listing->topic.named || target_has(&row.options, query->text) ||
                      text_has(row.options.description, query->text)))
         return rc;
     rc = view_progress(listing->view, id, &progress, error);

@@ -176,8 +176,15 @@ static void start_topic(struct service_edit *edit)
     }
     /* What was shown comes back without the password. */
     if (given & TOPIC_GIVES_ORIGIN_HOST &&
-        !slice_equal(from->origin_host, target_masked(topic->options.origin_host, &edit->texts)))
+        !slice_equal(from->origin_host, target_masked(topic->options.origin_host, &edit->texts))) {
+        if (target_password_is_masked(from->origin_host)) {
+            refuse(edit, ERR_INVALID, "origin_host",
+                   "has " SECRET_MASK
+                   " for its password, which must be given again with another URL");
+            return;
+        }
         update.options.origin_host = from->origin_host;
+    }
     if (given & TOPIC_GIVES_RECOVERY)
         update.options.recovery_enabled = from->recovery_enabled;
     if (given & TOPIC_GIVES_RETENTION)
@@ -300,7 +307,7 @@ static void start_change(struct service_edit *edit, const struct publisher *publ
     }
     settle_secret(&publisher->options, &update);
     edit->claim_topic_id = publisher->topic_id;
-    edit->claim = change->options.target;
+    edit->claim = arena_copy(&edit->texts, update.options.target);
     /* Delivery follows each command at once: it must not run between the two. */
     if (change->gives_active && !change->active)
         propose_active(edit);

@@ -47,11 +47,12 @@ struct slice service_publisher_topic(void *context, uint32_t publisher_id)
     return topic == NULL ? slice_of(NULL, 0) : topic->options.name;
 }
 
-struct slice service_publisher_target(void *context, uint32_t publisher_id)
+struct slice service_publisher_target(void *context, uint32_t publisher_id, struct arena *arena)
 {
     struct service *service = context;
     const struct catalog_publisher *found = catalog_publisher(service->parts.catalog, publisher_id);
-    return found == NULL ? slice_of(NULL, 0) : found->publisher.options.target;
+    return found == NULL ? slice_of(NULL, 0)
+                         : publisher_target_shown(&found->publisher.options, arena);
 }
 
 int service_stats(void *context, const struct backend_stats_query *query,

@@ -12,15 +12,17 @@ static void write_request(struct json_writer *json, const struct outgoing *outgo
                           const struct publisher_options *options)
 {
     struct encoder headers = {0};
+    struct arena arena = {0};
     outgoing_masked_headers(outgoing, options->target, SIZE_MAX, &headers);
     json_write_begin(json, '{');
     json_member_string(json, "method", "POST");
-    json_member_text(json, "url", options->target);
+    json_member_text(json, "url", publisher_target_shown(options, &arena));
     headers_write(json, encoder_slice(&headers), true);
     json_member_text(json, "body", outgoing->body);
     json_member_null(json, "body_base64"); /* JSON is always text. */
     json_write_end(json, '}');
     encoder_close(&headers);
+    arena_close(&arena);
 }
 
 /* Beside other waiting messages it would share its request with them. */

@@ -18,16 +18,27 @@ static void add_options(json_t *entry, const json_t *shown, const json_t *plain,
     }
 }
 
-/* Returns {"env": "PUBLISHER_7_BEARER_TOKEN"}, or the like for a header. */
-static json_t *variable_of(long long id, const char *kind, const char *field)
+/* Returns {"env": "PUBLISHER_7_BEARER_TOKEN"}, or the like for a header or a topic. */
+static json_t *variable_of(const char *owner, long long id, const char *kind, const char *field)
 {
     struct encoder name = {0};
-    encoder_print(&name, "PUBLISHER_%lld_%s%s", id, kind, field);
+    encoder_print(&name, "%s_%lld_%s%s", owner, id, kind, field);
     for (size_t i = 0; i < name.length; i++)
         name.data[i] = (uint8_t)(isalnum(name.data[i]) ? toupper(name.data[i]) : '_');
     json_t *variable = json_pack("{s:s}", "env", encoder_text(&name));
     encoder_close(&name);
     return variable;
+}
+
+/* Replaces a masked URL by a reference. */
+static void name_url(json_t *entry, const char *field, const char *owner, const json_t *shown)
+{
+    json_t *url = json_object_get(entry, field);
+    if (!json_is_string(url) || !definition_url_is_masked(json_string_value(url)))
+        return;
+    json_t *variable = variable_of(owner, json_count_of(shown, "id"), "", field);
+    json_object_set(variable, "masked", url);
+    json_object_set_new(entry, field, variable);
 }
 
 /* Replaces credentials by references to environment variables, because the API masks them. */
@@ -40,10 +51,10 @@ static void name_credentials(json_t *entry, long long id)
     json_object_foreach_safe(entry, next, field, value)
     {
         if (definition_is_credential(field))
-            json_object_set_new(entry, field, variable_of(id, "", field));
+            json_object_set_new(entry, field, variable_of("PUBLISHER", id, "", field));
     }
     json_object_foreach_safe(headers, next, field, value)
-        json_object_set_new(headers, field, variable_of(id, "HEADER_", field));
+        json_object_set_new(headers, field, variable_of("PUBLISHER", id, "HEADER_", field));
 }
 
 static json_t *topic_entry(const json_t *shown)
@@ -53,6 +64,7 @@ static json_t *topic_entry(const json_t *shown)
     if (definition_topic(entry, "topic", &plain, NULL) == 0)
         add_options(entry, shown, plain.state, definition_topic_fields);
     definition_close(&plain);
+    name_url(entry, "origin_host", "TOPIC", shown);
     return entry;
 }
 
@@ -70,6 +82,7 @@ static json_t *publisher_entry(const json_t *shown)
         add_options(entry, shown, plain.state, definition_publisher_fields);
     definition_close(&plain);
     name_credentials(entry, json_count_of(shown, "id"));
+    name_url(entry, "target", "PUBLISHER", shown);
     return entry;
 }
 

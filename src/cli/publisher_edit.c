@@ -45,7 +45,9 @@ static int create(struct invocation *invocation)
     json_object_set_new(body, "active", json_boolean(!flag_given(invocation, "paused")));
     path_add(&existing, "/api/publishers", NULL, NULL);
     path_query(&existing, "topic", json_text_of(body, "topic"));
-    path_query(&existing, "q", json_text_of(body, "target"));
+    /* Proxies log queries. */
+    if (!json_is_true(json_object_get(body, "target_is_secret")))
+        path_query(&existing, "q", json_text_of(body, "target"));
     int status = creation_run(invocation, &(struct creation){
                                               .path = "/api/publishers",
                                               .existing = encoder_text(&existing),

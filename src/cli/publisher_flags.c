@@ -2,6 +2,11 @@
 #include "publisher.h"
 
 const struct flag publisher_flags[] = {
+    {.name = "target-is-secret",
+     .kind = FLAG_BOOLEAN,
+     .value = "true|false",
+     .place = PLACE_BODY,
+     .help = "never show the target's path and query, as for Slack (default: false)"},
     {.name = "seconds-timeout",
      .kind = FLAG_NUMBER,
      .value = "SECONDS",

@@ -8,6 +8,7 @@
 #include "http/publisher_secrets.h"
 #include "http/request_body.h"
 #include "http/resources.h"
+#include "http/target.h"
 #include "src/targets/publisher_rule.h"
 #include "storage/model/feature_level.h"
 #include "storage/model/target_place.h"
@@ -52,6 +53,11 @@ bool definition_is_internal(const json_t *topic)
 
 /* ---- Credentials ---- */
 
+bool definition_url_is_masked(const char *url)
+{
+    return target_path_is_masked(slice_text(url)) || target_password_is_masked(slice_text(url));
+}
+
 /* Hides a name that looks like a secret, because the user may have written the value in its
  * place. */
 static const char *shown_variable(const char *name)
@@ -80,7 +86,8 @@ static int find_credential(const json_t *reference, const char *field,
 {
     const char *name = json_string_value(json_object_get(reference, "env"));
     const char *path = json_string_value(json_object_get(reference, "file"));
-    if (json_object_size(reference) != 1 || (name == NULL) == (path == NULL))
+    size_t members = json_object_get(reference, "masked") != NULL ? 2 : 1;
+    if (json_object_size(reference) != members || (name == NULL) == (path == NULL))
         return ERR_INVALID;
     const char *value = name != NULL ? getenv(name) : NULL;
     if (path != NULL)
@@ -123,6 +130,13 @@ static void keep_header(json_t *headers, const char *name, struct definition *de
     json_object_set_new(headers, name, json_string(SECRET_MASK));
 }
 
+/* Returns whether a reference names the URL, as the API shows it, that its value stands for. */
+static bool has_masked_url(const json_t *reference)
+{
+    const char *url = json_string_value(json_object_get(reference, "masked"));
+    return url != NULL && definition_url_is_masked(url);
+}
+
 /* Replaces the references in an object by their values. */
 static int resolve(json_t *object, bool headers, const char *where, struct definition *definition,
                    struct error *error)
@@ -153,6 +167,8 @@ static int resolve(json_t *object, bool headers, const char *where, struct defin
             keep_header(object, name, definition);
         else if (credential)
             leave_out(object, name, definition);
+        else if (has_masked_url(value))
+            json_object_set(object, name, json_object_get(value, "masked"));
         else
             return error_set(error, ERR_INVALID, "%s.%s: %s", where, name, definition->missing);
     }
@@ -192,8 +208,9 @@ static char *publisher_key(const char *topic, const char *type, const char *targ
 {
     struct arena arena = {0};
     struct slice place = slice_text(target);
+    /* A target has the same key whether the API masks it or not. */
     if (strcmp(type, "http") == 0)
-        place = target_place(place, &arena);
+        place = target_place(target_mask_path(place, &arena), &arena);
     struct encoder key = {0};
     encoder_print(&key, "%s %s %.*s", topic, type, (int)place.length, (const char *)place.data);
     char *text = strdup(encoder_text(&key));
@@ -324,6 +341,8 @@ int definition_publisher(const json_t *entry, const char *where, struct definiti
                          where);
     json_object_del(ret->body, "moved_from");
     char *text = json_tree_text(ret->body);
+    if (ret->missing != NULL && ret->missing_field == NULL)
+        ret->missing_field = "target";
     rc = check_publisher(text, where, ret, error);
     free(text);
     if (rc == 0 && earlier != NULL)

@@ -5,8 +5,9 @@
  *                      "secret": {"env": "CRM_SECRET"}}]}
  *
  * The fields are those of the API, and a missing option has its default. Credentials are never in
- * the file: they come from {"env": NAME} or {"file": PATH}. A header's value and an origin host may
- * be given in the same way. Thread: any. */
+ * the file: they come from {"env": NAME} or {"file": PATH}. A header's value, a target and an origin
+ * host may be given in the same way. The reference to a URL may have "masked": the URL as the API shows
+ * it, which stands in for a missing value. Thread: any. */
 #ifndef POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 #define POSTOFFICE_DEFINITIONS_DEFINITIONS_H
 
@@ -66,5 +67,7 @@ extern const char *const definition_publisher_fields[];
 /* Returns whether the field must be given as a reference. The API shows it as ***, or a certificate
  * as its subject. */
 bool definition_is_credential(const char *field);
+/* Returns whether a target or an origin host has a mask in place of its secret. */
+bool definition_url_is_masked(const char *url);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "base/memory.h"
+#include "masks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -148,9 +149,12 @@ int definitions_run_take(struct definitions_run *run, const json_t *answer, stru
     run->cursor = json_is_string(cursor) ? json_incref(cursor) : NULL;
     if (run->cursor == NULL)
         run->phase++;
-    return run->phase == PLANNED ? plan_make(&run->wanted, run->lists[0], run->lists[1],
-                                             run->options, &run->plan, error)
-                                 : 0;
+    if (run->phase != PLANNED)
+        return 0;
+    int rc = masks_resolve(&run->wanted, run->lists[0], run->lists[1], error);
+    if (rc != 0)
+        return rc;
+    return plan_make(&run->wanted, run->lists[0], run->lists[1], run->options, &run->plan, error);
 }
 
 /* ---- Refusals ---- */

@@ -132,16 +132,18 @@ static void set_headers(struct host *host, struct slice credentials)
     static char accept[] = "accept: application/json";
     static char no_cache[] = "cache-control: no-cache";
     static const char basic[] = "authorization: Basic ";
+    static const char too_long[] = "the user and password in origin_host are too long";
     struct curl_slist *headers = host->headers;
     headers[0] = (struct curl_slist){.data = accept, .next = &headers[1]};
     headers[1] = (struct curl_slist){.data = no_cache};
+    if (host->fault == too_long)
+        host->fault = NULL;
     if (credentials.length == 0)
         return;
     if (sizeof basic + (credentials.length + 2) / 3 * 4 > CREDENTIALS_MAX) {
-        host->fault = "the user and password in origin_host are too long";
+        host->fault = too_long;
         return;
     }
-    host->fault = NULL;
     memcpy(host->authorization, basic, sizeof basic);
     EVP_EncodeBlock((uint8_t *)host->authorization + sizeof basic - 1, credentials.data,
                     (int)credentials.length);
@@ -217,6 +219,19 @@ static void assign(struct recovery *recovery, const struct topic *topic)
     if (topic->options.recovery_enabled && topic->options.origin_host.length > 0)
         host = host_of(recovery, topic);
     table_set(&recovery->topics, topic->id, host);
+}
+
+/* Forgets the credentials that no topic of the host names any longer. */
+static void review_credentials(struct recovery *recovery, struct host *host)
+{
+    const struct host *each;
+    set_headers(host, slice_of(NULL, 0));
+    for (uint32_t id = 0; (each = table_next(&recovery->topics, &id)) != NULL;) {
+        const struct topic *topic =
+            each == host ? catalog_topic(recovery->parts.catalog, id) : NULL;
+        if (topic != NULL)
+            (void)host_of(recovery, topic);
+    }
 }
 
 static void drop_unwanted(struct recovery *recovery)
@@ -587,11 +602,13 @@ void recovery_applied(struct recovery *recovery, const struct applied *applied)
     else
         return;
     const struct topic *topic = catalog_topic(recovery->parts.catalog, id);
+    struct host *before = table_get(&recovery->topics, id);
     recovery->changed = true;
-    if (topic == NULL) {
-        table_set(&recovery->topics, id, NULL);
+    table_set(&recovery->topics, id, NULL);
+    if (before != NULL)
+        review_credentials(recovery, before);
+    if (topic == NULL)
         return;
-    }
     assign(recovery, topic);
     struct host *host = table_get(&recovery->topics, id);
     if (host != NULL) {

@@ -1,8 +1,10 @@
 #include "http_target.h"
 
 #include "base/clock.h"
+#include "base/endpoint.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "echo_mask.h"
 #include "http_call.h"
 #include "oauth_tokens.h"
 #include "outgoing.h"
@@ -25,6 +27,7 @@ struct request {
     struct shared_message *shared;
     bool allowed;       /* Its first byte may have gone out. */
     bool keeps_headers; /* Also if it succeeds: it is a retry or a test. */
+    bool url_is_secret;
     uint32_t publisher_id;
     uint32_t epoch;
     uint64_t token;
@@ -51,6 +54,7 @@ struct http_target {
     struct http2_targets http2_targets;
     struct signer *signer;
     struct encoder sent_headers; /* Of the attempt that is being reported. */
+    struct encoder response;     /* The same. */
     struct oauth_tokens *tokens;
     struct request_list live;
     struct request_list spare;
@@ -154,6 +158,27 @@ static struct slice sent_headers(struct request *request)
     return encoder_slice(out);
 }
 
+/* Returns the response without the secrets of the request. */
+static struct slice masked_response(struct request *request)
+{
+    const struct http_exchange *exchange = &request->call.exchange;
+    struct encoder *out = &request->target->response;
+    struct echo_mask mask;
+    echo_mask_begin(&mask, exchange->attempt.response);
+    for (uint32_t i = request->outgoing.public_count; i < request->outgoing.header_count; i++)
+        echo_mask_add_header(&mask, request->headers[i].data);
+    if (request->authorization.length > 0)
+        echo_mask_add_header(&mask, (const char *)request->authorization.data);
+    if (request->url_is_secret) {
+        struct slice url = slice_text(exchange->url);
+        (void)endpoint_take_scheme(&url);
+        echo_mask_add(&mask, slice_text((const char *)url.data + endpoint_authority_length(url)));
+    }
+    out->length = 0;
+    echo_mask_write(&mask, out);
+    return encoder_slice(out);
+}
+
 static void report(struct http_call *call)
 {
     struct request *request = container_of(call, struct request, call);
@@ -168,6 +193,8 @@ static void report(struct http_call *call)
         return;
     }
     exchange->attempt.started_ms = request->started_ms;
+    if (exchange->attempt.status != 0 && exchange->attempt.response.length > 0)
+        exchange->attempt.response = masked_response(request);
     exchange->attempt.headers = sent_headers(request);
     struct target_result result = {
         .end = exchange->not_sent ? TARGET_NOT_SENT
@@ -292,6 +319,7 @@ static void http_target_send(struct delivery_target *target, const struct delive
     request->epoch = send->epoch;
     request->token = send->token;
     request->allowed = false;
+    request->url_is_secret = send->options->target_is_secret;
     request->success_statuses.length = 0;
     request->dead_statuses.length = 0;
     encoder_bytes(&request->success_statuses, send->options->success_statuses);
@@ -397,6 +425,7 @@ static void http_target_close(struct delivery_target *target, void (*closed)(voi
     request_free(request);
     signer_free(http->signer);
     encoder_close(&http->sent_headers);
+    encoder_close(&http->response);
     oauth_tokens_close(http->tokens, on_tokens_closed, http);
 }
 

@@ -280,13 +280,15 @@ static void add_pair(struct encoder *out, size_t bytes_max, struct slice name, s
         out->length = length;
 }
 
-/* Of `authorization`, the scheme stays visible. */
+/* Of `authorization`, a known scheme stays visible. Another first word may be the secret. */
 static struct slice masked(struct slice name, const char *value, struct encoder *scratch)
 {
-    const char *space = strchr(value, ' ');
+    static const char *const schemes[] = {"basic ", "bearer ", "digest ", "token ",
+                                          "key ",   "apikey ", "bot "};
     scratch->length = 0;
-    if (is_authorization(name) && space != NULL)
-        encoder_bytes(scratch, slice_of(value, (size_t)(space + 1 - value)));
+    for (size_t i = 0; i < sizeof schemes / sizeof *schemes && is_authorization(name); i++)
+        if (strncasecmp(value, schemes[i], strlen(schemes[i])) == 0)
+            encoder_bytes(scratch, slice_of(value, strlen(schemes[i])));
     encoder_bytes(scratch, slice_text(SECRET_MASK));
     return encoder_slice(scratch);
 }

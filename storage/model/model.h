@@ -94,6 +94,7 @@ enum { SECRET_OVERLAP_MS = 24 * 3600 * 1000 };
 
 struct publisher_options {
     struct slice target;
+    bool target_is_secret; /* Its path and query are a credential: publisher_target_shown(). */
     enum publisher_type type;
     uint32_t timeout_seconds;   /* seconds_timeout */
     uint32_t retry_seconds;     /* seconds_retry */

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/slice_parse.h"
 #include "feature_level.h"
+#include "storage/model/target_place.h"
 
 #include <assert.h>
 
@@ -226,9 +227,15 @@ static struct slice masked_headers(struct slice headers, struct arena *arena)
     return masked;
 }
 
+struct slice publisher_target_shown(const struct publisher_options *options, struct arena *arena)
+{
+    return options->target_is_secret ? target_mask_path(options->target, arena) : options->target;
+}
+
 void publisher_options_mask(struct publisher_options *options, struct slice mask,
                             struct arena *arena)
 {
+    options->target = publisher_target_shown(options, arena);
     OPTIONS_FOREACH (option, publisher_option_table) {
         struct slice *text = option_member(option, options);
         if (option->type == OPTION_HEADERS)

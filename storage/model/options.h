@@ -127,7 +127,9 @@ extern const struct option_table publisher_option_table;
     OPTION(35, success_statuses, "success_statuses", OPTION_STATUSES, \
            .traits = OPTION_CREDENTIAL | OPTION_HTTP_ONLY, LEVEL("success_statuses", 5, "0.4.0")) \
     OPTION(36, dead_statuses, "dead_statuses", OPTION_STATUSES, \
-           .traits = OPTION_HTTP_ONLY, LEVEL("dead_statuses", 5, "0.4.0"))
+           .traits = OPTION_HTTP_ONLY, LEVEL("dead_statuses", 5, "0.4.0")) \
+    OPTION(37, target_is_secret, "target_is_secret", OPTION_BOOLEAN, \
+           .traits = OPTION_HTTP_ONLY, LEVEL("target_is_secret", 5, "0.4.0"))
 /* clang-format on */
 
 /* Expands to the names in the API and a final NULL. */
@@ -167,8 +169,10 @@ void options_list_changes(struct encoder *out, const struct option_table *table,
 void publisher_options_init(struct publisher_options *options);
 /* Replaces all texts by copies in the arena. */
 void publisher_options_copy(struct publisher_options *options, struct arena *arena);
-/* Replaces each secret that is set by `mask`, and each header's value by SECRET_MASK. The new list
- * of headers is in the arena. */
+/* Returns the target as users may see it. A masked one is in the arena. */
+struct slice publisher_target_shown(const struct publisher_options *options, struct arena *arena);
+/* Replaces each secret that is set by `mask`, each header's value by SECRET_MASK, and the target by
+ * the one that is shown. The new texts are in the arena. */
 void publisher_options_mask(struct publisher_options *options, struct slice mask,
                             struct arena *arena);
 /* Returns whether an option with this trait differs. */

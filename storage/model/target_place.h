@@ -1,4 +1,4 @@
-/* target_place.h - normalises the URL of a target.
+/* target_place.h - normalises and masks the URL of a target.
  *
  * Different URLs can lead to the same place. They may differ in the case of scheme and host, the
  * default port, the root's slash, needless escapes, and a fragment, which is never sent.
@@ -14,6 +14,11 @@
 /* Returns the same text for exactly those URLs that lead to the same place. The URL must come from
  * target_read() (http/target.h). */
 struct slice target_place(struct slice url, struct arena *arena);
+
+/* Returns the URL with a mask in place of its path and query: "***-" and the beginning of the
+ * SHA-256 of its place, which tells the targets of one host apart. A masked URL stays as it is. */
+struct slice target_mask_path(struct slice url, struct arena *arena);
+bool target_path_is_masked(struct slice url);
 
 /* Removes one byte from the text, which must not be empty. *ret_escaped says that it was written as
  * %XX. */

@@ -130,6 +130,20 @@ def test_a_failed_delete_never_publishes_twice(node, app):
     assert payloads(node) == [1]
 
 
+def test_a_password_that_no_topic_names_is_not_sent(node, app):
+    def sent():
+        app.keep("orders", 1)
+        assert node.request("PATCH", "/api/topics/orders", {"origin_host": app.url}).status == 200
+        wait_until(lambda: not app.kept, "the host is empty")
+        return app.arrived()[-1].headers.get("authorization")
+
+    for name in ("orders", "other"):
+        node.topic(name, origin_host=app.url.replace("//", "//shop:s3cret@"), recovery_enabled=True)
+    assert sent() == "Basic " + base64.b64encode(b"shop:s3cret").decode()
+    assert node.delete("/api/topics/other").status == 204
+    assert sent() is None
+
+
 def test_a_password(node, app):
     """A corrected one is used at once. Nobody is shown it."""
 

@@ -233,6 +233,27 @@ def test_a_released_program_backs_up_a_new_node(node, new_node, receiver, tmp_pa
 
 
 @needs_released
+@pytest.mark.parametrize("version", VERSIONS)
+def test_apply_stores_no_mask_on_a_released_node(new_node, receiver, version):
+    node = new_node(start=False)
+    node.binary = Path(f"{FOLDER}/{version}/postoffice")
+    node.start().topic(origin_host="https://shop:hunter2@shop.example/")
+    node.publisher(receiver.url, headers={"x-api-key": "real"})
+    url = f"--url={node.url}"
+    definitions = json.loads(run_program("export", url).stdout)
+    headers = definitions["publishers"][0]["headers"]
+    headers["x-team"] = "shop"
+    done = run_program("apply", "-", url, stdin=json.dumps(definitions))
+    assert done.returncode == 0, done
+    headers["x-new"] = {"env": "NOT_SET"}
+    failed = run_program("apply", "-", url, stdin=json.dumps(definitions))
+    assert failed.returncode == 1 and "NOT_SET" in failed.stderr, failed
+    node.publish(1)
+    sent = receiver.wait_requests(1)[0].headers
+    assert (sent["x-api-key"], sent["x-team"], sent.get("x-new")) == ("real", "shop", None)
+
+
+@needs_released
 def test_replays_beside_the_released_program(old_cluster, receiver):
     """Whoever leads, a replay does what the released program can do, and is
     stored as that knows it."""

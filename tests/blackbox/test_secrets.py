@@ -2,12 +2,13 @@
 
 import base64
 import json
+import re
 
 import pytest
 
 import openapi
-from node import wait_until
-from receiver import fail
+from node import run_program, wait_until
+from receiver import Reply, fail
 from test_feature_level import wait_level
 from test_oauth import CLIENT, SECRET, TokenServer
 from test_rules import assert_problem
@@ -44,9 +45,12 @@ def test_no_answer_has_a_secret(node, new_receiver, token_server, authority):
         tokens[name] = node.post("/api/tokens", body).json()["data"]["token"]
         node.token = tokens["admin"]
     certificate, key = (each.read_text() for each in authority.issue("client"))
-    target = new_receiver(fail(422)).url
+    echo = new_receiver(lambda sent: Reply(422, body=f"{sent.path} {sent.headers}".encode()))
+    target = echo.url
     node.topic(origin_host="https://user:origin-password@shop.example/")
-    node.publisher(target + "1", headers=HEADERS, secret=f"whsec_{SIGNING}")
+    node.publisher(
+        target + "/url-credential", target_is_secret=True, headers=HEADERS, secret=f"whsec_{SIGNING}"
+    )
     node.publisher(target + "2", bearer_token="token-of-bearer")
     node.publisher(target + "3", basic_auth="user:basic-password")
     node.publisher(
@@ -61,7 +65,7 @@ def test_no_answer_has_a_secret(node, new_receiver, token_server, authority):
     wait_until(lambda: node.publisher_state(4)["last_error"], "the token was used")
     assert node.post("/api/publishers/1/replay", {}).status == 202
     secrets = [
-        *"own-value key-of-header token-of-bearer basic-password".split(),
+        *"own-value key-of-header token-of-bearer basic-password url-credential".split(),
         *("origin-password", SECRET, "token-1", SIGNING, key.splitlines()[1]),
         base64.b64encode(b"user:basic-password").decode(),
         *tokens.values(),
@@ -181,3 +185,104 @@ def test_oauth_stays_with_its_servers(shared, name, token_server, new_receiver):
     assert patch(shared, identity, guess).status == 200
     tested = shared.post(f"/api/publishers/{identity}/test").json()
     assert other.arrived() == [], json.dumps(tested)
+
+
+# ---- Secret URLs ----
+
+SLACK = "/services/T0001/B0001/url-credential"
+
+
+def test_a_secret_url_is_used_and_changed_but_never_shown(node, receiver):
+    wait_level(node)
+    node.topic()
+    url = receiver.url + SLACK
+    made = node.publisher(url, target_is_secret=True)
+    identity, shown = made["id"], made["target"]
+    assert re.fullmatch(r"http://127.0.0.1:\d+/\*\*\*-[0-9a-f]{12}", shown)
+    assert node.publisher(url + "2", target_is_secret=True)["target"] != shown
+    assert node.get("/api/publishers?q=services").json()["data"] == []
+    assert patch(node, identity, {"target": shown, "description": "new"}).status == 200
+    for body in (
+        {"target_is_secret": False},
+        {"target_is_secret": False, "target": shown},
+        {"target": shown.replace("127.0.0.1", "localhost")},
+    ):
+        assert set(patch(node, identity, body).errors) == {"target"}
+    copied = node.post("/api/publishers", {"topic": "orders", "target": shown})
+    assert set(copied.errors) == {"target"}
+    assert node.post(f"/api/publishers/{identity}/test").status == 200
+    assert receiver.arrived()[-1].path.endswith(SLACK)
+    opened = patch(node, identity, {"target_is_secret": False, "target": url})
+    assert opened.json()["data"]["target"] == url
+
+
+# ---- What a target repeats ----
+
+
+@pytest.mark.parametrize(
+    "options, said, kept",
+    [
+        ({"headers": {"x-api-key": "k3y9"}}, "key k3y9, not k3y95", "key ***, not k3y95"),
+        ({"headers": {"x-team": "a"}}, "a team", "a team"),
+        ({"headers": {"authorization": "token=first-word, c=1"}}, "no first-word", "no ***"),
+        ({"headers": {"content-type": "text/plain"}}, "not text/plain", "not text/plain"),
+        ({"bearer_token": "abcdefgh/ijklmnop"}, r"Bearer abcdefgh\/ijklmnop", r"Bearer ***\/***"),
+        ({"bearer_token": "abcdefghijklmnop"}, "x" * 4086 + "abcdefghijklmnop", "x" * 4086 + "***"),
+        ({"basic_auth": "shop:hunter2"}, "shop:hunter2 c2hvcDpodW50ZXIy", "shop:*** ***"),
+        ({"basic_auth": "sk_live_1234:"}, "unknown sk_live_1234", "unknown ***"),
+        ({"target_is_secret": True}, f"Cannot POST /hook{SLACK}", "Cannot POST ***"),
+    ],
+    ids=range(9),
+)
+def test_secrets_in_a_response_are_masked(shared, name, new_receiver, options, said, kept):
+    wait_level(shared)
+    shared.topic(name)
+    target = new_receiver(fail(401, body=said.encode())).url + SLACK
+    identity = shared.publisher(target, name, **options)["id"]
+    tested = shared.post(f"/api/publishers/{identity}/test")
+    assert tested.json()["data"]["test"]["response"] == kept
+    assert b"first-word" not in tested.body
+
+
+# ---- export and apply ----
+
+
+def apply(node, text, **variables):
+    return run_program("apply", "-", f"--url={node.url}", stdin=text, env=variables)
+
+
+def test_export_and_apply_make_no_mask_a_secret(node, new_node, receiver):
+    url, origin = receiver.url + SLACK, "https://shop:hunter2@shop.example/"
+    other = new_node()
+    wait_level(node)
+    wait_level(other)
+    node.topic(origin_host=origin)
+    node.publisher(url, target_is_secret=True)
+    node.publisher(url + "2", target_is_secret=True)
+    text = run_program("export", f"--url={node.url}").stdout
+    assert "hunter2" not in text and "url-credential" not in text
+    variables = {
+        "TOPIC_1_ORIGIN_HOST": origin, "PUBLISHER_1_TARGET": url, "PUBLISHER_2_TARGET": url + "2"
+    }
+    for given in ({}, variables):
+        assert "nothing to change" in apply(node, text, **given).stdout
+    for missing in variables:
+        failed = apply(other, text, **{**variables, missing: ""})
+        assert failed.returncode == 1 and missing in failed.stderr, failed
+        assert other.get("/api/topics").json()["data"] == []
+    done = apply(other, text, **variables)
+    assert done.returncode == 0 and "url-credential" not in done.stdout + done.stderr, done
+    assert other.post("/api/publishers/1/test").status == 200
+    assert receiver.arrived()[-1].path.endswith(SLACK)
+
+
+def test_the_mask_is_no_password_of_an_origin_host(node):
+    shown = node.topic(origin_host="https://shop:hunter2@shop.example/")["origin_host"]
+
+    def change(url):
+        return node.request("PATCH", "/api/topics/orders", {"origin_host": url})
+
+    assert change(shown).status == 200
+    assert set(change(shown.replace("example", "test")).errors) == {"origin_host"}
+    copied = node.post("/api/topics", {"name": "copy", "origin_host": shown})
+    assert set(copied.errors) == {"origin_host"}

@@ -519,8 +519,9 @@ static struct slice on_publisher_topic(void *context, uint32_t publisher_id)
     return slice_text(publisher_id == 7 ? "orders" : "");
 }
 
-static struct slice on_publisher_target(void *context, uint32_t publisher_id)
+static struct slice on_publisher_target(void *context, uint32_t publisher_id, struct arena *arena)
 {
+    (void)arena;
     (void)context;
     return slice_text(publisher_id == 7 ? "https://example.com/in" : "");
 }

@@ -1062,6 +1062,8 @@ export interface components {
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
             dead_statuses?: number[] | null;
+            /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
+            target_is_secret?: boolean | null;
             /**
              * @description Default: none.
              * @enum {unknown}
@@ -1144,6 +1146,8 @@ export interface components {
             success_statuses?: number[] | null;
             /** @description Statuses that make a dead letter at once. Default: none. */
             dead_statuses?: number[] | null;
+            /** @description true: the target's path and query are a credential, and answers mask them. Default: false. */
+            target_is_secret?: boolean | null;
             /**
              * @description Default: none.
              * @enum {unknown}
@@ -1260,6 +1264,7 @@ export interface components {
             rate_limit_per_minute: number | null;
             success_statuses: number[];
             dead_statuses: number[];
+            target_is_secret: boolean;
             /** @enum {unknown} */
             ordering: "none" | "key" | "strict";
             /** @enum {unknown} */

@@ -31,6 +31,13 @@ export const publisherOptions: Option[] = [
         first: true,
     },
     {
+        name: 'target_is_secret',
+        label: 'The URL is a secret',
+        hint: 'As for Slack, Discord or Teams. Its path and query are never shown again.',
+        kind: 'switch',
+        first: true,
+    },
+    {
         name: 'description',
         label: 'Description',
         hint: 'Whose it is, and whom to call.',

@@ -1,0 +1,104 @@
+#include "masks.h"
+
+#include "storage/model/model.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const char *text_of(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+static bool is_mask(const json_t *value)
+{
+    return json_is_string(value) && strcmp(json_string_value(value), SECRET_MASK) == 0;
+}
+
+static const char *reason_of(const struct definition *wanted)
+{
+    return wanted->missing != NULL ? wanted->missing : "the file has " SECRET_MASK " in its place";
+}
+
+static json_t *index_of(const json_t *list, char *(*key_of)(const json_t *shown))
+{
+    json_t *index = json_object();
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        char *key = key_of(json_array_get(list, i));
+        json_object_set(index, key, json_array_get(list, i));
+        free(key);
+    }
+    return index;
+}
+
+static bool lacks_url(const struct definition *wanted, const json_t *shown, const char *field)
+{
+    const char *url = text_of(wanted->body, field);
+    return definition_url_is_masked(url) && strcmp(url, text_of(shown, field)) != 0;
+}
+
+static json_t *find_header(const json_t *shown, const char *name)
+{
+    const char *each;
+    json_t *value;
+    json_object_foreach(json_object_get(shown, "headers"), each, value)
+    {
+        if (strcasecmp(each, name) == 0)
+            return value;
+    }
+    return NULL;
+}
+
+/* Returns false if a mask stands for a header that is not stored. */
+static bool resolve_headers(struct definition *wanted, const json_t *shown)
+{
+    json_t *headers = json_object_get(wanted->body, "headers");
+    const char *name;
+    json_t *value;
+    json_object_foreach(headers, name, value)
+    {
+        json_t *stored = find_header(shown, name);
+        if (is_mask(value) && stored == NULL)
+            return false;
+        if (is_mask(value))
+            json_object_set(headers, name, stored);
+        if (stored != NULL && !is_mask(stored))
+            json_object_set(json_object_get(wanted->state, "headers"), name,
+                            json_object_get(headers, name));
+    }
+    return true;
+}
+
+static int resolve_publisher(struct definition *wanted, const json_t *index, struct error *error)
+{
+    const json_t *shown = json_object_get(index, wanted->key);
+    if (shown == NULL)
+        shown = json_object_get(index, wanted->earlier_key);
+    if (!lacks_url(wanted, shown, "target") && resolve_headers(wanted, shown))
+        return 0;
+    return error_set(error, ERR_INVALID, "the publisher %s -> %s lacks a credential: %s",
+                     text_of(wanted->state, "topic"), text_of(wanted->state, "target"),
+                     reason_of(wanted));
+}
+
+int masks_resolve(struct definitions *wanted, const json_t *topics, const json_t *publishers,
+                  struct error *error)
+{
+    json_t *index = index_of(topics, definition_key_topic);
+    int rc = 0;
+    for (size_t i = 0; i < wanted->topic_count && rc == 0; i++) {
+        const struct definition *topic = &wanted->topics[i];
+        if (lacks_url(topic, json_object_get(index, topic->key), "origin_host"))
+            rc = error_set(error, ERR_INVALID,
+                           "the topic %s lacks the password of its origin_host: %s", topic->key,
+                           reason_of(topic));
+    }
+    json_decref(index);
+    index = index_of(publishers, definition_key_publisher);
+    for (size_t i = 0; i < wanted->publisher_count && rc == 0; i++)
+        rc = resolve_publisher(&wanted->publishers[i], index, error);
+    json_decref(index);
+    return rc;
+}
