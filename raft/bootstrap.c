@@ -168,8 +168,8 @@ static int describe_missing(const struct bootstrap *bootstrap,
     if (member->has_log)
         return error_set(
             ret, ERR_CONFLICT,
-            "node %u has a cluster and does not answer this node: its /api/cluster shows whether "
-            "it was once started alone, or has another address for node %u",
+            "node %u has a cluster and does not answer this node: its log shows whether it was "
+            "once started alone, its /api/cluster whether it has another address for node %u",
             member->node_id, bootstrap->node_id);
     return error_set(ret, ERR_UNAVAILABLE,
                      "node %u does not answer: does it reach this node (%u) at its address in "

@@ -52,7 +52,7 @@ struct cluster_options {
     struct ssl_ctx_st *credentials; /* Borrowed; the cluster takes a reference. */
     const char *data_dir;           /* Named in errors; NULL: `directory`. */
     /* The initial members, the same on all of them. With none, or only itself, this node starts a
-     * cluster alone. The list is ignored once there is a log, except for MEMBER_MISCONFIGURED. */
+     * cluster alone. The list is ignored once there is a log, except for MEMBER_GROWING. */
     const struct cluster_address *members;
     size_t members_count;
     enum cluster_start start;

@@ -221,8 +221,7 @@ void admit_on_request(void *context, uint64_t from, struct slice bytes, struct w
                refusal == NULL ? "it will ask to join" : refusal);
     } else if (!member_has_log(cluster->state)) {
         answer(wire, JOIN_RETRY, JOIN_TEXT_NO_LOG);
-    } else if (request.type == JOIN_PROBE && cluster_was_always_alone(cluster)) {
-        /* This node may have started alone by mistake, so nobody joins it unasked. */
+    } else if (request.type == JOIN_PROBE && cluster_may_be_alone_by_mistake(cluster)) {
         answer(wire, JOIN_REFUSED, "it has a cluster of its own");
     } else if (request.type == JOIN_PROBE) {
         answer(wire, JOIN_ACCEPTED, "");

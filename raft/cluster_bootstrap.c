@@ -23,6 +23,11 @@ bool cluster_was_always_alone(const struct cluster *cluster)
            replica_configuration(cluster->replica) <= 1;
 }
 
+bool cluster_may_be_alone_by_mistake(const struct cluster *cluster)
+{
+    return cluster->options.members_count == 0 && cluster_was_always_alone(cluster);
+}
+
 /* A name and an IP address may be one machine; two names, or two IP addresses, are not. */
 static bool may_be_the_same(const char *listed, const char *advertised)
 {
@@ -75,16 +80,13 @@ void initial_start(struct cluster *cluster)
         check_list_is_current(cluster);
         return;
     }
-    if (cluster->state == MEMBER_MISCONFIGURED) {
-        bootstrap_init_done(&cluster->bootstrap, vote->node_id, 0, vote->log_id);
-        cluster->wait.fail_at_ms = clock_ms() + GRACE_MS;
-    } else if (cluster->state == MEMBER_BOOTSTRAPPING) {
+    if (cluster->state == MEMBER_BOOTSTRAPPING) {
         bootstrap_init(&cluster->bootstrap, options->node_id, vote->nonce, options->members,
                        options->members_count);
         LOG_INFO("raft", "waiting for all first members before the cluster is founded",
                  FIELD_U64("node", options->node_id), FIELD_U64("members", options->members_count));
         check_own_address(options);
-    } else {
+    } else if (cluster->state != MEMBER_GROWING) {
         return;
     }
     for (size_t i = 0; i < options->members_count; i++)
@@ -96,8 +98,39 @@ void initial_start(struct cluster *cluster)
 void initial_send(struct cluster *cluster, uint32_t node_id)
 {
     uint8_t message[BOOTSTRAP_MESSAGE_BYTES];
+    if (cluster->bootstrap.count == 0) /* A growing node founds nothing. */
+        return;
     bootstrap_encode(&cluster->bootstrap, message);
     gossip_send(cluster, node_id, CALL_BOOTSTRAP, slice_of(message, sizeof message));
+}
+
+static bool is_reached(const struct cluster *cluster, const struct member *member)
+{
+    return transport_connected(cluster->transport, member->node_id, CHANNEL_CALLS);
+}
+
+/* Only a node with a log has an incarnation. */
+static bool has_log(const struct member *member)
+{
+    return member->proved_id >> 16 != 0;
+}
+
+/* Returns whether a node in MEMBER_GROWING must go on waiting. A member of another cluster is
+ * never reached: the handshake refuses it. */
+static bool describe_growing_wait(const struct cluster *cluster, struct error *ret)
+{
+    for (unsigned i = 0; i < cluster->members_count; i++) {
+        const struct member *member = cluster->members[i];
+        if (is_reached(cluster, member) && !has_log(member))
+            continue;
+        error_set(ret, ERR_UNAVAILABLE,
+                  "this node holds a cluster of its own, and waits until all others of "
+                  "--initial-cluster are reached and empty: node %u is not. To stay alone, let the "
+                  "list name only this node",
+                  member->node_id);
+        return true;
+    }
+    return false;
 }
 
 /* Logs each new reason once, if it lasts. */
@@ -107,6 +140,8 @@ static void log_missing_members(struct cluster *cluster, uint64_t now_ms)
     struct error reason = {0};
     if (cluster->state == MEMBER_BOOTSTRAPPING)
         bootstrap_describe_wait(&cluster->bootstrap, &reason);
+    else if (cluster->state == MEMBER_GROWING)
+        describe_growing_wait(cluster, &reason);
     if (strcmp(wait->reason.text, reason.text) != 0) {
         bool logged = strcmp(wait->refusal.text, reason.text) == 0;
         wait->reason = reason;
@@ -118,23 +153,19 @@ static void log_missing_members(struct cluster *cluster, uint64_t now_ms)
     LOG_WARN("raft", "the cluster is not founded yet", FIELD_TEXT("reason", reason.text));
 }
 
-/* Returns whether all members are connected. If one has a log, this node is either just slower and
- * follows in a moment, or it has to join: it asks after the grace period. */
-static bool update_reachable(struct cluster *cluster)
+/* If a member has a log, this node is either just slower and follows in a moment, or it has to
+ * join: it asks after the grace period. */
+static void update_reachable(struct cluster *cluster)
 {
-    bool all = true;
     bool any_log = false;
     for (unsigned i = 0; i < cluster->members_count; i++) {
         const struct member *member = cluster->members[i];
-        bool has_log = member->proved_id >> 16 != 0;
-        bool reached = transport_connected(cluster->transport, member->node_id, CHANNEL_CALLS);
-        bootstrap_set_peer(&cluster->bootstrap, member->node_id, reached, has_log);
-        any_log |= has_log;
-        all &= reached;
+        bootstrap_set_peer(&cluster->bootstrap, member->node_id, is_reached(cluster, member),
+                           has_log(member));
+        any_log |= has_log(member);
     }
     if (!any_log || cluster->wait.probe_at_ms == 0)
         cluster->wait.probe_at_ms = any_log ? clock_ms() + GRACE_MS : 0;
-    return all;
 }
 
 void initial_tick(struct cluster *cluster, uint64_t now_ms)
@@ -142,19 +173,12 @@ void initial_tick(struct cluster *cluster, uint64_t now_ms)
     struct error error = {0};
     if (cluster->state == MEMBER_JOINING || cluster->state == MEMBER_REMOVED)
         return;
-    if (cluster->state == MEMBER_MISCONFIGURED && now_ms >= cluster->wait.fail_at_ms) {
-        /* The others would wait for ever, while this node kept messages on one disk. */
-        error_set(&error, ERR_CONFLICT,
-                  "%s holds a cluster of this node alone, but --initial-cluster names others: to "
-                  "begin with them, move it away (its messages stay there) and start again; to "
-                  "stay alone, leave the list out",
-                  cluster->options.data_dir);
-        cluster_fail(cluster, &error);
-        return;
+    if (cluster->state == MEMBER_GROWING && !describe_growing_wait(cluster, &error)) {
+        /* They join one by one, like any new member. */
+        members_clear(cluster);
+        cluster_create_log(cluster, cluster->dir.vote.log_id);
     }
-    /* A misconfigured node may fail at the next tick if all get this message. */
-    if (update_reachable(cluster))
-        cluster->wait.fail_at_ms = now_ms;
+    update_reachable(cluster);
     for (unsigned i = 0; i < cluster->members_count; i++)
         initial_send(cluster, cluster->members[i]->node_id);
     log_missing_members(cluster, now_ms);
@@ -182,12 +206,13 @@ static void answer_waiting(struct cluster *cluster, uint32_t from)
     struct error error = {0};
     initial_send(cluster, from);
     if (cluster->replica == NULL || members_find(cluster, from) != NULL ||
-        !cluster_was_always_alone(cluster))
+        !cluster_may_be_alone_by_mistake(cluster))
         return;
-    error_set(&error, ERR_CONFLICT,
-              "this node has a cluster of its own: to begin one with node %u, stop this node, move "
-              "%s away (its messages stay there) and start it with the same --initial-cluster",
-              from, cluster->options.data_dir);
+    error_set(
+        &error, ERR_CONFLICT,
+        "this node has a cluster of its own: for node %u to join it, start this node with the "
+        "same --initial-cluster",
+        from);
     log_refusal(cluster, "another node waits for this one, which will never join it", &error, from);
 }
 

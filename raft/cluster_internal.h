@@ -94,7 +94,6 @@ struct bootstrap_wait {
     struct error refusal; /* The last one that was logged. */
     struct log_throttle refusals;
     uint64_t probe_at_ms; /* When to ask a member that has a log; 0: none was seen. */
-    uint64_t fail_at_ms;  /* In MEMBER_MISCONFIGURED. */
 };
 
 struct cluster {
@@ -176,13 +175,15 @@ void cluster_trim(struct cluster *cluster);
 
 /* --- cluster_open.c --- */
 
-/* Enters MEMBER_CREATING, and MEMBER_ACTIVE once the log exists. */
+/* Enters MEMBER_CREATING, and MEMBER_ACTIVE once the log exists and is open. */
 void cluster_create_log(struct cluster *cluster, uint64_t log_id);
 
 /* --- cluster_bootstrap.c --- */
 
 /* Returns whether the cluster has never had a member besides this node. */
 bool cluster_was_always_alone(const struct cluster *cluster);
+/* Returns whether it also has no list of members. Then nobody joins it unasked. */
+bool cluster_may_be_alone_by_mistake(const struct cluster *cluster);
 /* Prepares for the current state. Call it again when the node has got its log. */
 void initial_start(struct cluster *cluster);
 void initial_tick(struct cluster *cluster, uint64_t now_ms);

@@ -165,7 +165,7 @@ static int open_existing(struct cluster *cluster, struct error *error)
     take_log(cluster, &opening);
     if (rc != 0 || cluster->options.members_count <= 1 || !cluster_was_always_alone(cluster))
         return rc;
-    cluster->state = MEMBER_MISCONFIGURED;
+    cluster->state = MEMBER_GROWING;
     log_close(cluster->log);
     replica_free(cluster->replica);
     cluster->log = NULL;
@@ -180,7 +180,9 @@ static void create(uv_work_t *work)
 {
     struct opening *opening = container_of(work, struct opening, work);
     struct error *error = &opening->error;
-    int rc = cluster_dir_create_log(&opening->dir, &opening->cluster->options, error);
+    int rc = 0;
+    if (opening->dir.vote.stage == VOTE_EMPTY)
+        rc = cluster_dir_create_log(&opening->dir, &opening->cluster->options, error);
     if (rc == 0)
         rc = open_log(opening, error);
     if (rc == 0)
@@ -203,7 +205,10 @@ static void on_created(uv_work_t *work, int status)
     } else if (opening->error.code != 0) {
         cluster_fail(cluster, &opening->error);
     } else {
-        LOG_INFO("raft", "the cluster is founded", FIELD_U64("node", cluster->options.node_id),
+        LOG_INFO("raft",
+                 cluster_was_always_alone(cluster) ? "this node goes on, and the others join it"
+                                                   : "the cluster is founded",
+                 FIELD_U64("node", cluster->options.node_id),
                  FIELD_U64("members", cluster->options.members_count));
         members_cluster_id(cluster, cluster_id);
         transport_identify(cluster->transport, cluster_id, vote_raft_id(&cluster->dir.vote));

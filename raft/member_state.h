@@ -14,11 +14,12 @@
 enum member_state {
     /* The node has no log. */
     MEMBER_BOOTSTRAPPING, /* Waits for the other initial members (bootstrap.h). */
-    MEMBER_CREATING,      /* All have agreed; a worker thread creates the log. */
+    MEMBER_CREATING,      /* All have agreed; a worker thread creates or opens the log. */
     MEMBER_JOINING,       /* Asks to be added, and fetches a snapshot. */
     MEMBER_REMOVED,       /* Waits for an invitation. */
-    /* Has a cluster of its own, but --initial-cluster names others: tells them, and fails. */
-    MEMBER_MISCONFIGURED,
+    /* Has a cluster of its own, but --initial-cluster names others. It opens its log once they
+     * are all reached and empty: otherwise two clusters could serve side by side. */
+    MEMBER_GROWING,
     /* The node has a log. */
     MEMBER_ACTIVE,
     MEMBER_DAMAGED, /* Asks to be removed, in order to join again empty. */

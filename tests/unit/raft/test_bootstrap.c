@@ -151,7 +151,7 @@ static void test_what_is_lacking_is_named(void **state)
     /* Its cluster may be one of several, which must not be thrown away. */
     bootstrap_set_peer(&own, 1, true, true);
     assert_true(bootstrap_describe_wait(&own, &error));
-    assert_non_null(strstr(error.text, "its /api/cluster shows"));
+    assert_non_null(strstr(error.text, "its log shows whether"));
     assert_null(strstr(error.text, "move"));
     bootstrap_init_done(&alone, 1, 0, 77);
     assert_int_equal(tell(&alone, &own, &id), ERR_CONFLICT);

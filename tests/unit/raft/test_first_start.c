@@ -55,43 +55,41 @@ static void start_alone(const struct cluster_address *members, size_t count)
     trio_stop(&trio, 0);
 }
 
-static bool knows_why(struct trio *three)
+static bool first_is_active(struct trio *three)
 {
-    const char *words = cluster_status(three->members[1].cluster).waits_for;
-    return words != NULL && strstr(words, "node 1 has a cluster of its own");
+    return cluster_status(three->members[0].cluster).state == MEMBER_ACTIVE;
 }
 
-/* Everybody says so, and without its old directory it is a first member like the others. */
-static void refuse_and_begin_anew(void)
+static bool waits_for_the_third(struct trio *three)
 {
-    struct trio_member *first = &trio.members[0];
-    trio_open_all(&trio);
-    while (first->failed == 0)
-        uv_run(&trio.loop, UV_RUN_ONCE);
-    expect_words(first->error.text, "holds a cluster of this node alone");
-    expect_words(first->error.text, first->directory);
-    first->failed = 0;
-    trio_run_until(&trio, knows_why, "words on the others");
-    trio_stop(&trio, 0);
-    trio_wipe(&trio, 0);
-    trio_open(&trio, 0);
-    trio_submit(&trio, 3, 100);
-    trio_agree(&trio);
+    const char *words = cluster_status(three->members[0].cluster).waits_for;
+    return words != NULL && strstr(words, "node 3 is not") != NULL;
 }
 
-static void test_who_was_started_alone_is_refused(void **state)
-{
-    (void)state;
-    start_alone(NULL, 0);
-    refuse_and_begin_anew();
-}
-
-/* That list was never one of several members either. */
-static void test_a_list_of_one_does_not_grow(void **state)
+static void test_who_was_alone_goes_on_once_all_others_are_empty(void **state)
 {
     (void)state;
     start_alone(trio.addresses, 1);
-    refuse_and_begin_anew();
+    trio_open(&trio, 0);
+    trio_open(&trio, 1);
+    trio_run_until(&trio, waits_for_the_third, "the reason");
+    trio_open(&trio, 2);
+    trio_run_until(&trio, first_is_active, "the first one's start");
+    assert_null(cluster_status(trio.members[0].cluster).waits_for);
+}
+
+static void test_who_was_alone_does_not_serve_beside_a_cluster(void **state)
+{
+    (void)state;
+    trio_open_all(&trio);
+    trio_submit(&trio, 3, 100);
+    trio_agree(&trio);
+    trio_stop(&trio, 0);
+    trio_wipe(&trio, 0);
+    start_alone(NULL, 0);
+    trio_open(&trio, 0);
+    trio_run_for(&trio, 1000);
+    assert_int_equal(cluster_status(trio.members[0].cluster).state, MEMBER_GROWING);
 }
 
 /* Members of before, members that have gone, an address of before: a list that is older than its
@@ -184,9 +182,12 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
-        TEST(test_who_was_started_alone_is_refused),   TEST(test_a_list_of_one_does_not_grow),
-        TEST(test_an_older_list_is_no_error),          TEST(test_a_wrong_address_can_be_corrected),
-        TEST(test_swapped_ids_can_be_corrected),       TEST(test_nobody_begins_alone_unasked),
+        TEST(test_who_was_alone_goes_on_once_all_others_are_empty),
+        TEST(test_who_was_alone_does_not_serve_beside_a_cluster),
+        TEST(test_an_older_list_is_no_error),
+        TEST(test_a_wrong_address_can_be_corrected),
+        TEST(test_swapped_ids_can_be_corrected),
+        TEST(test_nobody_begins_alone_unasked),
         TEST(test_who_waits_is_not_alone_by_accident),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
