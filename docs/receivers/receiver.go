@@ -21,7 +21,8 @@ func main() {
 	if err != nil || len(key) == 0 {
 		log.Fatal("SECRET is not the secret of a publisher")
 	}
-	var seen sync.Map // Keep this in your database, and write it with your work.
+	seen := map[string]bool{} // Keep this in your database, and write it with your work.
+	var working sync.Mutex
 	receive := func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		message, sent := r.Header.Get("webhook-id"), r.Header.Get("webhook-timestamp")
@@ -34,8 +35,13 @@ func main() {
 		seconds, _ := strconv.ParseInt(sent, 10, 64)
 		if !signed || time.Since(time.Unix(seconds, 0)).Abs() > 5*time.Minute {
 			w.WriteHeader(http.StatusUnauthorized)
-		} else if _, known := seen.LoadOrStore(message+" "+r.Header.Get("postoffice-replay"), true); !known {
+			return
+		}
+		working.Lock()
+		defer working.Unlock()
+		if delivery := message + " " + r.Header.Get("postoffice-replay"); !seen[delivery] {
 			fmt.Println(string(body)) // Your work goes here.
+			seen[delivery] = true
 		}
 	}
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), http.HandlerFunc(receive)))

@@ -3,7 +3,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { createServer } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 
-const key = Buffer.from(process.env.SECRET.replace('whsec_', ''), 'base64')
+const key = Buffer.from((process.env.SECRET ?? '').replace('whsec_', ''), 'base64')
+if (key.length === 0) throw new Error('SECRET is not the secret of a publisher')
 const seen = new Set() // Keep this in your database, and write it with your work.
 
 createServer(async (request, response) => {

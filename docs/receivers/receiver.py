@@ -5,7 +5,9 @@ import os
 import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
-key = base64.b64decode(os.environ["SECRET"].removeprefix("whsec_"))
+key = base64.b64decode(os.environ.get("SECRET", "").removeprefix("whsec_"))
+if not key:
+    raise SystemExit("SECRET is not the secret of a publisher")
 seen: set[tuple[str, str]] = set()  # Keep this in your database, and write it with your work.
 
 

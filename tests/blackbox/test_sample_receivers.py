@@ -1,12 +1,15 @@
 """The samples in docs/receivers verify signatures, drop duplicates and let replays through."""
 
 import base64
+import contextlib
 import hmac
 import http.client
 import os
+import re
 import shutil
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -18,10 +21,17 @@ SAMPLES = Path(__file__).parents[2] / "docs" / "receivers"
 KEY = b"0123456789abcdef0123456789abcdef"
 SECRET = "whsec_" + base64.b64encode(KEY).decode()
 PROGRAMS = {"py": "python3", "mjs": "node", "go": "go", "php": "php"}
+# Work that fails for the body 1, in place of a sample's own.
+FAILING = {
+    "py": 'assert body != b"1"; ',
+    "mjs": "if (body.toString() === '1') return response.destroy(); ",
+    "go": 'if string(body) == "1" { panic("failed") }; ',
+    "php": "if ($body === '1') { http_response_code(500); exit; } ",
+}
 
 
-def command(suffix, port, folder):
-    source = SAMPLES / f"receiver.{suffix}"
+def command(source, port, folder):
+    suffix = source.suffix[1:]
     if suffix == "go":  # `go run` would leave its child running.
         subprocess.run(["go", "build", "-o", folder / "receiver", source], check=True)
         return [folder / "receiver"]
@@ -35,20 +45,41 @@ def listens(port):
 
 
 @pytest.fixture(params=PROGRAMS)
-def sample(request, tmp_path):
-    """Starts a sample; gives its port, and a function that returns the bodies it processed."""
+def source(request):
     if not shutil.which(PROGRAMS[request.param]):
         pytest.skip("needs Go and PHP: scripts/test --slow")
-    port, printed = free_port(), tmp_path / "printed"
-    settings = {**os.environ, "SECRET": SECRET, "PORT": str(port), "TMPDIR": str(tmp_path)}
+    return SAMPLES / f"receiver.{request.param}"
+
+
+@contextlib.contextmanager
+def running(source, folder, secret=SECRET):
+    """Gives the sample's port, None if it has ended, and a function that returns the bodies that
+    it has processed."""
+    port, printed = free_port(), folder / "printed"
+    settings = {**os.environ, "SECRET": secret, "PORT": str(port), "TMPDIR": str(folder)}
     with printed.open("w") as out:
-        process = subprocess.Popen(command(request.param, port, tmp_path), env=settings, stdout=out)
+        process = subprocess.Popen(command(source, port, folder), env=settings, stdout=out)
     try:
-        wait_until(lambda: listens(port), "the sample listens")
-        yield port, lambda: printed.read_text().splitlines()
+        wait_until(lambda: process.poll() or listens(port), "the sample listens")
+        yield None if process.poll() else port, lambda: printed.read_text().splitlines()
     finally:
         process.kill()
         process.wait()
+
+
+@pytest.fixture
+def sample(source, tmp_path):
+    with running(source, tmp_path) as started:
+        yield started
+
+
+def signed(key, body, sent):
+    digest = hmac.digest(key, f"msg_1.{sent}.".encode() + body, "sha256")
+    return {
+        "webhook-id": "msg_1",
+        "webhook-timestamp": str(sent),
+        "webhook-signature": "v1," + base64.b64encode(digest).decode(),
+    }
 
 
 def send(port, body, headers):
@@ -93,16 +124,29 @@ def test_wrong_requests_are_refused(node, receiver, sample):
     node.publish(1)
     node.wait_backlog(publisher)
     real = dict(receiver.arrived()[0].headers)
-    long_ago = int(real["webhook-timestamp"]) - 3600
-    digest = hmac.digest(KEY, f"{real['webhook-id']}.{long_ago}.1".encode(), "sha256")
-    old = {
-        **real,
-        "webhook-timestamp": str(long_ago),
-        "webhook-signature": "v1," + base64.b64encode(digest).decode(),
-    }
+    old = signed(KEY, b"1", int(real["webhook-timestamp"]) - 3600)
     assert send(port, b"2", real) == 401
     assert send(port, b"1", old) == 401
     assert send(port, b"1", {}) == 401
     assert processed() == []
     assert send(port, b"1", real) < 300
     assert processed() == ["1"]
+
+
+@pytest.mark.parametrize("secret", ["", "whsec_"])
+def test_an_empty_secret_is_refused(source, tmp_path, secret):
+    with running(source, tmp_path, secret) as (port, processed):
+        # PHP reads its script only for a request.
+        assert port is None or send(port, b"1", signed(b"", b"1", int(time.time()))) == 500
+        assert "1" not in processed()
+
+
+def test_a_message_whose_work_failed_is_no_duplicate(source, tmp_path):
+    changed = tmp_path / source.name
+    work = r"(?m)^(\s*)(.* Your work goes here)"
+    changed.write_text(re.sub(work, rf"\1{FAILING[source.suffix[1:]]}\2", source.read_text()))
+    with running(changed, tmp_path) as (port, processed):
+        with contextlib.suppress(ConnectionError):
+            assert send(port, b"1", signed(KEY, b"1", int(time.time()))) == 500
+        assert send(port, b"2", signed(KEY, b"2", int(time.time()))) < 300
+        assert processed() == ["2"]
