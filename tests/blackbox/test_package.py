@@ -131,6 +131,17 @@ def test_its_life(system, package, receiver, tmp_path):
         "it has the message",
     )
     deliver(system, client, receiver, '{"number": 2}')
+    assert not (system.tree / "bin" / "kill").exists()
+    system.run("systemctl", "reload", "postoffice")
+    assert told(system, "MainPID") == process
+
+    system.run("systemctl", "stop", "postoffice")
+    install(system, package)
+    assert told(system, "UnitFileState") == "enabled"
+    assert told(system, "ActiveState") == "inactive", "an upgrade starts no node that was stopped"
+    assert told(system, "NeedDaemonReload") == "no"
+    system.run("systemctl", "start", "postoffice")
+    process = told(system, "MainPID")
 
     system.run("dpkg", "--remove", "postoffice")
     assert process not in system.run("ls", "/proc").split()
