@@ -26,7 +26,7 @@ slow_builds() {
 }
 
 slow_blackbox() {
-    local own=(tests/blackbox/test_{weather,released,aged_data,manifests}.py
+    local own=(tests/blackbox/test_{weather,released,aged_data,manifests,chart}.py
         tests/blackbox/test_{package,release,image,fresh_machine}.py)
     tests "black box on release" black_box release 3 tests/blackbox "${own[@]/#/--ignore=}"
     # shellcheck disable=SC2154 # scripts/test has the list.
@@ -57,7 +57,7 @@ check_manifests() {
     mkdir -p "$POSTOFFICE_MANIFESTS" &&
         cp tests/kubernetes/{check.mjs,package*.json} "$POSTOFFICE_MANIFESTS" &&
         npm ci --prefix "$POSTOFFICE_MANIFESTS" --ignore-scripts --no-audit --no-fund &&
-        black_box release 1 tests/blackbox/test_manifests.py
+        black_box release 1 tests/blackbox/test_{manifests,chart}.py
 }
 
 check_workflows() {
@@ -128,9 +128,9 @@ slow() { # $@: the suites; none: all
 # shellcheck disable=SC2154 # $logs and $report are those of steps.sh.
 operators_life() {
     local cluster=tests/kubernetes/cluster released
-    released=$(scripts/released) && git show a954d34:Dockerfile >"$logs/Dockerfile" &&
+    released=$(scripts/released) && git show a9f1fa84:Dockerfile >"$logs/Dockerfile" &&
         $cluster image build-release/postoffice Dockerfile 0.4.0 &&
-        $cluster image "$released/0.2.0/postoffice" "$logs/Dockerfile" 0.2.0 &&
+        $cluster image "$released/0.3.0/postoffice" "$logs/Dockerfile" 0.3.0 &&
         POSTOFFICE_BINARY=$PWD/build-release/postoffice $cluster run /usr/bin/python3 \
             -m pytest -qs -p no:cacheprovider --junitxml="$report.xml" \
             tests/kubernetes/test_life.py

@@ -16,17 +16,52 @@ pytestmark = pytest.mark.skipif(not TOOLS, reason="needs kubectl and helm: scrip
 DEPLOY = ROOT / "deploy"
 NAME = "app.kubernetes.io/name"
 ALL = ["five", "tls", "monitoring", "definitions"]
+CHART = DEPLOY / "helm"
+# Values that switch on every template of the chart.
+EVERYTHING = {
+    "image": {"tag": "1", "digest": "sha256:" + "0" * 64, "pullPolicy": "Always"},
+    "tls": {"enabled": True},
+    "apiTls": {"enabled": True},
+    "monitoring": {"enabled": True},
+    "service": {"type": "NodePort", "annotations": {"a": "b"}},
+    "ingress": {
+        "enabled": True,
+        "className": "nginx",
+        "hosts": [
+            {"host": "all.example"},
+            {"host": "in.example", "paths": [{"path": "/api/messages", "pathType": "Exact"}]},
+        ],
+        "tls": [{"hosts": ["all.example"], "secretName": "all"}],
+    },
+    "nodeSelector": {"disk": "ssd"},
+    "tolerations": [{"key": "storage", "operator": "Exists"}],
+    "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": []}},
+    "topologySpreadConstraints": [
+        {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
+    ],
+    "priorityClassName": "high",
+    "serviceAccountName": "orders",
+    "podLabels": {"team": "orders", NAME: "ignored"},
+    "podAnnotations": {"note": "1"},
+}
+
+
+def run_tool(program, *arguments):
+    """It knows none of this machine's clusters."""
+    return subprocess.run(
+        [f"{TOOLS}/{program}", *map(str, arguments)], env={**os.environ, "KUBECONFIG": os.devnull},
+        capture_output=True, text=True, check=False, timeout=60,
+    )  # fmt: skip
 
 
 def objects_of(program, *arguments):
-    done = subprocess.run(
-        [f"{TOOLS}/{program}", *map(str, arguments)],
-        capture_output=True, text=True, check=False, timeout=60,
-    )  # fmt: skip
+    done = run_tool(program, *arguments)
     assert done.returncode == 0 and not done.stderr, done.stderr
     # The library reads 0440 as Kubernetes does.
     found = [each for each in yaml.safe_load_all(done.stdout) if each]
-    return {(each["kind"], each["metadata"]["name"]): each for each in found}
+    named = {(each["kind"], each["metadata"]["name"]): each for each in found}
+    assert len(named) == len(found), "two objects have one name"
+    return named
 
 
 def kustomize(folder, components=(), base=None, **more):
@@ -41,9 +76,9 @@ def kustomize(folder, components=(), base=None, **more):
     return objects_of("kubectl", "kustomize", folder)
 
 
-def helm(folder, release="postoffice", **values):
+def helm(folder, release="postoffice", chart=CHART, **values):
     (folder / "values.json").write_text(json.dumps(values))
-    return objects_of("helm", "template", release, DEPLOY / "helm", "-f", folder / "values.json")
+    return objects_of("helm", "template", release, chart, "-f", folder / "values.json")
 
 
 def pod_of(objects):
@@ -197,9 +232,10 @@ def test_the_values_of_the_chart(tmp_path):
 
 @pytest.mark.skipif("POSTOFFICE_MANIFESTS" not in os.environ, reason="scripts/test --slow")
 def test_fields_are_known_and_of_their_types(tmp_path):
+    objects = [*kustomize(tmp_path, ALL).values(), *helm(tmp_path, "events", **EVERYTHING).values()]
     done = subprocess.run(
         ["node", f"{os.environ['POSTOFFICE_MANIFESTS']}/check.mjs"],
-        input=json.dumps(list(kustomize(tmp_path, ALL).values())),
+        input=json.dumps(objects),
         capture_output=True, text=True, check=False, timeout=60,
     )  # fmt: skip
     assert done.returncode == 0, done.stdout + done.stderr

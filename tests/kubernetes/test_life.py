@@ -31,7 +31,7 @@ MANUAL = (ROOT / "docs/kubernetes.md").read_text()
 COMPONENTS = "../postoffice/deploy/kubernetes/components"
 THIS_MACHINE = "10.77.0.11"
 PATIENCE = 600
-RELEASED = "a954d34"
+RELEASED = "a9f1fa84"
 
 
 def blocks(heading, kind="sh"):
@@ -306,7 +306,7 @@ def test_pods_come_and_go(new_operator):
             del operator.own["replicas"]
             operator.apply()
     with operator.step("the volumes are enlarged"):
-        operator.run(blocks("Grow and shrink")[2])
+        operator.run(blocks("Grow and shrink")[1])
         operator.apply(blocks("Grow and shrink", "yaml")[1])
     with operator.step("scaled to 0, and applied again"):
         operator.run("kubectl scale statefulset postoffice --replicas 0")
@@ -366,17 +366,14 @@ def test_settings_change(new_operator):
 
 def test_the_released_version_is_upgraded(new_operator):
     operator = new_operator()
-    with operator.step("first start of 0.2.0, with its manifests"):
-        operator.run(
-            f"git -C ../postoffice archive {RELEASED} deploy/kubernetes | tar -x\n"
-            "cd deploy/kubernetes/base && mkdir secrets\n"
-            "head -c 32 /dev/urandom | base64 > secrets/cluster-secret\n"
-            "postoffice token create --name me --role admin --file secrets/tokens"
-            " | tail -n 1 > ../../../my-token\n"
-            "sed -i 's|newTag|newName: registry.example/postoffice, &|' kustomization.yaml\n"
-            "sed -i 's|cpu: 500m|cpu: 50m|' statefulset.yaml\n"
-            "kubectl apply -k ."
-        )
+    with operator.step("first start of 0.3.0, with its manifests"):
+        operator.run(f"git -C ../postoffice archive {RELEASED} deploy/kubernetes | tar -x")
+        current = operator.own
+        image = {**current["images"][0], "newTag": "0.3.0"}
+        operator.own = {"resources": ["deploy/kubernetes/base"], "images": [image]}
+        operator.write()
+        operator.run(blocks("Install")[0])
+        operator.own = current
     operator.begin_traffic()
     kept = [each["metadata"]["uid"] for each in operator.get("pvc,secrets")["items"]]
     with operator.step("upgrade to this version and its manifests"):
@@ -390,7 +387,6 @@ def test_the_released_version_is_upgraded(new_operator):
         second.run(re.sub(r"(generic |statefulset/)", r"\1billing-", blocks("Install")[0]))
     second.begin_traffic()
     with operator.step("the first cluster meanwhile"), second.step("one node grows to three"):
-        second.run(re.sub(r"(statefulset.)", r"\1billing-", blocks("Grow and shrink")[1]))
         del second.own["components"]
         second.apply()
     assert operator.settled()["cluster_id"] != second.settled()["cluster_id"]
@@ -403,7 +399,6 @@ def test_helm(new_operator):
         operator.run(blocks("Helm")[0].strip() + " --set replicas=1,resources.requests.cpu=50m")
     operator.begin_traffic()
     with operator.step("it grows to three"):
-        operator.run(blocks("Grow and shrink")[1])
         operator.run(
             "helm upgrade postoffice ../postoffice/deploy/helm --reuse-values --set replicas=3\n"
             "kubectl rollout status statefulset/postoffice"

@@ -1,3 +1,4 @@
+{{- define "postoffice.networkPolicy" }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {{ include "postoffice.metadata" . }}
@@ -11,6 +12,10 @@ spec:
       from:
         - podSelector:
             matchLabels: {{ include "postoffice.labels" . }}
+{{- end }}
+{{- if dig "enabled" true (.Values.networkPolicy | default dict) }}
+{{- include "postoffice.patched" (list (include "postoffice.networkPolicy" .) .Values.patches.networkPolicy) }}
+{{- end }}
 {{- if ne (int .Values.replicas) 1 }}
 ---
 apiVersion: policy/v1

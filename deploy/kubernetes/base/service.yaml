@@ -18,4 +18,5 @@ spec:
   publishNotReadyAddresses: true
   ports:
     - {name: http, port: 4000, targetPort: http}
-    - {name: raft, port: 4001, targetPort: raft}
+    # A service mesh must not guess the protocol.
+    - {name: raft, port: 4001, targetPort: raft, appProtocol: tcp}

@@ -1,0 +1,292 @@
+"""The Helm chart as charts are used: upgraded, as a dependency, under any name, with the usual
+values. test_manifests.py compares it with the kustomization."""
+
+import contextlib
+import json
+import re
+import shutil
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+import yaml
+
+from node import ROOT
+from test_manifests import (  # noqa: F401
+    CHART, EVERYTHING, NAME, environment, helm, objects_of, pod_of, pytestmark, run_tool, selectors
+)  # fmt: skip
+
+RELEASED = ROOT / "tests/kubernetes/chart-0.3.0"
+RELEASED_VALUES = {
+    "image": {"repository": "registry.example/po", "tag": 1, "pullSecrets": ["pull"]},
+    "replicas": "5",
+    "existingSecret": "mine",
+    "storage": {"size": "1Ti", "className": "fast"},
+    "resources": {"limits": {"memory": "2Gi", "cpu": 2}},
+    "tls": {"enabled": True, "secret": "own-tls"},
+    "monitoring": {"enabled": True, "secret": "own-token", "labels": {"release": "watch"}},
+    "definitionsConfigMap": "definitions",
+    "extraEnv": [{"name": "POSTOFFICE_RETENTION", "value": "1d"}],
+    "extraVolumes": [{"name": "ca", "configMap": {"name": "ca"}}],
+    "extraVolumeMounts": [{"name": "ca", "mountPath": "/ca"}],
+    "patches": {
+        "statefulSet": {"spec": {"template": {"spec": {"nodeSelector": {"disk": "ssd"}}}}},
+        "container": {"readinessProbe": {"httpGet": {"scheme": "HTTPS"}}},
+        "service": {"spec": {"type": "LoadBalancer"}},
+    },
+}
+WITH_SECRETS = {"tls": {"enabled": True}, "monitoring": {"enabled": True}}
+
+
+def what_must_stay(objects):
+    """What Kubernetes holds immutable, and the names that lead to data, members and Secrets."""
+    (spec,) = (each["spec"] for (kind, _), each in objects.items() if kind == "StatefulSet")
+    fixed = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
+    services = [each["spec"] for (kind, _), each in sorted(objects.items()) if kind == "Service"]
+    return {
+        "objects": sorted(objects),
+        **{field: spec[field] for field in fixed},
+        "selectors": list(selectors([objects[key] for key in sorted(objects)])),
+        "labels": spec["template"]["metadata"]["labels"],
+        "services": [(each.get("clusterIP"), each.get("type")) for each in services],
+        "volumes": pod_of(objects)["volumes"],
+        "environment": environment(objects),
+        "token": re.findall(r'"credentials": {.*?}', json.dumps(list(objects.values()), sort_keys=True)),
+    }
+
+
+def parent_of(chart, folder, name):
+    """A chart with that dependency, and no objects of its own."""
+    shutil.copytree(chart, folder / name / "charts/postoffice")
+    (folder / name / "Chart.yaml").write_text(f"{{apiVersion: v2, name: {name}, version: 1.0.0}}")
+    return folder / name
+
+
+@contextlib.contextmanager
+def kubernetes_with(objects):
+    """Gives helm's options for a mock of the Kubernetes API that has these Services."""
+    answers = {
+        "/version": {"major": "1", "minor": "34", "gitVersion": "v1.34.0"},
+        "/api": {"versions": ["v1"]},
+        "/apis": {"groups": []},
+    }
+    for group, kind, name in (
+        ("", "Service", "services"),
+        ("apps", "StatefulSet", "statefulsets"),
+        ("policy", "PodDisruptionBudget", "poddisruptionbudgets"),
+        ("networking.k8s.io", "NetworkPolicy", "networkpolicies"),
+    ):
+        resource = {"name": name, "kind": kind, "namespaced": True}
+        answers[f"/apis/{group}/v1" if group else "/api/v1"] = {"resources": [resource]}
+        if group:
+            versions = [{"groupVersion": f"{group}/v1", "version": "v1"}]
+            answers["/apis"]["groups"].append({"name": group, "versions": versions})
+    for (kind, name), each in objects.items():
+        answers[f"/api/v1/namespaces/default/{kind.lower()}s/{name}"] = each
+
+    class Api(BaseHTTPRequestHandler):
+        def do_GET(self):
+            found = answers.get(self.path.partition("?")[0])
+            self.send_response(200 if found else 404)
+            self.send_header("content-type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(found).encode() if found else b"")
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Api) as server:
+        threading.Thread(target=server.serve_forever).start()
+        try:
+            address = f"--kube-apiserver=http://127.0.0.1:{server.server_port}"
+            yield [address, "--dry-run=server", "--is-upgrade", "--disable-openapi-validation"]
+        finally:
+            server.shutdown()
+
+
+def refusal(*arguments):
+    done = run_tool("helm", "template", *arguments)
+    assert done.returncode != 0
+    return done.stderr
+
+
+# ---- Releases of 0.3.0 ----
+
+
+@pytest.mark.parametrize(
+    "release, values",
+    [
+        ("postoffice", {}),
+        ("events", WITH_SECRETS),
+        ("b-postoffice", {"replicas": 1}),
+        ("no", {"replicas": 0, "monitoring": None}),
+        ("a" * 52, RELEASED_VALUES),
+    ],
+    ids=range(5),
+)
+def test_an_upgrade_keeps_what_cannot_change(tmp_path, release, values):
+    before = what_must_stay(helm(tmp_path, release, RELEASED, **values))
+    assert what_must_stay(helm(tmp_path, release, **values)) == before
+    # As `helm upgrade --reuse-values` does.
+    reused = shutil.copytree(CHART, tmp_path / "reused")
+    shutil.copy(RELEASED / "values.yaml", reused)
+    assert what_must_stay(helm(tmp_path, release, reused, **values)) == before
+
+
+@pytest.mark.parametrize("parent, release", [("shop", "prod"), ("postoffice", "postoffice")])
+def test_a_dependency_keeps_its_names(tmp_path, parent, release):
+    old, new = (parent_of(chart, tmp_path / chart.name, parent) for chart in (RELEASED, CHART))
+    before = what_must_stay(helm(tmp_path, release, old, postoffice=WITH_SECRETS))
+    assert what_must_stay(helm(tmp_path, release, new, postoffice=WITH_SECRETS)) == before
+
+
+def test_a_dependency_that_has_its_parents_name_keeps_it(tmp_path):
+    old, new = (parent_of(chart, tmp_path / chart.name, "events") for chart in (RELEASED, CHART))
+    installed = helm(tmp_path, "events", old)
+    with kubernetes_with(installed) as options:
+        upgraded = objects_of("helm", "template", "events", new, *options)
+    assert what_must_stay(upgraded) == what_must_stay(installed)
+    with kubernetes_with({}) as options:
+        fresh = objects_of("helm", "template", "events", new, *options)
+    assert ("StatefulSet", "events-postoffice") in fresh
+    # Argo CD renders without a cluster.
+    named = helm(tmp_path, "events", new, postoffice={"fullnameOverride": "events"})
+    assert what_must_stay(named) == what_must_stay(installed)
+
+
+def test_a_running_cluster_is_not_renamed(tmp_path):
+    """0.3.0 ignored this value."""
+    with kubernetes_with(helm(tmp_path, "events", RELEASED)) as options:
+        words = refusal("events", CHART, "--set=fullnameOverride=other", *options)
+    assert "the cluster runs as events" in words
+
+
+# ---- Names ----
+
+
+@pytest.mark.parametrize("release", ["shop", "prod", "shop-eu", "shop-postoffice"])
+def test_a_dependency_leaves_its_parent_alone(tmp_path, release):
+    shop = tmp_path / "shop"
+    assert run_tool("helm", "create", shop).returncode == 0
+    own = helm(tmp_path, release, shop)
+    shutil.copytree(CHART, shop / "charts/postoffice")
+    values = {"global": {"region": "eu"}, "postoffice": {"enabled": True, **EVERYTHING}}
+    both = helm(tmp_path, release, shop, **values)
+    ours = {key: each for key, each in both.items() if key not in own}
+    assert not {name for _, name in ours} & {name for _, name in own}
+    assert [both[key] for key in own] == list(own.values())
+    (name,) = (name for kind, name in ours if kind == "StatefulSet")
+    assert name != "shop" and {each[NAME] for each in selectors(list(ours.values()))} == {name}
+
+
+@pytest.mark.parametrize("release", ["postoffice", "events", "2026", "a.b", "a" * 53])
+def test_any_release_has_valid_names_and_a_job_that_alerts_know(tmp_path, release):
+    objects = helm(tmp_path, release, **EVERYTHING)
+    assert all(re.fullmatch("[a-z][-a-z0-9]{0,61}[a-z0-9]", name) for _, name in objects)
+    (name,) = (name for kind, name in objects if kind == "StatefulSet")
+    assert len(name) <= 52
+    (endpoint,) = objects["ServiceMonitor", name]["spec"]["endpoints"]
+    jobs = [each["replacement"] for each in endpoint.get("relabelings", [])] or [f"{name}-nodes"]
+    wanted = re.findall('job=~"(.*?)"', (CHART / "alerts.yml").read_text())
+    assert wanted and all(re.fullmatch(pattern, jobs[-1]) for pattern in wanted)
+
+
+# ---- Values ----
+
+
+@pytest.mark.parametrize(
+    "setting, named",
+    [
+        ("replicaCount=5", "replicaCount"),
+        ("storage.class=fast", "class"),
+        ("replicas=three", "replicas"),
+        ("replicas=2", "2 is not possible"),
+        ("ingress.enabled=true", "ingress.hosts"),
+    ],
+)
+def test_a_wrong_value_is_named(setting, named):
+    assert named in refusal("postoffice", CHART, "--set", setting)
+
+
+def test_the_schema_knows_the_values_and_no_others():
+    def compare(values, schema):
+        assert set(schema["properties"]) - {"global", "enabled", "claims"} <= set(values)
+        assert schema["additionalProperties"] is False
+        for name, inner in values.items():
+            if "properties" in schema["properties"][name]:
+                compare(inner, schema["properties"][name])
+
+    values = yaml.safe_load((CHART / "values.yaml").read_text())
+    compare(values, json.loads((CHART / "values.schema.json").read_text()))
+    assert run_tool("helm", "lint", "--strict", CHART).returncode == 0
+
+
+def test_the_usual_values(tmp_path):
+    objects = helm(tmp_path, **EVERYTHING)
+    pod = pod_of(objects)
+    for field in ("nodeSelector", "tolerations", "affinity", "priorityClassName", "serviceAccountName"):
+        assert pod[field] == EVERYTHING[field]
+    own = {"matchLabels": {NAME: "postoffice"}}
+    (spread,) = EVERYTHING["topologySpreadConstraints"]
+    assert pod["topologySpreadConstraints"] == [{**spread, "labelSelector": own}]
+    assert objects["StatefulSet", "postoffice"]["spec"]["template"]["metadata"] == {
+        "labels": {NAME: "postoffice", "team": "orders"},
+        "annotations": EVERYTHING["podAnnotations"],
+    }
+    container = pod["containers"][0]
+    assert container["image"] == f"postoffice:1@{EVERYTHING['image']['digest']}"
+    assert container["imagePullPolicy"] == "Always"
+    service = objects["Service", "postoffice"]
+    assert (service["spec"]["type"], service["metadata"]["annotations"]) == ("NodePort", {"a": "b"})
+    ingress = objects["Ingress", "postoffice"]["spec"]
+    assert (ingress["ingressClassName"], ingress["tls"]) == ("nginx", EVERYTHING["ingress"]["tls"])
+    backend = {"service": {"name": "postoffice", "port": {"name": "http"}}}
+    assert [(rule["host"], rule["http"]["paths"]) for rule in ingress["rules"]] == [
+        ("all.example", [{"path": "/", "pathType": "Prefix", "backend": backend}]),
+        ("in.example", [{"path": "/api/messages", "pathType": "Exact", "backend": backend}]),
+    ]
+
+
+def test_probes_and_prometheus_follow_tls(tmp_path):
+    objects = helm(tmp_path, apiTls={"enabled": True}, monitoring={"enabled": True})
+    container = pod_of(objects)["containers"][0]
+    probes = [each["httpGet"] for name, each in container.items() if name.endswith("Probe")]
+    assert [probe["scheme"] for probe in probes] == ["HTTPS"] * 3
+    settings = environment(objects)
+    assert settings["POSTOFFICE_ADVERTISE_URL"].startswith("https://")
+    mount, volume = container["volumeMounts"][-1], pod_of(objects)["volumes"][-1]
+    assert settings["POSTOFFICE_TLS_KEY"] == f"{mount['mountPath']}/tls.key"
+    assert (volume["name"], volume["secret"]["secretName"]) == (mount["name"], "postoffice-api-tls")
+    (endpoint,) = objects["ServiceMonitor", "postoffice"]["spec"]["endpoints"]
+    assert endpoint["scheme"] == "https"
+    assert endpoint["tlsConfig"] == {
+        "serverName": "postoffice.default.svc",
+        "ca": {"secret": {"name": "postoffice-api-tls", "key": "ca.crt"}},
+    }
+
+
+def test_a_variable_replaces_the_charts_own(tmp_path):
+    extra = [
+        {"name": "HOST", "value": "example.com"},
+        {"name": "POSTOFFICE_ADVERTISE_URL", "value": "https://$(HOST)/"},
+        {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+    ]
+    objects = helm(tmp_path, extraEnv=extra)
+    settings = environment(objects)
+    assert len(pod_of(objects)["containers"][0]["env"]) == len(settings)
+    assert settings["POSTOFFICE_ADVERTISE_URL"] == "https://example.com/"
+    assert settings["POSTOFFICE_RAFT_ADVERTISE"] == "POD.postoffice-nodes:4001"
+
+
+def test_openshift_and_meshes_get_their_way(tmp_path):
+    objects = helm(tmp_path, openshift=True, networkPolicy={"enabled": False})
+    context = pod_of(objects)["securityContext"]
+    assert context["runAsNonRoot"] and not {"runAsUser", "runAsGroup", "fsGroup"} & set(context)
+    assert ("NetworkPolicy", "postoffice") not in objects
+
+
+def test_the_notes_name_what_is_missing():
+    def notes(*settings):
+        done = run_tool("helm", "install", "events", CHART, "--dry-run=client", *settings)
+        return done.stdout.partition("\nNOTES:\n")[2]
+
+    assert "create secret generic events " in notes() and "set image.repository" in notes()
+    told = notes("--set=image.repository=registry.example/po,monitoring.enabled=true")
+    assert "events-scrape" in told and "image.repository" not in told
