@@ -51,6 +51,7 @@ def test_new_nodes_join_one_whose_list_names_only_itself(three):
     assert first.stop() == 0
     three.wait_leader()
     first.start()
+    three.wait_agreement()
     assert [node.message(message)["payload"] for node in three.nodes] == [1, 1, 1]
 
 
