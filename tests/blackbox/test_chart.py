@@ -43,6 +43,7 @@ def what_must_stay(objects):
     (spec,) = (each["spec"] for (kind, _), each in objects.items() if kind == "StatefulSet")
     fixed = ("selector", "serviceName", "podManagementPolicy", "volumeClaimTemplates")
     services = [each["spec"] for (kind, _), each in sorted(objects.items()) if kind == "Service"]
+    text = json.dumps(list(objects.values()), sort_keys=True)
     return {
         "objects": sorted(objects),
         **{field: spec[field] for field in fixed},
@@ -51,7 +52,7 @@ def what_must_stay(objects):
         "services": [(each.get("clusterIP"), each.get("type")) for each in services],
         "volumes": pod_of(objects)["volumes"],
         "environment": environment(objects),
-        "token": re.findall(r'"credentials": {.*?}', json.dumps(list(objects.values()), sort_keys=True)),
+        "token": re.findall(r'"credentials": {.*?}', text),
     }
 
 
@@ -221,7 +222,7 @@ def test_the_schema_knows_the_values_and_no_others():
 def test_the_usual_values(tmp_path):
     objects = helm(tmp_path, **EVERYTHING)
     pod = pod_of(objects)
-    for field in ("nodeSelector", "tolerations", "affinity", "priorityClassName", "serviceAccountName"):
+    for field in "nodeSelector tolerations affinity priorityClassName serviceAccountName".split():
         assert pod[field] == EVERYTHING[field]
     own = {"matchLabels": {NAME: "postoffice"}}
     (spread,) = EVERYTHING["topologySpreadConstraints"]

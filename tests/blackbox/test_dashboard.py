@@ -91,7 +91,8 @@ def prometheus(tmp_path):
 
 
 def test_it_shows_one_cluster_as_it_is_now():
-    assert not any(VARIABLES[name][of] for name in ("job", "namespace") for of in ("multi", "includeAll"))
+    for name in ("job", "namespace"):
+        assert not VARIABLES[name]["multi"] and not VARIABLES[name]["includeAll"]
     for query in expressions([BOARD["panels"], BOARD["annotations"]]):
         one = re.sub(r'\w+{job="\$job",namespace="\$namespace"', "", query)
         assert not re.search(r"postoffice_|process_|\bup\b", one), query

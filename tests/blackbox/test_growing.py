@@ -62,7 +62,7 @@ def test_a_node_that_gets_the_new_list_first_keeps_its_messages(three, listed):
     assert first.stop() == 0
     first.start(wait=False)
     second.start(wait=False)
-    wait_until(lambda: not first.ready() and "node 3 is not" in first.log(), "it says who is missing")
+    wait_until(lambda: not first.ready() and "node 3 is not" in first.log(), "it names the third")
     assert WAITS in first.get("/readyz?verbose").body.decode()
     third.start(wait=False)
     wait_three_voters(three)
